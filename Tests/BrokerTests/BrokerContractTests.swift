@@ -1,4 +1,5 @@
-// Tests that the real ports satisfy the same contract as the simulated ones (Tests/PortContract).
+// Tests the Kafka consumer, partition reader and transactional producer against a real broker. The checks are in
+// Tests/PortContract, and the simulator's replacements for these clients must pass them too.
 import PortContract
 import Testing
 

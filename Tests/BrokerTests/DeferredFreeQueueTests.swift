@@ -73,7 +73,7 @@ extension BrokerTests {
         /// These queues are not attached to a client, so only their limits and `freeAll` free records.
         @Test func recordsOverTheQueueLimitAreFreedImmediately() throws {
             let holder = try RecordHolder(Kafka.shared.get(), 500)
-            let byCount = DeferredFreeQueue(records: 150)
+            let byCount = DeferredFreeQueue(maxRecords: 150)
             byCount.add(holder.held[..<100])
             byCount.add(holder.held[100..<200])
             #expect(byCount.count == 100)
@@ -81,7 +81,7 @@ extension BrokerTests {
             #expect(byCount.count == 150)
             byCount.freeAll()
             #expect(byCount.count == 0)
-            let bySize = DeferredFreeQueue(kilobytes: 1)
+            let bySize = DeferredFreeQueue(maxKilobytes: 1)
             bySize.add(holder.held[250..<300])
             #expect(bySize.count == 50)
             bySize.add(holder.held[300..<400])
@@ -95,11 +95,11 @@ extension BrokerTests {
         /// Simulates a leader change, after which the broker that served the records sends no more fetch responses.
         @Test func fullQueueEvictsRecordsOfOtherBrokers() throws {
             let holder = try RecordHolder(Kafka.shared.get(), 500)
-            let queue = DeferredFreeQueue(records: 300)
-            queue.add(holder.held[..<200], of: 1)
-            queue.add(holder.held[200..<300], of: 2)
+            let queue = DeferredFreeQueue(maxRecords: 300)
+            queue.add(holder.held[..<200], fetchedFrom: 1)
+            queue.add(holder.held[200..<300], fetchedFrom: 2)
             #expect(queue.count == 300)
-            queue.add(holder.held[300...], of: 2)
+            queue.add(holder.held[300...], fetchedFrom: 2)
             #expect(queue.count == 300)
             queue.freeAll()
             expectCleanClose(holder)

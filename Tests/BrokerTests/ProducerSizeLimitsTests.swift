@@ -5,8 +5,10 @@ import Testing
 @testable import KafkaTransport
 
 @Suite struct ProducerSizeLimitsTests {
-    private static func rejected(_ sizes: [Int], byClient: Bool = false) -> [ProducerSizeLimits.RejectedMessage] {
-        sizes.enumerated().map { .init(index: $0.offset, bytes: $0.element, byClient: byClient) }
+    private static func rejected(_ sizes: [Int], wasRejectedLocally: Bool = false) -> [ProducerSizeLimits
+        .RejectedMessage]
+    {
+        sizes.enumerated().map { .init(index: $0.offset, bytes: $0.element, wasRejectedLocally: wasRejectedLocally) }
     }
 
     /// Brokers reject whole batches, so the producer tries smaller ones until the rejected message is alone in its
@@ -29,9 +31,11 @@ import Testing
     @Test func clientSizeLimitIsRaisedForLargeMessages() {
         var limits = ProducerSizeLimits(messageBytes: 1_000, batchBytes: 1_000_000)
         #expect(limits.batchBytes == 1_000)
-        #expect(limits.adjust(after: ProducerSizeLimitsTests.rejected([3_000_000, 500], byClient: true)) == [])
+        #expect(
+            limits.adjust(after: ProducerSizeLimitsTests.rejected([3_000_000, 500], wasRejectedLocally: true)) == [])
         #expect(limits.messageBytes == 3_001_024)
-        #expect(limits.adjust(after: ProducerSizeLimitsTests.rejected([1_000_000_000], byClient: true)) == [0])
+        #expect(
+            limits.adjust(after: ProducerSizeLimitsTests.rejected([1_000_000_000], wasRejectedLocally: true)) == [0])
         #expect(ProducerSizeLimits(messageBytes: .max, batchBytes: .max).messageBytes == 1_000_000_000)
     }
 }

@@ -72,14 +72,14 @@ import Testing
     /// An arbitrary entry either survives packing unchanged or is not packed.
     @Test(arguments: 0..<4) func packingLosesNothing(seed: Int) {
         var random = RandomSource(seed: UInt64(seed))
-        var count = 0
+        var packedCount = 0
         for step in 0..<20_000 {
             let entries = (0..<random.int(1...3)).map { _ in EntryStoreTests.randomEntry(&random) }
             guard let packed = EntryStoreTests.packed(entries) else { continue }
-            count += 1
+            packedCount += 1
             #expect(EntryStoreTests.areSame(packed, entries), "seed \(seed), step \(step)")
         }
-        #expect(count > 1_000 && count < 19_000)
+        #expect(packedCount > 1_000 && packedCount < 19_000)
     }
 
     private static func randomEntry(_ random: inout RandomSource) -> Entry {
@@ -124,43 +124,45 @@ import Testing
         UnsafeMutableRawPointer(rows).initializeMemory(
             as: UInt8.self, repeating: 0, count: customers * MemoryLayout<CustomerRow>.stride)
         defer { rows.deallocate() }
-        var lists = [[Entry]](repeating: [], count: customers)
-        var (packed, many) = (0, 0)
+        var expectedEntries = [[Entry]](repeating: [], count: customers)
+        var (stepsWithPackedEntries, stepsWithManyEntries) = (0, 0)
         for step in 0..<6_000 {
             let customer = random.int(0...customers - 1)
             let row = rows + customer
             let savedBlock = store.open(row)
             #expect(!row.pointee.contents.contains(.packed))
             for _ in 0..<random.int(0...(random.one(in: 30) ? 60 : 3)) {
-                let count = lists[customer].count
+                let count = expectedEntries[customer].count
                 if count > 0 && random.int(0...9) < (customer < 6 ? 6 : 4) {
                     let index = random.int(0...count - 1)
-                    store.entries(of: row)[index] = lists[customer][count - 1]
+                    store.entries(of: row)[index] = expectedEntries[customer][count - 1]
                     store.removeLast(row)
-                    lists[customer][index] = lists[customer][count - 1]
-                    lists[customer].removeLast()
+                    expectedEntries[customer][index] = expectedEntries[customer][count - 1]
+                    expectedEntries[customer].removeLast()
                 } else {
                     let entry =
                         customer % 2 == 0 ? EntryStoreTests.order(Int64(step)) : EntryStoreTests.randomEntry(&random)
                     store.append(entry, row)
-                    lists[customer].append(entry)
+                    expectedEntries[customer].append(entry)
                 }
             }
             store.close(row, savedBlock)
-            if row.pointee.contents.contains(.packed) { packed += 1 }
-            if lists[customer].count > 40 { many += 1 }
+            if row.pointee.contents.contains(.packed) { stepsWithPackedEntries += 1 }
+            if expectedEntries[customer].count > 40 { stepsWithManyEntries += 1 }
             let other = random.int(0...customers - 1)
             let block = (rows[other].entries, rows[other].entrySizeClass, rows[other].contents)
             let read = store.withOpenEntries(rows + other) { Array(store.entries(of: rows + other)) }
-            #expect(EntryStoreTests.areSame(read, lists[other]), "seed \(seed), step \(step)")
+            #expect(EntryStoreTests.areSame(read, expectedEntries[other]), "seed \(seed), step \(step)")
             #expect(block == (rows[other].entries, rows[other].entrySizeClass, rows[other].contents))
-            if step % 8 == 0 { EntryStoreTests.expectCanonicalEncoding(rows + other, in: store, lists[other]) }
+            if step % 8 == 0 {
+                EntryStoreTests.expectCanonicalEncoding(rows + other, in: store, expectedEntries[other])
+            }
             var contents: CustomerRow.Contents = []
-            for entry in lists[customer] { contents.insert(entry.kind.content) }
+            for entry in expectedEntries[customer] { contents.insert(entry.kind.content) }
             let recorded = row.pointee.contents.intersection(.entries)
-            #expect(recorded.isSuperset(of: contents) && (!lists[customer].isEmpty || recorded.isEmpty))
+            #expect(recorded.isSuperset(of: contents) && (!expectedEntries[customer].isEmpty || recorded.isEmpty))
         }
-        #expect(packed > 1_000 && many > 100)
+        #expect(stepsWithPackedEntries > 1_000 && stepsWithManyEntries > 100)
         // Once all customers have released their blocks, the blocks must coalesce again.
         for customer in 0..<customers {
             let row = rows + customer

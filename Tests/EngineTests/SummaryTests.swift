@@ -45,27 +45,31 @@ import Testing
         mutating func next() -> Event {
             number += 1
             now += random.one(in: 40) ? random.int64(0...6 * day) : random.int64(0...day / 20)
-            let earlier = random.int(max(1, number - 60)...number)
+            let earlierNumber = random.int(max(1, number - 60)...number)
             let occurredAt = random.one(in: 5) ? now - random.int64(0...100 * day) : now
             let customer = "c\(random.int(0...2))"
             switch random.int(0...19) {
             case 0:
                 return Event(
-                    kind: .refund, customer: customer, id: "r\(earlier)", order: "o\(earlier)", occurredAt: occurredAt)
+                    kind: .refund, customer: customer, id: "r\(earlierNumber)", order: "o\(earlierNumber)",
+                    occurredAt: occurredAt)
             case 1...2:
                 return Event(
-                    kind: .refund, customer: customer, id: "r\(number)", order: "o\(earlier)", occurredAt: occurredAt,
+                    kind: .refund, customer: customer, id: "r\(number)", order: "o\(earlierNumber)",
+                    occurredAt: occurredAt,
                     amount: random.int64(0...9_000))
             case 3:
                 return Event(
-                    kind: .click, customer: customer, id: "k\(earlier)", occurredAt: occurredAt, deduplication: 3 * day)
+                    kind: .click, customer: customer, id: "k\(earlierNumber)", occurredAt: occurredAt,
+                    deduplication: 3 * day)
             case 4...6:
                 return Event(
-                    kind: .purchase, customer: customer, id: "l\(number)", order: "o\(earlier)", occurredAt: occurredAt,
+                    kind: .purchase, customer: customer, id: "l\(number)", order: "o\(earlierNumber)",
+                    occurredAt: occurredAt,
                     amount: random.int64(0...5_000), addsToOrder: true)
             default:
                 return Event(
-                    kind: .purchase, customer: customer, id: "o\(random.one(in: 8) ? earlier : number)",
+                    kind: .purchase, customer: customer, id: "o\(random.one(in: 8) ? earlierNumber : number)",
                     occurredAt: occurredAt, amount: random.int64(0...9_000))
             }
         }
@@ -107,11 +111,13 @@ import Testing
 
     /// A block is large enough for its entries, the summary and a two-byte tag for each entry.
     @Test(arguments: 1...EntryStore.largestSizeClass)
-    func blockFitsItsStatedCapacity(order: Int) {
-        let (entries, bytes) = (EntryStore.capacity(sizeClass: order), MemoryLayout<PackedEntry>.stride << order)
+    func blockFitsItsStatedCapacity(sizeClass: Int) {
+        let (entries, bytes) = (
+            EntryStore.capacity(sizeClass: sizeClass), MemoryLayout<PackedEntry>.stride << sizeClass
+        )
         #expect(entries > 0)
         // Tags are read eight at a time.
-        let summary = order < EntryStore.summarizedSizeClass ? 0 : OrderSummary.bytes + (entries + 7) / 8 * 16
+        let summary = sizeClass < EntryStore.summarizedSizeClass ? 0 : OrderSummary.bytes + (entries + 7) / 8 * 16
         #expect(entries * MemoryLayout<Entry>.stride + summary <= bytes)
     }
 }

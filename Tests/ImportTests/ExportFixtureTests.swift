@@ -161,7 +161,7 @@ struct ExportFixtureTests {
         }
         expect(events, customers)
         var skippedRows: Set<String> = []
-        for (parsed, rows) in zip(importer.tables, importer.settlement.leftOut) {
+        for (parsed, rows) in zip(importer.tables, importer.settlement.excludedRows) {
             for row in rows { skippedRows.insert(parsed.table.sheet.map { "\($0)!\(row.row)" } ?? "\(row.row)") }
         }
         for row in fixture.expected.leftOut ?? [] {

@@ -203,7 +203,7 @@ import Testing
         let table = "Order,Date,Customer,Total\n1,2025-01-14,ann,5.00\n2,2025-01-15,,6.00\n3,2025-01-16,bo,7.00\n"
         #expect(try Importer.read([MemoryFile(table)], currency: "EUR").report.contains("--named-once"))
         #expect(
-            ImportResults.orders(try ImportResults.events(table) { $0.isNamedOnce = true }) == [
+            ImportResults.orders(try ImportResults.events(table) { $0.inheritsCustomerFromAbove = true }) == [
                 "ann 5.00", "ann 6.00", "bo 7.00",
             ])
     }

@@ -8,7 +8,7 @@ enum NormalisedTime {
     /// time.
     static func text(_ text: String) -> String? {
         var copy = text
-        let time = copy.withUTF8 { WrittenTime(UnsafeRawBufferPointer($0)) }
+        let time = copy.withUTF8 { CellTime(UnsafeRawBufferPointer($0)) }
         guard let time, let day = time.day(nil) else { return nil }
         let formatted = CivilTime.text(day * CivilTime.millisecondsPerDay + (time.timeOfDay ?? 0) - (time.offset ?? 0))
         return time.timeOfDay == nil

@@ -414,7 +414,7 @@ struct TablePitfallTests {
 }
 
 @Suite("Time formats in exported tables")
-struct WrittenTimeTests {
+struct CellTimeTests {
     @Test(arguments: [
         ("14.09.2025", "2025-09-14"), ("9/14/25 8:12 PM", "2025-09-14 20:12"),
         ("Sep 14, 2025 12:05:00 AM", "2025-09-14 00:05"),

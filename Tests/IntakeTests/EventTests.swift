@@ -52,10 +52,11 @@ import Testing
         (#"{"no":1,"user":7,"sum":5}"#, "order pending 7"),
         (#"{"no":1,"state":"open"}"#, "pending"),
         (#"{"no":1,"user":7,"state":20}"#, "amount: expected a value (at /sum)"),
-        (#"{"no":1,"state":"draft"}"#, "asked"), (#"{"no":1,"state":"Test 7"}"#, "asked"),
-        (#"{"kind":"visit","no":1}"#, "unnamed"),
+        (#"{"no":1,"state":"draft"}"#, "skipRule"), (#"{"no":1,"state":"Test 7"}"#, "skipRule"),
+        (#"{"kind":"visit","no":1}"#, "noMatchingRule"),
         (#"{"live":false,"no":1,"user":7,"sum":5,"state":20}"#, "test"), (#"{"live":"FALSE","no":1}"#, "test"),
-        ("{}", "unnamed"), ("[]", "unnamed"), ("no JSON", "the value is not a single JSON object in valid UTF-8"),
+        ("{}", "noMatchingRule"), ("[]", "noMatchingRule"),
+        ("no JSON", "the value is not a single JSON object in valid UTF-8"),
         (#"{"no":1"#, "the value is not a single JSON object in valid UTF-8"),
     ])
     func firstMatchingRuleClassifiesTheRecord(json: String, expected: String) throws {
@@ -91,8 +92,8 @@ import Testing
         let owners = TestOwners()
         let mapper = try mapper(input, owners)
         #expect(try describeOutcome(mapper, refund).contains("of the order '1'"), "the order may still arrive later")
-        #expect(try describeOutcome(mapper, sale) == "nobody")
-        #expect(try describeOutcome(mapper, refund) == "nobody")
+        #expect(try describeOutcome(mapper, sale) == "anonymousCustomer")
+        #expect(try describeOutcome(mapper, refund) == "anonymousCustomer")
         #expect(try describeOutcome(mapper, #"{"no":1,"user":7,"sum":5,"state":20}"#) == "order counts 7")
         #expect(try describeOutcome(mapper, refund) == "refund 7")
     }
@@ -109,7 +110,7 @@ import Testing
         #expect(
             try describeOutcome(mapper, "{\"all\":[\(good),{\"kind\":\"refund\",\"no\":1,\"id\":5}]}")
                 == "order counts 7, refund 7")
-        #expect(try describeOutcome(mapper, "{\"all\":[]}") == "unnamed")
+        #expect(try describeOutcome(mapper, "{\"all\":[]}") == "noMatchingRule")
     }
 
     @Test func backfillRecordsAreMarked() throws {

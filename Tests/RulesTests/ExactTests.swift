@@ -27,11 +27,11 @@ import Testing
         let compiled = try CompiledRule(rule, scope: &scope)
         let windows = UnsafeMutablePointer<WindowValues>.allocate(capacity: Limits.windows)
         windows.initialize(repeating: WindowValues(lastDayBeforeWindow: .max), count: Limits.windows)
-        let texts = UnsafeMutablePointer<Int32>.allocate(capacity: Limits.ladders)
-        texts.initialize(repeating: -1, count: Limits.ladders)
+        let rungStringIDs = UnsafeMutablePointer<Int32>.allocate(capacity: Limits.ladders)
+        rungStringIDs.initialize(repeating: -1, count: Limits.ladders)
         defer {
             windows.deallocate()
-            texts.deallocate()
+            rungStringIDs.deallocate()
         }
         for window in 0..<Limits.windows {
             windows[window].orders = Int64(Limits.entriesPerCustomer)
@@ -41,7 +41,7 @@ import Testing
         var features = Features(
             time: Limits.latestTime, day: 84_005, dayEndsAt: Limits.latestTime + 86_400_000, dayGoesBack: false,
             windows: windows,
-            rungStringIDs: texts)
+            rungStringIDs: rungStringIDs)
         features.ordersTotal = 1 << 32
         features.spendTotal = Limits.spendMinorUnits + Int64(Limits.entriesPerCustomer) * Limits.amountMinorUnits
         features.firstOrder = Limits.earliestTime
@@ -51,11 +51,12 @@ import Testing
         let shared = SharedConstants(zone: .utc, windows: scope.windows, halfLives: scope.halfLives)
         defer { withExtendedLifetime(shared) {} }
         let constants = shared.constants
-        let change = compiled.outlook(features, constants)
-        #expect(change.holds == compiled.holds(features, constants))
+        // The outlook is the rule's current result, and the earliest time at which that can change.
+        let outlook = compiled.outlook(features, constants)
+        #expect(outlook.holds == compiled.holds(features, constants))
         // Every one of these rules is a single comparison.
         let measured = compiled.conditions.map { $0.measure(compiled.code, features, constants).holds }
-        #expect(measured == [change.holds])
+        #expect(measured == [outlook.holds])
     }
 
     @Test func literalsKeepTheirDigits() throws {
@@ -90,8 +91,8 @@ import Testing
             #expect(abs(Exponential.exp2(x) - expected) <= 2 * expected.ulp, "2^\(x)")
         }
         // Rounding could go either way at the midpoints between two table entries.
-        for half in 0..<2_000 {
-            let x = -(Double(half) + 0.5) / 32
+        for entry in 0..<2_000 {
+            let x = -(Double(entry) + 0.5) / 32
             #expect(abs(Exponential.exp2(x) - exp2(x)) <= 2 * exp2(x).ulp, "2^\(x)")
         }
         #expect(Exponential.exp2(0) == 1)

@@ -11,7 +11,7 @@ import Worker
         var options = Options(seed: 1)
         (options.topics, options.shards, options.workers) = ([World.outputs.events], 1, 1)
         (options.slowness, options.latency, options.variesInputs) = (1, 2, false)
-        let world = World(options, mutation: nil, show: nil)
+        let world = World(options, mutation: nil, printTraceLine: nil)
         defer { world.dispose() }
         var all: [WorkerEnding] = []
         for (number, start) in starts.enumerated() {

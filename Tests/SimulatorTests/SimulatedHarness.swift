@@ -16,7 +16,7 @@ final class SimulatedHarness: BrokerHarness, StorageHarness, @unchecked Sendable
         var options = Options(seed: 1)
         (options.topics, options.shards, options.slowness, options.latency) = (["in.a"], 2, 1, 10)
         (options.sessionMilliseconds, options.messageBytes) = (3_000, 2_000)
-        world = World(options, mutation: nil, show: nil)
+        world = World(options, mutation: nil, printTraceLine: nil)
     }
 
     /// Runs one clause in a new simulated world.

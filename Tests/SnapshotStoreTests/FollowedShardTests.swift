@@ -99,14 +99,14 @@ import Testing
     /// Runs `body` with a follower of a daemon that has committed two batches. Returns the events that the follower
     /// reported about snapshots.
     private func follow(
-        engine: UInt32 = Engine.revision, snapshots: Int = .max,
+        daemonEngineRevision: UInt32 = Engine.revision, snapshotsToKeep: Int = .max,
         _ body: (FollowedShard, CountingStorage) throws -> Void
     ) throws -> [WorkerEvent] {
         let folder = try TestFolder()
         let files = try FileSnapshotStorage(folder: folder.path, instance: "one")
-        let daemon = try FakeDaemon(RecoveryTests.version(["t"], engine: engine), files)
+        let daemon = try FakeDaemon(RecoveryTests.version(["t"], engine: daemonEngineRevision), files)
         for _ in 0..<2 { try daemon.commit() }
-        for name in folder.snapshots.dropFirst(snapshots) { unlink(folder.file(name)) }
+        for name in folder.snapshots.dropFirst(snapshotsToKeep) { unlink(folder.file(name)) }
         let events = Mutex<[WorkerEvent]>([])
         let storage = CountingStorage(files)
         let context = RecoveryContext(
@@ -124,28 +124,28 @@ import Testing
     /// previous one.
     @Test func followerStartsWhileTheDaemonWritesSnapshots() throws {
         let events = try follow { shard, _ in
-            let point = try shard.load()
-            #expect(point == .snapshot(batch: 2))
+            let recoveryPoint = try shard.load()
+            #expect(recoveryPoint == .snapshot(batch: 2))
         }
         #expect(events == [])
     }
 
-    /// Only one of the daemon and the follower has been upgraded. The follower retries repeatedly, so it must fail
-    /// without loading a snapshot.
-    @Test func batchesOfAnotherEngineFailWithoutLoading() throws {
-        _ = try follow(engine: Engine.revision - 1, snapshots: 1) { shard, storage in
+    /// Only one of the daemon and the follower has been upgraded, so their `Engine.revision` differs. The follower
+    /// retries repeatedly, so it must fail without loading a snapshot.
+    @Test func batchesOfAnotherEngineRevisionFailWithoutLoading() throws {
+        _ = try follow(daemonEngineRevision: Engine.revision - 1, snapshotsToKeep: 1) { shard, storage in
             do throws(FollowedShard.FollowError) {
                 _ = try shard.load()
-                Issue.record("the follower accepted batches of another engine")
+                Issue.record("the follower accepted batches written by a different engine revision")
             } catch {
                 #expect(!error.isMismatch && error.reason.hasSuffix("restart the older one"), "\(error.reason)")
             }
             #expect(storage.loads.withLock { $0 } == 0)
         }
-        // A snapshot of the other engine's last batch is usable, because nothing has to be replayed.
-        _ = try follow(engine: Engine.revision - 1) { shard, _ in
-            let point = try shard.load()
-            #expect(point == .snapshot(batch: 2))
+        // Even with different engine revisions, a snapshot of the last batch is usable, because nothing is replayed.
+        _ = try follow(daemonEngineRevision: Engine.revision - 1) { shard, _ in
+            let recoveryPoint = try shard.load()
+            #expect(recoveryPoint == .snapshot(batch: 2))
         }
     }
 }

@@ -120,7 +120,7 @@ import Worker
         )
         for name in [ownFile, locked, other, old] { try folder.write(name, [1]) }
         let lockHolder = try #require(Descriptor(folder.file(locked), O_RDONLY, .system))
-        #expect(flock(lockHolder.number, LOCK_EX | LOCK_NB) == 0)
+        #expect(flock(lockHolder.rawValue, LOCK_EX | LOCK_NB) == 0)
         var times = [timespec(), timespec()]
         #expect(clock_gettime(CLOCK_REALTIME, &times[0]) == 0)
         times[0].tv_sec -= Limits.snapshotAbandonedSeconds + 60

@@ -91,22 +91,27 @@ import Worker
     @Test func readAheadStopsAtItsLimit() throws {
         let counters = CountingExecutorFactory()
         let storage = try counters.storage(folder)
-        var taken = 0
+        var bytesConsumed = 0
         var sizes: [Int] = []
         try storage.load(original) { (chunk) throws(SnapshotFailure) in
             sizes.append(chunk.count)
-            let ahead = { counters.bytesRead.load(ordering: .relaxed) - taken }
+            let bytesReadAhead = { counters.bytesRead.load(ordering: .relaxed) - bytesConsumed }
             // While the first chunk is being processed, wait for the read-ahead buffer to fill up.
             let deadline = ContinuousClock.now + .seconds(30)
-            while taken == 0 && ahead() < SnapshotLoader.readAheadBytes && ContinuousClock.now < deadline {
+            while bytesConsumed == 0 && bytesReadAhead() < SnapshotLoader.readAheadBytes
+                && ContinuousClock.now < deadline
+            {
                 usleep(1_000)
             }
             usleep(1_000)
-            // Allow for the read-ahead limit, the current chunk, the chunk that crosses the limit, and the chunk heads,
-            // header and footer.
-            #expect(ahead() <= SnapshotLoader.readAheadBytes + 2 * 512 << 10 + 64 << 10)
-            if taken == 0 { #expect(ahead() >= SnapshotLoader.readAheadBytes, "nothing is read ahead") }
-            taken += chunk.count
+            // Allow for the read-ahead limit, the current chunk, the chunk that crosses the limit, the chunk
+            // headers, and the file's header and footer.
+            #expect(bytesReadAhead() <= SnapshotLoader.readAheadBytes + 2 * 512 << 10 + 64 << 10)
+            if bytesConsumed == 0 {
+                #expect(
+                    bytesReadAhead() >= SnapshotLoader.readAheadBytes, "the read-ahead buffer should have filled up")
+            }
+            bytesConsumed += chunk.count
         }
         #expect(sizes == chunks.map(\.count))
         expectAllEnded(counters)
@@ -137,7 +142,7 @@ import Worker
     @Test(arguments: [1, 2, 20]) func cancelledLoadEndsItsExecutor(after count: Int) throws {
         let counters = CountingExecutorFactory()
         let storage = try counters.storage(folder)
-        let rejection = SnapshotFailure.damaged(file: "state", reason: "no engine leaves such a customer")
+        let rejection = SnapshotFailure.damaged(file: "state", reason: "the consumer rejected the chunk")
         var seen = 0
         #expect(throws: rejection) {
             try storage.load(original) { (_) throws(SnapshotFailure) in

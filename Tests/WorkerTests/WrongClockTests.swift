@@ -1,4 +1,5 @@
-// Tests that a wrong system clock does no harm while there is still time to correct it.
+// Tests how event times are validated when the system clock or a producer's clock is wrong, and when the system clock
+// counts as steady after start-up or a jump.
 import Codec
 import Engine
 import Model

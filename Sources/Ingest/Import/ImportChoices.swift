@@ -31,7 +31,7 @@ package struct ImportChoices: Sendable {
     /// The statuses that count as sales. If any are given, no other status counts.
     package var saleStatuses: [String] = []
     /// Whether a customer appears only on their first row, so that an empty cell means the customer above.
-    package var isNamedOnce = false
+    package var inheritsCustomerFromAbove = false
     /// The statuses that do not count as sales. Other statuses keep their known meaning, and unknown ones count.
     package var nonSaleStatuses: [String] = []
 

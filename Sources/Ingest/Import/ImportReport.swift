@@ -7,7 +7,7 @@ extension Importer {
         var text = ""
         for index in tables.indices { text += describe(tables[index]) + "\n" }
         text +=
-            skippedTablesSection + totalsSection + unmatchedCustomersSection + leftOutSection + uncertainSection
+            skippedTablesSection + totalsSection + unmatchedCustomersSection + excludedRowsSection + uncertainSection
             + examplesSection
         return text.sanitised
     }
@@ -22,7 +22,7 @@ extension Importer {
         for role in ImportChoices.Role.allCases {
             if let column = choices.column(role, in: table) { reasons[column] = "by --\(role.rawValue)" }
         }
-        if let column = columns.chosenStatus { reasons[column] = "it has the statuses in --sales" }
+        if let column = columns.salesOptionColumn { reasons[column] = "it has the statuses in --sales" }
         func add(_ role: String, _ column: Int?, _ notes: String...) {
             guard let column else { return }
             let example = "such as \(table.profiles[column].example.prefix(32))"
@@ -36,24 +36,25 @@ extension Importer {
                 reasons[column] ?? (table.columns[column].concepts.isEmpty ? "by its values" : "by its name"), note)
         }
         addWithReason(
-            "order", columns.id ?? columns.key, columns.areNumbersReused ? "a number is used again on other days" : "")
-        if columns.key == nil {
+            "order", columns.firstRowOrderID ?? columns.orderKey,
+            columns.areNumbersReused ? "a number is used again on other days" : "")
+        if columns.orderKey == nil {
             lines.append(("order", "none", "each row is an order: use --order to choose a column of order numbers"))
         }
-        if columns.id != nil { add("  its rows", columns.key) }
+        if columns.firstRowOrderID != nil { add("  its rows", columns.orderKey) }
         for (index, column) in columns.customers.enumerated() {
             let name = table.columns[column]
-            let isName = table.profiles[column].isWord && !name.hasAny([.login, .number, .email])
+            let isName = table.profiles[column].isTextWithoutDigits && !name.hasAny([.login, .number, .email])
             addWithReason(
                 index == 0 ? "customer" : "  else", column,
                 isName ? "two people with the same name count as one customer" : "")
         }
         add("  with", columns.fullName.map { $0.given == columns.customers[0] ? $0.family : $0.given })
         for (index, column) in columns.times.enumerated() {
-            let showsDateOrder = parsed.dates != nil && table.profiles[column].isTime
+            let showsDateOrder = parsed.dateOrder != nil && table.profiles[column].isTime
             addWithReason(
                 index == 0 ? "time" : "  else", column,
-                showsDateOrder ? (parsed.dates == .dayFirst ? "the day first" : "the month first") : "")
+                showsDateOrder ? (parsed.dateOrder == .dayFirst ? "the day first" : "the month first") : "")
         }
         add("  its time", columns.timeOfDay)
         add("  its zone", columns.zone)
@@ -121,8 +122,8 @@ extension Importer {
         table.columns.indices.filter { column in
             let profile = table.profiles[column]
             let name = table.columns[column]
-            guard !name.text.isEmpty, profile.filled > 0, !columns.used.contains(column), column != columns.paid,
-                column != columns.owed, profile.nonzero > 0 || !profile.isAmount
+            guard !name.text.isEmpty, profile.filledRows > 0, !columns.used.contains(column), column != columns.paid,
+                column != columns.owed, profile.nonzeroRows > 0 || !profile.isAmount
             else { return false }
             // The column has the date of a refund. List it if no other column describes the refund.
             if name.has(.returned) && profile.isTime {
@@ -131,11 +132,12 @@ extension Importer {
             if name.has(.status) && !name.hasAny([.shipping, .otherParty, .incidental, .customer, .item, .tax])
                 && !profile.isAmount
             {
-                return (2...20).contains(profile.values.count) && columns.statuses.isEmpty && columns.isPaid == nil
+                return (2...20).contains(profile.valueCounts.count) && columns.statuses.isEmpty && columns.isPaid == nil
             }
             if isAlternativeAmount(column, table, columns) { return true }
             guard name.concepts.isEmpty else { return false }
-            return profile.isAmount || (2...6).contains(profile.values.count) && profile.filled > profile.values.count
+            return profile.isAmount
+                || (2...6).contains(profile.valueCounts.count) && profile.filledRows > profile.valueCounts.count
         }
     }
 
@@ -143,11 +145,11 @@ extension Importer {
     /// ones.
     private func alternatives(_ table: Table, _ columns: Columns) -> [(column: Int, reason: String)] {
         let others: ColumnName.Concepts = [
-            .laterEvent, .future, .paid, .otherParty, .incidental, .status, .item, .phone, .email, .tax,
+            .laterEvent, .dueOrBirthDate, .paid, .otherParty, .incidental, .status, .item, .phone, .email, .tax,
         ]
         return table.columns.indices.compactMap { column in
             let (name, profile) = (table.columns[column], table.profiles[column])
-            guard !columns.used.contains(column), profile.filled * 2 > profile.rows, !name.hasAny(others) else {
+            guard !columns.used.contains(column), profile.filledRows * 2 > profile.rows, !name.hasAny(others) else {
                 return nil
             }
             if profile.isTime {
@@ -156,7 +158,7 @@ extension Importer {
                 }
                 return differs ? (column, "differs from the order date: choose it with --time") : nil
             }
-            let hasMoreCustomers = profile.values.count > table.profiles[columns.customers[0]].values.count
+            let hasMoreCustomers = profile.valueCounts.count > table.profiles[columns.customers[0]].valueCounts.count
             return name.has(.customer) && name.hasAny([.number, .name]) && hasMoreCustomers
                 ? (column, "it tells more customers apart: choose it with --buyer") : nil
         }
@@ -165,9 +167,10 @@ extension Importer {
     /// Returns whether the column could also be the amount, and differs from the chosen amount column.
     private func isAlternativeAmount(_ column: Int, _ table: Table, _ columns: Columns) -> Bool {
         let others: ColumnName.Concepts = [
-            .part, .shipping, .tax, .discount, .returned, .quantity, .converted, .lifetime, .unit, .item, .status,
+            .otherAmount, .shipping, .tax, .discount, .returned, .quantity, .converted, .lifetime, .unit, .item,
+            .status,
             .laterEvent,
-            .zone, .future, .net, .price, .number, .customer,
+            .zone, .dueOrBirthDate, .net, .price, .number, .customer,
         ]
         guard case .column(let amount) = columns.amount, table.profiles[column].isAmount else { return false }
         let name = table.columns[column]
@@ -179,17 +182,17 @@ extension Importer {
 
     private var skippedTablesSection: String {
         var text = ""
-        for other in skippedTables {
-            if case .returns = other.kind {
+        for skipped in skippedTables {
+            if case .returns = skipped.kind {
                 text +=
-                    "\(other.table.name): no amounts. \(other.matchCount) orders that it lists were returned in full\n"
+                    "\(skipped.table.name): no amounts. \(skipped.matchCount) orders that it lists were returned in full\n"
                 continue
             }
-            let contents = other.kind == .customers ? "one row for each customer, and no orders" : "no orders"
-            text += "\(other.table.name): \(contents). It is left out\n"
-            if other.matchCount == 0 { continue }
+            let contents = skipped.kind == .customers ? "one row for each customer, and no orders" : "no orders"
+            text += "\(skipped.table.name): \(contents). It is left out\n"
+            if skipped.matchCount == 0 { continue }
             text +=
-                "  It has the numbers of \(other.matchCount) customers whom the orders identify differently: --customers \(other.path.shellQuoted) identifies them by number\n"
+                "  It has the numbers of \(skipped.matchCount) customers whom the orders identify differently: --customers \(skipped.path.shellQuoted) identifies them by number\n"
         }
         return text.isEmpty ? "" : "\(text)\n"
     }
@@ -242,14 +245,15 @@ extension Importer {
     /// The maximum number of row numbers that are listed for each reason.
     private static let maxListedRows = 20
 
-    private var leftOutSection: String {
+    private var excludedRowsSection: String {
         var text = ""
-        for (parsed, excluded) in zip(tables, settlement.leftOut) {
+        for (parsed, excluded) in zip(tables, settlement.excludedRows) {
             for reason in ExclusionReason.allCases {
                 let rows = excluded.filter { $0.reason == reason }.map(\.row)
                 if rows.isEmpty { continue }
                 let hint =
-                    reason == .nobody && !choices.isNamedOnce ? "    If it is the customer above: --named-once\n" : ""
+                    reason == .noCustomer && !choices.inheritsCustomerFromAbove
+                    ? "    If it is the customer above: --named-once\n" : ""
                 text += "  \(rows.count) \(reason.rawValue): \(rowList(of: rows, parsed))\n\(hint)"
             }
         }
@@ -258,13 +262,13 @@ extension Importer {
             text +=
                 "  \(duplicates) order\(duplicates > 1 ? "s appear" : " appears") in several tables, and count\(duplicates > 1 ? "" : "s") once\n"
         }
-        if let (kept, other) = ledger.conflicts.first.map({ (ledger.orders[$0.kept], ledger.orders[$0.other]) }) {
+        if let (kept, replaced) = ledger.conflicts.first.map({ (ledger.orders[$0.kept], ledger.orders[$0.other]) }) {
             let exponent = ledger.currencies[max(0, Int(kept.currency))].exponent
             func sum(_ order: Order) -> String {
                 "\(money(order.amount.sum, exponent)) in \(tables[Int(order.table)].table.name)"
             }
             text +=
-                "    \(ledger.conflicts.count) of them with different amounts: '\(kept.id)' counts with \(sum(kept)), and not with \(sum(other))\n"
+                "    \(ledger.conflicts.count) of them with different amounts: '\(kept.id)' counts with \(sum(kept)), and not with \(sum(replaced))\n"
         }
         return text.isEmpty ? "" : "Left out\n\(text)"
     }
@@ -296,7 +300,7 @@ extension Importer {
         }
         let parsed = tables[Int(order.table)]
         let status = parsed.columns.statuses.first { !parsed.columns.deliveryStatuses.contains($0) }
-        let words = status.map { Array(parsed.table.profiles[$0].values.keys) } ?? []
+        let words = status.map { Array(parsed.table.profiles[$0].valueCounts.keys) } ?? []
         let sales = words.filter { [.sale, .partlyReturned].contains(StatusWords.meaning($0)) }.sorted()
         return
             "\(settlement.partlyReturned.count) orders were partly refunded by an unknown amount, as in row \(order.row) of \(parsed.table.name). "

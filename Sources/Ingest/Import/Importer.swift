@@ -36,7 +36,7 @@ struct SkippedTable {
 struct ParsedTable {
     var table: Table
     var columns: Columns
-    var leftOut: [(reason: ExclusionReason, row: Int)]
+    var excludedRows: [(reason: ExclusionReason, row: Int)]
     var rows: Int
     /// When the table was exported or, if that is unknown, the latest time in it.
     var exportTime: Int64
@@ -45,7 +45,7 @@ struct ParsedTable {
     var utcOffset: Int64
     var lineTotalRows: Int
     var continuationRows: Int
-    var dates: DateOrder?
+    var dateOrder: DateOrder?
     var reportsRefunds: Bool
     /// Whether the amounts of an order's rows are added up.
     var isSummed = true
@@ -94,9 +94,9 @@ package final class Importer {
         }
         ledger.resolveAliases(tables.map { !$0.table.columns[$0.columns.customers[0]].has(.number) })
         ledger.resolveDuplicates(tables.map(\.exportTime), layouts)
-        for (index, other) in skippedTables.enumerated() {
-            if case .returns(let key) = other.kind {
-                skippedTables[index].matchCount = try ledger.markReturned(namedIn: other.table, key: key)
+        for (index, skipped) in skippedTables.enumerated() {
+            if case .returns(let key) = skipped.kind {
+                skippedTables[index].matchCount = try ledger.markReturned(namedIn: skipped.table, key: key)
             }
         }
         let sums = Settlement.sumsRows(ledger, tables)
@@ -146,7 +146,7 @@ package final class Importer {
                 .sorted()
                 .joined(separator: " and ")
         }
-        if settlement.leftOut.joined().contains(where: { [.noAmount, .orphan].contains($0.reason) }) {
+        if settlement.excludedRows.joined().contains(where: { [.noAmount, .orphanRefund].contains($0.reason) }) {
             return
                 ". The amount is taken from \(columnNames { [$0.amounts[0]] }): use --amount to choose another column"
         }
@@ -167,7 +167,7 @@ package final class Importer {
 
     /// Returns the tables that contain orders, with the roles of their columns. Other tables go to `skippedTables`.
     private func open(_ files: [any ImportFile]) throws(Refusal) -> [OpenedTable] {
-        var tables: [(file: Int, table: Table, columns: Columns?, other: SkippedTable?)] = []
+        var tables: [(file: Int, table: Table, columns: Columns?, skipped: SkippedTable?)] = []
         var byFile: [[Table]] = []
         for file in files {
             let found = try TableFinder.tables(of: file)
@@ -185,8 +185,8 @@ package final class Importer {
                 switch try ColumnFinder(table: table, choices: choices).find() {
                 case .orders(let columns): tables.append((index, table, columns, nil))
                 case .none(let kind, let reason):
-                    let other = SkippedTable(table: table, path: file.name, kind: kind, reason: reason)
-                    tables.append((index, table, nil, other))
+                    let skipped = SkippedTable(table: table, path: file.name, kind: kind, reason: reason)
+                    tables.append((index, table, nil, skipped))
                 }
             }
         }
@@ -197,25 +197,25 @@ package final class Importer {
         }
         let hasOrders = tables.contains { $0.columns != nil }
         var all: [OpenedTable] = []
-        for (file, table, columns, other) in tables {
+        for (file, table, columns, skipped) in tables {
             if let columns {
                 all.append(
                     OpenedTable(
                         table: table, columns: columns,
                         evidence: try TableEvidence(table, columns, environment.progress)))
-            } else if let other {
+            } else if let skipped {
                 // A table that may contain unreadable orders is an error, unless another table of the same file has
                 // orders.
                 let fileHasOrders = tables.contains { $0.file == file && $0.columns != nil }
-                guard fileHasOrders || hasOrders && other.kind != .unclear else {
-                    throw Refusal("\(table.name): \(other.reason)")
+                guard fileHasOrders || hasOrders && skipped.kind != .unclear else {
+                    throw Refusal("\(table.name): \(skipped.reason)")
                 }
-                skippedTables.append(other)
+                skippedTables.append(skipped)
             }
         }
         for index in all.indices {
-            for other in all where other.table.hasSameColumns(all[index].table) {
-                all[index].evidence.learn(from: other.evidence)
+            for opened in all where opened.table.hasSameColumns(all[index].table) {
+                all[index].evidence.learn(from: opened.evidence)
             }
         }
         return all
@@ -223,10 +223,10 @@ package final class Importer {
 
     private func read(_ found: OpenedTable) throws(Refusal) {
         let (table, columns, evidence) = (found.table, found.columns, found.evidence)
-        let dates = try evidence.dateOrder(choices)
+        let dateOrder = try evidence.dateOrder(choices)
         let currency = choices.currency ?? currencyInHeader(table, columns) ?? environment.currency
         let decimalSeparators = try evidence.decimalSeparators(choices, hasCents: hasCents(table, columns, currency))
-        let timeParser = TimeParser(table, dates, zone: zone, now: environment.now, zones: environment.zones)
+        let timeParser = TimeParser(table, dateOrder, zone: zone, now: environment.now, zones: environment.zones)
         let moneyParser = MoneyParser(
             ledger, table, column: columns.currency, fallback: currency,
             preferred: [choices.currency, environment.currency].compactMap { $0 })
@@ -237,13 +237,13 @@ package final class Importer {
         try reader.read { environment.progress(table.name, $0) }
         let fileZone = zone ?? ZoneTable(name: "", transitions: [], offsets: [reader.utcOffset])
         let exportTime = exportTime(
-            of: table, reader.latestTime, fileZone, choices.dateOrder ?? dates ?? evidence.dates.order)
+            of: table, reader.latestTime, fileZone, choices.dateOrder ?? dateOrder ?? evidence.dates.order)
         tables.append(
             ParsedTable(
-                table: table, columns: columns, leftOut: reader.leftOut, rows: reader.rowCount,
+                table: table, columns: columns, excludedRows: reader.excludedRows, rows: reader.rowCount,
                 exportTime: exportTime.time, isExportTimeKnown: exportTime.isKnown,
                 utcOffset: fileZone.offset(at: exportTime.time),
-                lineTotalRows: reader.lineTotalRows, continuationRows: reader.continuationRows, dates: dates,
+                lineTotalRows: reader.lineTotalRows, continuationRows: reader.continuationRows, dateOrder: dateOrder,
                 reportsRefunds: evidence.hasReturns || columns.refunded != nil || columns.refundList != nil))
     }
 
@@ -261,8 +261,8 @@ package final class Importer {
     ) -> (time: Int64, isKnown: Bool) {
         if let exported = choices.exportTime { return (exported, true) }
         let candidates = ([table.file] + table.titles).flatMap { ExportTime.times(in: $0, zone, order) }
-        let stated = candidates.filter { $0 >= latestRowTime }.map { min($0, environment.now) }.max()
-        return (max(latestRowTime, stated ?? latestRowTime), stated != nil)
+        let statedTime = candidates.filter { $0 >= latestRowTime }.map { min($0, environment.now) }.max()
+        return (max(latestRowTime, statedTime ?? latestRowTime), statedTime != nil)
     }
 
     /// Returns the currency in the name of the amount column, as in `Total (EUR)`.
@@ -284,13 +284,13 @@ package final class Importer {
     /// thousands separator.
     private func hasCents(_ table: Table, _ columns: Columns, _ currency: String?) -> Bool {
         let codes =
-            columns.currency.map { table.profiles[$0].values.keys.map { $0.uppercased() } }
+            columns.currency.map { table.profiles[$0].valueCounts.keys.map { $0.uppercased() } }
             ?? [currency].compactMap { $0 }
         // A currency symbol next to the amounts also counts, as in 1,200円.
         let symbolCodes = columns.amounts.prefix(1).flatMap { column in
-            table.profiles[column].values.keys.prefix(20).flatMap { text in
-                let sign = text.filter { !$0.isNumber && !" .,-'\u{A0}\u{202F}".contains($0) }
-                return CurrencySymbols.currencies(sign) ?? []
+            table.profiles[column].valueCounts.keys.prefix(20).flatMap { text in
+                let symbol = text.filter { !$0.isNumber && !" .,-'\u{A0}\u{202F}".contains($0) }
+                return CurrencySymbols.currencies(symbol) ?? []
             }
         }
         func haveNoMinorUnits(_ codes: [String]) -> Bool {
@@ -305,7 +305,9 @@ package final class Importer {
         guard choices.columns[.amount] ?? choices.columns[.time] == nil else { return }
         let counted = Set(settlement.orders.lazy.map { Int(self.ledger.orders[Int($0.ledgerIndex)].table) })
         for (index, parsed) in tables.enumerated() where counted.contains(index) {
-            let rows = settlement.leftOut[index].filter { [.orphan, .noAmount, .noTime].contains($0.reason) }
+            let rows = settlement.excludedRows[index].filter {
+                [.orphanRefund, .noAmount, .noTime].contains($0.reason)
+            }
             guard let first = rows.first, rows.count >= 10, rows.count * 2 > parsed.rows else { continue }
             let (amount, time) = (
                 parsed.table.columns[parsed.columns.amounts[0]], parsed.table.columns[parsed.columns.times[0]]

@@ -11,7 +11,7 @@ package final class SchemaRegistry: SchemaSource {
     private static let retryDelay: Int64 = 1_000
     /// How long a "not found" result is cached, in ms. The schema may appear later, for example in a replica of another
     /// registry.
-    private static let unknownMilliseconds: Int64 = 60_000
+    private static let notFoundCacheMilliseconds: Int64 = 60_000
     private static let maxCachedSchemas = 1_000
     private static let maxReferences = 100
 
@@ -24,14 +24,14 @@ package final class SchemaRegistry: SchemaSource {
     private let client: WebClient
     private var schemas: [UInt32: RegisteredSchema] = [:]
     /// For each unknown schema id, the time until which it is not requested again.
-    private var unknown: [UInt32: Int64] = [:]
+    private var notFoundUntil: [UInt32: Int64] = [:]
     /// The responses by path. A schema with references takes several requests, whose responses are kept until it is
     /// complete.
     private var responses: [String: (status: Int, body: ByteBuffer)] = [:]
     private var requestedPath = ""
     private var failure: (message: String, until: Int64)?
     /// True once the server has returned a schema, which proves that the URL is correct.
-    private var isRegistry = false
+    private var hasReturnedSchema = false
 
     /// `clock` returns milliseconds and is used only to measure intervals.
     package init(_ options: RegistryOptions, clock: @escaping () -> Int64) {
@@ -44,17 +44,17 @@ package final class SchemaRegistry: SchemaSource {
 
     package func schema(_ id: UInt32) -> SchemaLookup {
         if let schema = schemas[id] { return .schema(schema) }
-        if let until = unknown[id], clock() < until { return .unknown }
+        if let until = notFoundUntil[id], clock() < until { return .unknown }
         do throws(RequestFailure) {
             guard let lookup = try lookup("/schemas/ids/\(id)") else {
-                if unknown.count >= SchemaRegistry.maxCachedSchemas { unknown.removeAll() }
-                unknown[id] = clock() + SchemaRegistry.unknownMilliseconds
+                if notFoundUntil.count >= SchemaRegistry.maxCachedSchemas { notFoundUntil.removeAll() }
+                notFoundUntil[id] = clock() + SchemaRegistry.notFoundCacheMilliseconds
                 responses.removeAll()
                 return .unknown
             }
             var schema = lookup.schema
             var seen: Set<RegistryResponse.Reference> = []
-            try collect(lookup.references, &seen, &schema.references)
+            try fetchReferences(lookup.references, &seen, &schema.references)
             if schemas.count >= SchemaRegistry.maxCachedSchemas { schemas.removeAll() }
             schemas[id] = schema
             responses.removeAll()
@@ -64,7 +64,7 @@ package final class SchemaRegistry: SchemaSource {
 
     /// Fetches referenced schemas recursively, dependencies first. A missing one is skipped, because the schema parser
     /// reports what is missing.
-    private func collect(
+    private func fetchReferences(
         _ references: [RegistryResponse.Reference], _ seen: inout Set<RegistryResponse.Reference>,
         _ texts: inout [String]
     ) throws(RequestFailure) {
@@ -72,7 +72,7 @@ package final class SchemaRegistry: SchemaSource {
         where seen.count < SchemaRegistry.maxReferences && seen.insert(reference).inserted {
             let path = "/subjects/\(SchemaRegistry.escaped(reference.subject))/versions/\(reference.version)"
             guard let lookup = try lookup(path) else { continue }
-            try collect(lookup.references, &seen, &texts)
+            try fetchReferences(lookup.references, &seen, &texts)
             texts.append(lookup.schema.text)
         }
     }
@@ -96,12 +96,12 @@ package final class SchemaRegistry: SchemaSource {
             guard let lookup = RegistryResponse(response.body.bytes) else {
                 throw recordFailure("the response is not a schema: is this the URL of a registry?")
             }
-            isRegistry = true
+            hasReturnedSchema = true
             return lookup
         case 404:
             // A wrong URL also returns 404, and would cause every record to be rejected. A real registry says in the
             // body what is missing, and a file server that stands in for one at least has the directory.
-            if !isRegistry && !RegistryResponse.isNotFoundError(response.body.bytes) {
+            if !hasReturnedSchema && !RegistryResponse.isNotFoundError(response.body.bytes) {
                 guard try self.response("/schemas/ids/").status != 404 else {
                     throw recordFailure("there is no registry at this URL (Apicurio's ends with /apis/ccompat/v7)")
                 }

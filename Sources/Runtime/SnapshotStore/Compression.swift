@@ -35,12 +35,12 @@ final class Compressor {
             buffer = .allocate(byteCount: headerBytes + bound, alignment: 16)
         }
         let target = UnsafeMutableRawBufferPointer(rebasing: buffer[headerBytes...])
-        let stored = ZSTD_compressCCtx(
+        let compressedBytes = ZSTD_compressCCtx(
             context, target.baseAddress, target.count, content.baseAddress, content.count, Compressor.level)
-        guard ZSTD_isError(stored) == 0 else { return nil }
-        buffer.storeBytes(of: UInt32(stored).littleEndian, toByteOffset: 16, as: UInt32.self)
+        guard ZSTD_isError(compressedBytes) == 0 else { return nil }
+        buffer.storeBytes(of: UInt32(compressedBytes).littleEndian, toByteOffset: 16, as: UInt32.self)
         buffer.storeBytes(of: UInt32(content.count).littleEndian, toByteOffset: 20, as: UInt32.self)
-        let bytes = UnsafeRawBufferPointer(rebasing: buffer[..<(headerBytes + stored)])
+        let bytes = UnsafeRawBufferPointer(rebasing: buffer[..<(headerBytes + compressedBytes)])
         let digest = SnapshotFormat.chunkDigest(bytes, index: index)
         buffer.storeBytes(of: digest.high.littleEndian, toByteOffset: 0, as: UInt64.self)
         buffer.storeBytes(of: digest.low.littleEndian, toByteOffset: 8, as: UInt64.self)
@@ -60,15 +60,15 @@ final class Decompressor {
 
     deinit { ZSTD_freeDCtx(context) }
 
-    /// Replaces `content` with the decompressed bytes. Returns false unless `stored` decompresses to exactly `length`
-    /// bytes.
-    func decompress(_ stored: UnsafeRawBufferPointer, length: Int, into content: ByteBuffer) -> Bool {
+    /// Replaces `content` with the decompressed bytes. Returns false unless `compressed` decompresses to exactly
+    /// `length` bytes.
+    func decompress(_ compressed: UnsafeRawBufferPointer, length: Int, into content: ByteBuffer) -> Bool {
         precondition(length <= Limits.snapshotChunkBytes, "the caller must limit the chunk length")
         content.removeAll()
         // Check before allocating, because a corrupt file may claim any length.
-        guard ZSTD_getFrameContentSize(stored.baseAddress, stored.count) == UInt64(length) else { return false }
+        guard ZSTD_getFrameContentSize(compressed.baseAddress, compressed.count) == UInt64(length) else { return false }
         let decompressed = ZSTD_decompressDCtx(
-            context, content.extend(length), length, stored.baseAddress, stored.count)
+            context, content.extend(length), length, compressed.baseAddress, compressed.count)
         return ZSTD_isError(decompressed) == 0 && decompressed == length
     }
 }

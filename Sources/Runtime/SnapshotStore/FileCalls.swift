@@ -105,7 +105,7 @@ extension SnapshotFailure {
 /// Owns a file descriptor, and closes it when the last reference goes away.
 final class Descriptor: @unchecked Sendable {
     // Never changes. Keep a reference to this object for as long as the descriptor is in use.
-    let number: Int32
+    let rawValue: Int32
     private let close: @Sendable (Int32) -> Void
     private let readStatus: @Sendable (Int32) -> FileStatus?
 
@@ -122,13 +122,13 @@ final class Descriptor: @unchecked Sendable {
 
     private init?(opened: Int32, _ calls: FileCalls) {
         if opened < 0 { return nil }
-        number = opened
+        rawValue = opened
         close = calls.close
         readStatus = calls.status
     }
 
-    deinit { close(number) }
+    deinit { close(rawValue) }
 
     /// The file's status, or nil with errno set.
-    var status: FileStatus? { readStatus(number) }
+    var status: FileStatus? { readStatus(rawValue) }
 }

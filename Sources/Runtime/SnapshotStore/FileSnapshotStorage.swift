@@ -45,8 +45,8 @@ package final class FileSnapshotStorage: SnapshotStorage {
         var usable: [SnapshotIdentity] = []
         var damaged: [SnapshotFailure] = []
         do throws(SnapshotFailure) {
-            for (_, content) in try examine(group, shard) {
-                switch content {
+            for (_, verification) in try listAndVerify(group, shard) {
+                switch verification {
                 case .success(let identity): usable.append(identity)
                 case .failure(let failure): damaged.append(failure)
                 }
@@ -56,15 +56,15 @@ package final class FileSnapshotStorage: SnapshotStorage {
     }
 
     /// Returns every snapshot of a shard, newest batch first, with the result of verifying its header and footer.
-    private func examine(_ group: String, _ shard: Int32) throws(SnapshotFailure)
-        -> [(name: SnapshotName, content: Result<SnapshotIdentity, SnapshotFailure>)]
+    private func listAndVerify(_ group: String, _ shard: Int32) throws(SnapshotFailure)
+        -> [(name: SnapshotName, verification: Result<SnapshotIdentity, SnapshotFailure>)]
     {
         let groupPrefix = SnapshotName.prefix(ofGroup: group)
         let names = try folder.names().compactMap { SnapshotName($0) }.filter {
             $0.group == groupPrefix && $0.shard == shard
         }
         let newestFirst = names.sorted { $0.batch == $1.batch ? $0.text < $1.text : $0.batch > $1.batch }
-        var found: [(name: SnapshotName, content: Result<SnapshotIdentity, SnapshotFailure>)] = []
+        var found: [(name: SnapshotName, verification: Result<SnapshotIdentity, SnapshotFailure>)] = []
         for name in newestFirst {
             do throws(SnapshotFailure) {
                 // The shard's owner may have pruned the file since it was listed.
@@ -101,24 +101,24 @@ package final class FileSnapshotStorage: SnapshotStorage {
         group: String, shard: Int32, keep: Int, isCurrent: (SnapshotIdentity) -> Bool
     ) -> UInt64? {
         precondition(keep > 0, "one snapshot is always kept")
-        let found: [(name: SnapshotName, content: Result<SnapshotIdentity, SnapshotFailure>)]
+        let found: [(name: SnapshotName, verification: Result<SnapshotIdentity, SnapshotFailure>)]
         // If the folder cannot be listed, nothing is removed and the journal is not trimmed. The folder must also be
         // synced first. Otherwise a power failure could undo the rename of a new snapshot after the older snapshots and
         // journal records had been deleted.
         do throws(SnapshotFailure) {
-            found = try examine(group, shard)
+            found = try listAndVerify(group, shard)
             try folder.sync()
         } catch { return nil }
         let current = found.filter { entry in
-            guard case .success(let identity) = entry.content else { return false }
+            guard case .success(let identity) = entry.verification else { return false }
             return isCurrent(identity)
         }
         let kept = current.prefix(keep)
         guard kept.count == keep, let oldest = kept.last?.name.batch else { return nil }
         var oldestRemaining = oldest
-        for (name, content) in found where name.batch < oldest {
+        for (name, verification) in found where name.batch < oldest {
             let isRemovable: Bool
-            switch content {
+            switch verification {
             case .success: isRemovable = true
             // Newer snapshots are kept, so an old corrupt one can be deleted.
             case .failure(.damaged): isRemovable = true
@@ -149,10 +149,10 @@ package final class FileSnapshotStorage: SnapshotStorage {
         guard let file = Descriptor(path, O_WRONLY | O_CREAT | O_TRUNC, mode: 0o600, folder.calls) else {
             throw .failed("cannot be created", path)
         }
-        let content = ByteBuffer(capacity: bytes.count)
-        content.append(contentsOf: bytes)
-        try folder.calls.writeAll(file.number, content.bytes, of: path)
-        try folder.calls.syncToDisk(file.number, of: path)
+        let buffer = ByteBuffer(capacity: bytes.count)
+        buffer.append(contentsOf: bytes)
+        try folder.calls.writeAll(file.rawValue, buffer.bytes, of: path)
+        try folder.calls.syncToDisk(file.rawValue, of: path)
         return path
     }
 }

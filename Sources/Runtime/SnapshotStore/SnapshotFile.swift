@@ -20,7 +20,9 @@ final class SnapshotFile {
         let end = max(start, source.size - SnapshotFormat.footerBytes)
         let buffer = ByteBuffer(capacity: SnapshotFormat.footerBytes)
         try source.read(end, SnapshotFormat.footerBytes, into: buffer)
-        footer = try source.checked { () throws(Corruption) in try SnapshotFooter(buffer.bytes, size: source.size) }
+        footer = try source.reportingCorruption { () throws(Corruption) in
+            try SnapshotFooter(buffer.bytes, size: source.size)
+        }
         content = start..<end
     }
 
@@ -29,7 +31,7 @@ final class SnapshotFile {
     ) {
         let buffer = ByteBuffer(capacity: 4_096)
         try source.read(0, SnapshotFormat.fixedHeaderBytes, into: buffer)
-        let prelude = try source.checked { () throws(Corruption) in
+        let prelude = try source.reportingCorruption { () throws(Corruption) in
             try SnapshotFormat.prelude(
                 UnsafeRawBufferPointer(rebasing: buffer.bytes.prefix(SnapshotFormat.preludeBytes)))
         }
@@ -45,7 +47,8 @@ final class SnapshotFile {
         }
         let headerBytes = SnapshotFormat.fixedHeaderBytes + length + SnapshotFormat.digestBytes
         try source.read(0, headerBytes, into: buffer)
-        let (identity, digest) = try source.checked { () throws(Corruption) in try SnapshotFormat.identity(buffer.bytes)
+        let (identity, digest) = try source.reportingCorruption { () throws(Corruption) in
+            try SnapshotFormat.identity(buffer.bytes)
         }
         return (identity, digest, headerBytes)
     }
@@ -68,7 +71,7 @@ struct ChunkIterator {
     private let source: PositionalReader
     private let footer: SnapshotFooter
     private let end: Int
-    private var at: Int
+    private var offset: Int
     private var index: UInt64 = 0
     private var contentBytes: UInt64 = 0
     private var digest: Digest
@@ -76,7 +79,7 @@ struct ChunkIterator {
     init(_ source: PositionalReader, _ footer: SnapshotFooter, _ content: Range<Int>, _ headerDigest: Digest) {
         self.source = source
         self.footer = footer
-        at = content.lowerBound
+        offset = content.lowerBound
         end = content.upperBound
         digest = headerDigest
     }
@@ -92,30 +95,32 @@ struct ChunkIterator {
     /// Reads the next chunk, including its header, into `chunk` and verifies its digest. After the last chunk, it
     /// checks the totals against the footer and returns nil.
     mutating func next(into chunk: ByteBuffer) throws(SnapshotFailure) -> ChunkInfo? {
-        if at >= end {
+        if offset >= end {
             guard footer.chunks == index, footer.contentBytes == contentBytes, footer.digest == digest else {
                 throw source.damaged("the chunks do not match the footer", at: end)
             }
             return nil
         }
-        let remaining = end - at
-        guard remaining >= SnapshotFormat.chunkHeaderBytes else { throw source.damaged("a chunk is truncated", at: at) }
-        try source.read(at, SnapshotFormat.chunkHeaderBytes, into: chunk)
-        let stored = PositionalReader.length(chunk, at: SnapshotFormat.digestBytes)
-        // Never allocate more than the rest of the file, or more than the largest possible chunk.
-        guard stored <= min(remaining - SnapshotFormat.chunkHeaderBytes, Compressor.maxCompressedBytes) else {
-            throw source.damaged("the length of a chunk is out of range", at: at)
+        let remaining = end - offset
+        guard remaining >= SnapshotFormat.chunkHeaderBytes else {
+            throw source.damaged("a chunk is truncated", at: offset)
         }
-        try source.read(at, SnapshotFormat.chunkHeaderBytes + stored, into: chunk)
+        try source.read(offset, SnapshotFormat.chunkHeaderBytes, into: chunk)
+        let compressedBytes = PositionalReader.length(chunk, at: SnapshotFormat.digestBytes)
+        // Never allocate more than the rest of the file, or more than the largest possible chunk.
+        guard compressedBytes <= min(remaining - SnapshotFormat.chunkHeaderBytes, Compressor.maxCompressedBytes) else {
+            throw source.damaged("the length of a chunk is out of range", at: offset)
+        }
+        try source.read(offset, SnapshotFormat.chunkHeaderBytes + compressedBytes, into: chunk)
         let expected = Digest(high: PositionalReader.number(chunk, at: 0), low: PositionalReader.number(chunk, at: 8))
         guard expected == SnapshotFormat.chunkDigest(chunk.bytes, index: index) else {
-            throw source.damaged("a chunk does not match its checksum", at: at)
+            throw source.damaged("a chunk does not match its checksum", at: offset)
         }
-        let info = ChunkInfo(offset: at, length: PositionalReader.length(chunk, at: 20))
+        let info = ChunkInfo(offset: offset, length: PositionalReader.length(chunk, at: 20))
         digest = SnapshotFormat.chain(digest, expected)
         contentBytes += UInt64(info.length)
         index += 1
-        at += chunk.count
+        offset += chunk.count
         return info
     }
 
@@ -123,9 +128,9 @@ struct ChunkIterator {
     func decompress(
         _ chunk: ByteBuffer, _ info: ChunkInfo, with decompressor: Decompressor, into content: ByteBuffer
     ) throws(SnapshotFailure) {
-        let stored = UnsafeRawBufferPointer(rebasing: chunk.bytes.dropFirst(SnapshotFormat.chunkHeaderBytes))
+        let compressed = UnsafeRawBufferPointer(rebasing: chunk.bytes.dropFirst(SnapshotFormat.chunkHeaderBytes))
         guard info.length <= Limits.snapshotChunkBytes,
-            decompressor.decompress(stored, length: info.length, into: content)
+            decompressor.decompress(compressed, length: info.length, into: content)
         else { throw source.damaged("a chunk cannot be decompressed", at: info.offset) }
     }
 }
@@ -149,7 +154,7 @@ final class PositionalReader {
         self.descriptor = descriptor
         self.calls = calls
         size = status.size
-        calls.advise(descriptor.number, POSIX_FADV_SEQUENTIAL)
+        calls.advise(descriptor.rawValue, POSIX_FADV_SEQUENTIAL)
     }
 
     /// Replaces the contents of `buffer` with exactly `length` bytes from `offset`.
@@ -159,7 +164,7 @@ final class PositionalReader {
         while buffer.count < length {
             let done = buffer.count
             let count = buffer.appendBytes(atMost: length - done) {
-                calls.pread(descriptor.number, $0, length - done, offset + done)
+                calls.pread(descriptor.rawValue, $0, length - done, offset + done)
             }
             if count == 0 { throw damaged("the file is truncated", at: offset + done) }
             if count < 0 && errno != EINTR { throw .failed("cannot be read", path) }
@@ -178,7 +183,7 @@ final class PositionalReader {
         .damaged(file: path, reason: "\(reason) (byte \(offset) of \(size))")
     }
 
-    func checked<Result>(_ body: () throws(Corruption) -> Result) throws(SnapshotFailure) -> Result {
+    func reportingCorruption<Result>(_ body: () throws(Corruption) -> Result) throws(SnapshotFailure) -> Result {
         do throws(Corruption) { return try body() } catch { throw damaged(error.reason, at: error.offset) }
     }
 }

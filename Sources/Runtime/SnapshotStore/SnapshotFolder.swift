@@ -15,7 +15,7 @@ final class SnapshotFolder: @unchecked Sendable {
 
     private let lock = ConditionLock()
     private var activeWriters = 0
-    private var number: UInt64 = 0
+    private var lastTemporaryNumber: UInt64 = 0
 
     init(_ path: String, instance: String, writer: String, calls: FileCalls, executors: any ExecutorFactory)
         throws(SnapshotFailure)
@@ -71,7 +71,7 @@ final class SnapshotFolder: @unchecked Sendable {
         guard let folder = Descriptor(folder: path, calls) else {
             throw .failed("the folder cannot be opened", path)
         }
-        try calls.syncToDisk(folder.number, of: path)
+        try calls.syncToDisk(folder.rawValue, of: path)
     }
 
     /// Syncs the folder's entries to disk.
@@ -97,15 +97,15 @@ final class SnapshotFolder: @unchecked Sendable {
             }
             // Some shared file systems do not support locks, which is not an error. Without locks, each instance
             // removes only its own files after a crash.
-            if calls.lock(file.number) != 0 && errno == EWOULDBLOCK { continue }
+            if calls.lock(file.rawValue) != 0 && errno == EWOULDBLOCK { continue }
             return (name, file)
         }
     }
 
     private func nextNumber() -> UInt64 {
         lock.withLock {
-            number += 1
-            return number
+            lastTemporaryNumber += 1
+            return lastTemporaryNumber
         }
     }
 
@@ -122,7 +122,7 @@ final class SnapshotFolder: @unchecked Sendable {
             else { continue }
             let isOld = now - status.modified > Limits.snapshotAbandonedSeconds
             guard other.owner == name.owner || isOld else { continue }
-            if calls.lock(opened.number) != 0 && (errno == EWOULDBLOCK || other.owner != name.owner) {
+            if calls.lock(opened.rawValue) != 0 && (errno == EWOULDBLOCK || other.owner != name.owner) {
                 continue
             }
             _ = calls.unlink(self.file(text))

@@ -78,11 +78,11 @@ enum SnapshotFormat {
     /// Verifies and decodes a complete header. The caller has already checked its prelude.
     static func identity(_ header: UnsafeRawBufferPointer) throws(Corruption) -> (SnapshotIdentity, digest: Digest) {
         do throws(ByteReader.Damaged) {
-            let covered = UnsafeRawBufferPointer(rebasing: header.dropLast(digestBytes))
+            let digestedBytes = UnsafeRawBufferPointer(rebasing: header.dropLast(digestBytes))
             var digestReader = ByteReader(UnsafeRawBufferPointer(rebasing: header.suffix(digestBytes)))
             let digest = try digestReader.readDigest()
-            guard digest == Digest(of: covered) else { throw ByteReader.Damaged(offset: 0) }
-            var reader = ByteReader(covered)
+            guard digest == Digest(of: digestedBytes) else { throw ByteReader.Damaged(offset: 0) }
+            var reader = ByteReader(digestedBytes)
             _ = try reader.readBytes(fixedHeaderBytes)
             let batch: UInt64 = try reader.read()
             let chain = try reader.readDigest()
@@ -155,8 +155,9 @@ struct SnapshotFooter: Equatable {
             fileBytes = try reader.read()
             contentBytes = try reader.read()
             digest = try reader.readDigest()
-            let covered = Digest(of: UnsafeRawBufferPointer(rebasing: bytes.prefix(reader.offset)))
-            guard magic == SnapshotFormat.footerMagic, try reader.readDigest() == covered, fileBytes == UInt64(size)
+            let expectedDigest = Digest(of: UnsafeRawBufferPointer(rebasing: bytes.prefix(reader.offset)))
+            guard magic == SnapshotFormat.footerMagic, try reader.readDigest() == expectedDigest,
+                fileBytes == UInt64(size)
             else {
                 throw ByteReader.Damaged(offset: 0)
             }

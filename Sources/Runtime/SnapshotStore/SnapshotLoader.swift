@@ -14,7 +14,7 @@ final class SnapshotLoader: @unchecked Sendable {
 
     // The executor owns these until it has stopped, and the calling thread owns them afterwards.
     private var chunks: ChunkIterator?
-    private let stored = ByteBuffer(capacity: 1 << 16)
+    private let compressed = ByteBuffer(capacity: 1 << 16)
     private let decompressor: Decompressor
 
     private let lock = ConditionLock()
@@ -113,8 +113,8 @@ final class SnapshotLoader: @unchecked Sendable {
 
     /// Returns nil after the last chunk.
     private func decompressNext(into content: ByteBuffer) throws(SnapshotFailure) -> ByteBuffer? {
-        guard let info = try chunks?.next(into: stored) else { return nil }
-        try chunks?.decompress(stored, info, with: decompressor, into: content)
+        guard let info = try chunks?.next(into: compressed) else { return nil }
+        try chunks?.decompress(compressed, info, with: decompressor, into: content)
         return content
     }
 }

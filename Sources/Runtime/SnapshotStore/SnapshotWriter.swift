@@ -28,9 +28,9 @@ final class SnapshotWriter: @unchecked Sendable {
     private let lock = ConditionLock()
     private var queue: [ByteBuffer] = []
     private var pendingBytes = 0
-    private var completeBytes = 0
-    private var requested = Stage.writing
-    private var reached = Stage.writing
+    private var finalFileBytes = 0
+    private var requestedStage = Stage.writing
+    private var reachedStage = Stage.writing
     private var hasBegun = false
     private var isDropped = false
     private var firstFailure: SnapshotFailure?
@@ -60,15 +60,15 @@ final class SnapshotWriter: @unchecked Sendable {
     var pending: Int { lock.withLock { pendingBytes } }
 
     /// The size of the file, or 0 until it is complete.
-    var fileBytes: Int { lock.withLock { completeBytes } }
+    var fileBytes: Int { lock.withLock { finalFileBytes } }
 
     var failure: SnapshotFailure? { lock.withLock { firstFailure } }
 
-    func hasReached(_ stage: Stage) -> Bool { lock.withLock { reached >= stage } }
+    func hasReached(_ stage: Stage) -> Bool { lock.withLock { reachedStage >= stage } }
 
     func write(_ chunk: ByteBuffer) {
         lock.withLock {
-            precondition(requested == .writing, "cannot write a chunk after finish")
+            precondition(requestedStage == .writing, "cannot write a chunk after finish")
             if isDropped || firstFailure != nil { return }
             queue.append(chunk)
             pendingBytes += chunk.count
@@ -85,7 +85,7 @@ final class SnapshotWriter: @unchecked Sendable {
 
     private func request(_ stage: Stage) {
         lock.withLock {
-            requested = max(requested, stage)
+            requestedStage = max(requestedStage, stage)
             scheduleWork()
         }
     }
@@ -93,7 +93,7 @@ final class SnapshotWriter: @unchecked Sendable {
     func drop() {
         lock.withLock {
             // Publishing means that the snapshot's batch is committed, so the file is kept.
-            if requested == .published { return }
+            if requestedStage == .published { return }
             isDropped = true
             discardQueue()
             scheduleWork()
@@ -104,7 +104,9 @@ final class SnapshotWriter: @unchecked Sendable {
     func waitUntilDone() {
         lock.withLock {
             // A dropped or published snapshot is done only when the executor has closed the file.
-            while !hasEnded && (isBusy || isDropped || requested == .published || !queue.isEmpty || reached < requested)
+            while !hasEnded
+                && (isBusy || isDropped || requestedStage == .published || !queue.isEmpty
+                    || reachedStage < requestedStage)
             {
                 lock.wait()
             }
@@ -121,7 +123,7 @@ final class SnapshotWriter: @unchecked Sendable {
                 case .write(let chunks): try write(chunks)
                 case .complete:
                     try output.complete()
-                    lock.withLock { completeBytes = output.fileBytes }
+                    lock.withLock { finalFileBytes = output.fileBytes }
                     reach(.durable)
                 case .publish:
                     try output.publish()
@@ -138,7 +140,7 @@ final class SnapshotWriter: @unchecked Sendable {
     /// Returns the next step, or nil if there is nothing to do for now.
     private func nextStep() -> Step? {
         lock.withLock {
-            if isDropped || reached == .published { return .end }
+            if isDropped || reachedStage == .published { return .end }
             if !hasBegun {
                 hasBegun = true
                 return .begin
@@ -147,7 +149,7 @@ final class SnapshotWriter: @unchecked Sendable {
                 defer { queue = [] }
                 return .write(queue)
             }
-            if requested > reached { return reached == .writing ? .complete : .publish }
+            if requestedStage > reachedStage { return reachedStage == .writing ? .complete : .publish }
             isBusy = false
             lock.broadcast()
             return nil
@@ -173,7 +175,7 @@ final class SnapshotWriter: @unchecked Sendable {
         }
     }
 
-    private func reach(_ stage: Stage) { lock.withLock { reached = stage } }
+    private func reach(_ stage: Stage) { lock.withLock { reachedStage = stage } }
 
     private func fail(_ failure: SnapshotFailure) {
         lock.withLock {
@@ -226,19 +228,19 @@ private final class SnapshotOutput: @unchecked Sendable {
         file = created.file
     }
 
-    private var opened: Descriptor {
+    private var openFile: Descriptor {
         guard let file else { preconditionFailure("the file is closed") }
         return file
     }
 
     func begin() throws(SnapshotFailure) {
-        try folder.removeAbandoned(besides: name, opened)
+        try folder.removeAbandoned(besides: name, openFile)
         try append(header.bytes)
         digest = Digest(of: UnsafeRawBufferPointer(rebasing: header.bytes.dropLast(SnapshotFormat.digestBytes)))
     }
 
     private func append(_ bytes: UnsafeRawBufferPointer) throws(SnapshotFailure) {
-        try folder.calls.writeAll(opened.number, bytes, of: path)
+        try folder.calls.writeAll(openFile.rawValue, bytes, of: path)
         fileBytes += bytes.count
     }
 
@@ -262,9 +264,9 @@ private final class SnapshotOutput: @unchecked Sendable {
         let footer = SnapshotFooter(chunks: chunks, fileBytes: total, contentBytes: contentBytes, digest: digest)
             .encoded
         try append(footer.bytes)
-        try folder.calls.syncToDisk(opened.number, of: path)
+        try folder.calls.syncToDisk(openFile.rawValue, of: path)
         // Ask the kernel to drop the cached pages, so that the verification reads from the disk.
-        folder.calls.advise(opened.number, POSIX_FADV_DONTNEED)
+        folder.calls.advise(openFile.rawValue, POSIX_FADV_DONTNEED)
         guard let written = try SnapshotFile(path, folder.calls), written.identity == identity else {
             throw .io(file: path, reason: "was removed or replaced after it was written")
         }

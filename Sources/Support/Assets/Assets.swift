@@ -1,4 +1,5 @@
-// Gives access to the embedded files: the cockpit's page, its OpenAPI description, the ready formats and the presets.
+// Gives access to the embedded files: the cockpit's page, its OpenAPI description, the presets, and the built-in
+// mappings for known shop systems ("ready formats").
 import CAssets
 
 package enum Assets {

@@ -43,7 +43,7 @@ package struct LogEntry: Sendable {
     private var outputFields: [(name: String, value: String)] {
         var result: [(name: String, value: String)] = [(name: "code", value: code.rawValue)]
         for field in fields {
-            let key = LogEntry.name(field.name)
+            let key = LogEntry.sanitisedName(field.name)
             result.append((name: key == "code" ? "field_code" : key, value: field.value))
         }
         return result
@@ -82,7 +82,7 @@ package struct LogEntry: Sendable {
     }
 
     /// Sanitises a field name. Names come from the program, but a mistake there must not forge a field either.
-    private static func name(_ name: String) -> String {
+    private static func sanitisedName(_ name: String) -> String {
         let allowed = name.unicodeScalars.prefix(48).map { scalar -> Character in
             let isPlain = scalar.isASCII && (scalar.properties.isAlphabetic || scalar.properties.numericType != nil)
             return isPlain || scalar == "." || scalar == "-" || scalar == "_" ? Character(scalar) : "_"

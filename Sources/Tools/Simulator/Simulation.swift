@@ -25,8 +25,10 @@ public enum Simulation {
     /// Makes the allocator keep freed memory for the next run. Call this before running many seeds.
     public static func keepMemory() { rfmd_keep_memory() }
 
-    /// Runs a seed, and passes each line of the trace to `show`.
-    public static func run(_ seed: UInt64, mutation: Mutation? = nil, show: ((String) -> Void)? = nil) -> Outcome {
+    /// Runs a seed, and passes each line of the trace to `printTraceLine`.
+    public static func run(_ seed: UInt64, mutation: Mutation? = nil, printTraceLine: ((String) -> Void)? = nil)
+        -> Outcome
+    {
         var options = Options(seed: seed)
         if mutation?.needsIntake ?? SourceOptions.isEnabled(seed) {
             options.topics[options.topics.count - 1] = World.outputs.events
@@ -35,7 +37,7 @@ public enum Simulation {
         }
         options.hasFits = mutation?.needsFits ?? FitPublisher.isEnabled(seed)
         mutation?.bias(&options)
-        let world = World(options, mutation: mutation, show: show)
+        let world = World(options, mutation: mutation, printTraceLine: printTraceLine)
         world.trace.record(world.scheduler.now, "seed \(seed): \(world.options)")
         if options.hasIntake { world.trace.record(world.scheduler.now, "the intake reads \(world.sourceOptions)") }
         let run = Run(world, hasCockpit: mutation?.needsFollower ?? SimulatedCockpit.isEnabled(seed))

@@ -15,7 +15,7 @@ enum SeedRun {
 
     // MARK: Child process
 
-    static func runPart(_ options: SimulateOptions) -> Int32 {
+    static func runAsChildProcess(_ options: SimulateOptions) -> Int32 {
         var failed = 0
         var statistics = Statistics()
         for seed in options.first..<options.first + options.count {

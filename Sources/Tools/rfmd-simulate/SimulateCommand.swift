@@ -13,7 +13,7 @@ struct SimulateOptions {
     /// The number of child processes that run seeds in parallel.
     var jobs = max(1, Int(sysconf(Int32(_SC_NPROCESSORS_ONLN))))
     /// True if this is one of those child processes.
-    var isPart = false
+    var isChildProcess = false
 }
 
 enum SimulateCommand {
@@ -31,7 +31,7 @@ enum SimulateCommand {
             switch option {
             case "--digest": options.showsOnlyDigest = true
             case "--mutations": options.findsMutations = true
-            case "--part": options.isPart = true
+            case "--part": options.isChildProcess = true
             default:
                 guard let value = rest.popFirst(), set(option, value, &options) else { return usageError(option) }
             }
@@ -39,7 +39,7 @@ enum SimulateCommand {
         TrapHandler.install()
         if let singleSeed = options.singleSeed { return runOne(singleSeed, options) }
         if options.findsMutations { return findMutations(options) }
-        return options.isPart ? SeedRun.runPart(options) : SeedRun.runAll(options)
+        return options.isChildProcess ? SeedRun.runAsChildProcess(options) : SeedRun.runAll(options)
     }
 
     private static func set(_ option: String, _ value: String, _ options: inout SimulateOptions) -> Bool {
@@ -64,8 +64,8 @@ enum SimulateCommand {
 
     private static func runOne(_ seed: UInt64, _ options: SimulateOptions) -> Int32 {
         TrapHandler.setCurrentSeed(seed, options.mutation)
-        let show: ((String) -> Void)? = options.showsOnlyDigest ? nil : { print($0) }
-        let outcome = Simulation.run(seed, mutation: options.mutation, show: show)
+        let printTraceLine: ((String) -> Void)? = options.showsOnlyDigest ? nil : { print($0) }
+        let outcome = Simulation.run(seed, mutation: options.mutation, printTraceLine: printTraceLine)
         print("seed \(seed): digest \(outcome.digest), \(outcome.statistics.summary)")
         for violation in outcome.violations { print("seed \(seed): \(violation)") }
         print(outcome.passed ? "1 passed, 0 failed" : "0 passed, 1 failed")

@@ -37,11 +37,11 @@ final class MappingCompiler {
         let shop = (intake.inlineMapping.shop ?? intake.format?.shop)?.value ?? formatName ?? input.topic.value
         var mapping = SourceMapping(topic: input.topic.value, shop: shop, events: events, money: money)
         let layers = [intake.inlineMapping, intake.format].compactMap { $0 }
-        mapping.each = compiler.paths(layers.first { !$0.each.isEmpty }?.each ?? [])
+        mapping.eventPaths = compiler.paths(layers.first { !$0.each.isEmpty }?.each ?? [])
         mapping.namesAreLoose = layers.lazy.compactMap(\.namesAreLoose).first ?? false
-        mapping.tests = (layers.lazy.compactMap(\.testConditions).first ?? []).map(compiler.conditions)
-        mapping.backfills = (layers.lazy.compactMap(\.backfillConditions).first ?? []).map(compiler.conditions)
-        mapping.calendar = calendar
+        mapping.testConditions = (layers.lazy.compactMap(\.testConditions).first ?? []).map(compiler.conditions)
+        mapping.backfillConditions = (layers.lazy.compactMap(\.backfillConditions).first ?? []).map(compiler.conditions)
+        mapping.dateZone = calendar
         compiler.checkMoney(mapping)
         return problems.list.count == problemsBefore ? mapping : nil
     }
@@ -180,17 +180,17 @@ final class MappingCompiler {
 
     private func source(_ written: Written.Source, _ field: Field) -> SourceMapping.Source? {
         var options = SourceMapping.ReadOptions()
-        options.scale = written.unit.flatMap(TimeScale.init(rawValue:))
-        options.infersScale = written.unit == "any"
+        options.timeUnit = written.unit.flatMap(TimeScale.init(rawValue:))
+        options.infersTimeUnit = written.unit == "any"
         let usesInputZone = written.zone?.value == MappingCompiler.inputZoneKeyword
         options.zone = written.unit == "utc" ? .utc : usesInputZone ? zone : written.zone.flatMap(zone) ?? zone
         options.isLocal = written.zone != nil && !usesInputZone
-        options.isLocalUnlessTyped = usesInputZone && zone != nil
+        options.isLocalIfSchemaless = usesInputZone && zone != nil
         options.subtractedMilliseconds = written.earlier ?? 0
         options.decimalScale = written.scale
         options.decimalSeparator = written.decimal?.utf8.first
-        options.isMinor = written.unit == "minor"
-        options.digits = written.digits
+        options.isInMinorUnits = written.unit == "minor"
+        options.currencyExponents = written.digits
         options.isLowercased = written.isLowercased
         options.idSeparator = written.after?.utf8.first
         // A lower-cased customer id is an email address, which identifies the same person in every shop, so it does not
@@ -214,9 +214,9 @@ final class MappingCompiler {
                     writtenPath.location, writtenPath.key,
                     "with 'times', the path must end in a member name, such as /products/*/price")
             }
-            return paths.isEmpty ? nil : .sum(paths, times: times.map { MemberName($0.value.utf8) }, options)
+            return paths.isEmpty ? nil : .sum(paths, quantityMember: times.map { MemberName($0.value.utf8) }, options)
         case .join(let writtenPaths): return .join(paths(writtenPaths))
-        case .owner: return .owner
+        case .owner: return .customerOfOrder
         case .nobody: return .anonymous
         }
     }
@@ -226,7 +226,7 @@ final class MappingCompiler {
     }
 
     private func conditions(_ written: [Written.Condition]) -> [SourceMapping.Condition] {
-        written.map { .init(paths: paths($0.paths), patterns: patterns($0.values), unlike: paths($0.unlike)) }
+        written.map { .init(paths: paths($0.paths), patterns: patterns($0.values), differentFrom: paths($0.unlike)) }
     }
 
     private func paths(_ writtenPaths: [Located<String>]) -> [RecordPath] { writtenPaths.compactMap(path) }

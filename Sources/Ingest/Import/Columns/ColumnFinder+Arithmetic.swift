@@ -4,7 +4,7 @@
 extension ColumnFinder {
     func checkAmount(_ columns: inout Columns) throws(Refusal) {
         columns.quantity = quantity
-        if chosen(.amount) == nil {
+        if userColumn(for: .amount) == nil {
             if let amount = singleColumn(of: columns) { try checkUnitPriceOrQuantity(amount, &columns) }
             try checkForUnrecognisedTotal(&columns)
         }
@@ -28,7 +28,7 @@ extension ColumnFinder {
 
     private func checkUnitPriceOrQuantity(_ amount: Int, _ columns: inout Columns) throws(Refusal) {
         if names[amount].hasAny([.total, .paid]) { return }
-        if let quantity = chosen(.quantity) {
+        if let quantity = userColumn(for: .quantity) {
             columns.amount = .product(price: amount, quantity: quantity)
         } else if let quantity = columns.quantity {
             guard isUnitPrice(amount, quantity) else { return }
@@ -37,13 +37,14 @@ extension ColumnFinder {
                     + "--amount \(quoted(amount)) --quantity \(quoted(quantity)). If it is the row's total: --amount \(quoted(amount))"
             )
         } else if !choices.isDeclaredAbsent(.quantity), let price = price(beside: amount) {
-            let (grows, stays) = growth(of: price, with: amount) ?? (0, 0)
-            guard grows != stays else {
+            let (proportionalCount, constantCount) = priceScaling(of: price, with: amount) ?? (0, 0)
+            guard proportionalCount != constantCount else {
                 throw Refusal(
                     "\(table.name): '\(names[amount].text)', such as '\(profiles[amount].example)', may be a quantity. If so: --amount "
                         + "\(quoted(price)) --quantity \(quoted(amount)). If it is money: --amount \(quoted(amount))")
             }
-            columns.amount = grows > stays ? .column(price) : .product(price: price, quantity: amount)
+            columns.amount =
+                proportionalCount > constantCount ? .column(price) : .product(price: price, quantity: amount)
             columns.quantity = amount
             columns.reasons[price] = "'\(names[amount].text)' is the quantity"
         }
@@ -53,20 +54,20 @@ extension ColumnFinder {
     private func checkForUnrecognisedTotal(_ columns: inout Columns) throws(Refusal) {
         let amount = columns.amounts[0]
         let unknown = unknownColumns(given: columns).filter {
-            profiles[$0].isAmount && profiles[$0].nonzero > 0 && !profiles[$0].isYesOrNo
+            profiles[$0].isAmount && profiles[$0].nonzeroRows > 0 && !profiles[$0].isYesOrNo
         }
         let subtotals = names.indices.filter {
-            $0 != amount && profiles[$0].isAmount && (names[$0].has(.net) || names[$0].hasAll([.total, .part]))
+            $0 != amount && profiles[$0].isAmount && (names[$0].has(.net) || names[$0].hasAll([.total, .otherAmount]))
         }
         let isTotal = names[amount].has(.total) && !names[amount].has(.item)
-        if let (column, formula) = sum(of: [amount] + (isTotal ? [] : subtotals.prefix(2)), among: unknown) {
+        if let (column, formula) = derivedTotal(from: [amount] + (isTotal ? [] : subtotals.prefix(2)), among: unknown) {
             // A column that merely equals price times quantity adds no information.
             if case .product = columns.amount, !formula.hasAdjustments { return }
             columns.amount = .column(column)
             columns.reasons[column] = "it is \(formula.summary)"
             return
         }
-        guard singleColumn(of: columns) != nil, !profiles[amount].isMoney, profiles[amount].values.count < 50,
+        guard singleColumn(of: columns) != nil, !profiles[amount].isMoney, profiles[amount].valueCounts.count < 50,
             isCount(amount) || !names[amount].hasAny([.amount, .total]),
             let money = unknown.first(where: { profiles[$0].isMoney && isMostlyLess(amount, than: $0) })
         else { return }
@@ -76,43 +77,47 @@ extension ColumnFinder {
         )
     }
 
-    /// Counts how often a product's price is proportional to its quantity (`grows`) and how often it is constant
-    /// (`stays`). Returns nil if no column identifies the product.
-    func growth(of price: Int, with quantity: Int) -> (grows: Int, stays: Int)? {
+    /// Counts how often a product's price is proportional to its quantity (`proportionalCount`) and how often it is
+    /// constant (`constantCount`). Returns nil if no column identifies the product.
+    func priceScaling(of price: Int, with quantity: Int) -> (proportionalCount: Int, constantCount: Int)? {
         let product = names.indices.first {
             (names[$0].has(.item) || names[$0].normalised.contains("categor")) && !profiles[$0].isAmount
-                && profiles[$0].filled > 0
+                && profiles[$0].filledRows > 0
         }
-        if let product { return growth(of: price, with: quantity, by: product) }
+        if let product { return priceScaling(of: price, with: quantity, by: product) }
         // A text column with an unrecognised name is treated as the product if it predicts the price.
         return names.indices.lazy.filter {
-            names[$0].concepts.isEmpty && profiles[$0].filled > 0 && !profiles[$0].isAmount
+            names[$0].concepts.isEmpty && profiles[$0].filledRows > 0 && !profiles[$0].isAmount
         }
-        .prefix(3).map { growth(of: price, with: quantity, by: $0) }.first {
-            $0.grows >= 3 && $0.grows > 4 * $0.stays
+        .prefix(3).map { priceScaling(of: price, with: quantity, by: $0) }.first {
+            $0.proportionalCount >= 3 && $0.proportionalCount > 4 * $0.constantCount
         }
     }
 
-    private func growth(of price: Int, with quantity: Int, by product: Int) -> (grows: Int, stays: Int) {
+    private func priceScaling(of price: Int, with quantity: Int, by product: Int) -> (
+        proportionalCount: Int, constantCount: Int
+    ) {
         var seen: [String: (units: Double, price: Double)] = [:]
-        var (grows, stays) = (0, 0)
+        var (proportionalCount, constantCount) = (0, 0)
         let (quantities, prices) = (table.parsed.numbers(quantity), table.parsed.numbers(price))
         for (index, row) in table.sample.enumerated() {
             guard let units = quantities[index], let price = prices[index], units > 0, price > 0 else { continue }
             if let previous = seen.updateValue((units, price), forKey: row[product]), previous.units != units {
-                if previous.price == price { stays += 1 }
-                if abs(previous.price * units - price * previous.units) < 0.02 * units { grows += 1 }
+                if previous.price == price { constantCount += 1 }
+                if abs(previous.price * units - price * previous.units) < 0.02 * units { proportionalCount += 1 }
             }
         }
-        return (grows, stays)
+        return (proportionalCount, constantCount)
     }
 
     private func isUnitPrice(_ amount: Int, _ quantity: Int) -> Bool {
         let hasPrice = names.indices.contains { $0 != amount && names[$0].has(.price) && profiles[$0].isAmount }
-        guard !hasPrice, let (grows, stays) = growth(of: amount, with: quantity) else { return false }
+        guard !hasPrice, let (proportionalCount, constantCount) = priceScaling(of: amount, with: quantity) else {
+            return false
+        }
         // Two orders may have the same amount by chance, so require several matches.
         let multiUnitRows = table.parsed.numbers(quantity).count { $0 ?? 0 > 1 }
-        return stays >= 3 && stays > 10 * grows && stays * 4 > multiUnitRows
+        return constantCount >= 3 && constantCount > 10 * proportionalCount && constantCount * 4 > multiUnitRows
     }
 
     /// Returns the price column if `amount` looks like a quantity. In many languages the word for "amount" also means
@@ -121,7 +126,7 @@ extension ColumnFinder {
         guard isCount(amount), table.parsed.numbers(amount).contains(1), !names[amount].has(.price) else { return nil }
         return names.indices.first { column in
             guard profiles[column].isAmount, names[column].has(.price),
-                !names[column].hasAny([.part, .tax, .shipping, .discount, .returned, .original, .number])
+                !names[column].hasAny([.otherAmount, .tax, .shipping, .discount, .returned, .original, .number])
             else { return false }
             return isMostlyLess(amount, than: column)
         }
@@ -135,7 +140,7 @@ extension ColumnFinder {
     /// Returns true if the column looks like a count: all values are integers, and most are small.
     private func isCount(_ column: Int, upTo limit: Double = 50) -> Bool {
         guard profiles[column].isAmount,
-            profiles[column].values.keys.allSatisfy({ Int(CustomerText.number($0)) != nil })
+            profiles[column].valueCounts.keys.allSatisfy({ Int(CustomerText.number($0)) != nil })
         else {
             return false
         }
@@ -143,22 +148,22 @@ extension ColumnFinder {
         return numbers.count { (1...limit).contains(abs($0)) } * 4 > numbers.count * 3
     }
 
-    /// Returns the column of `sums` that can be calculated from one of `bases` by applying the quantity, taxes,
+    /// Returns the column of `candidates` that can be calculated from one of `bases` by applying the quantity, taxes,
     /// shipping or discounts, together with the formula that matches.
-    func sum(of bases: [Int], among sums: [Int]) -> (column: Int, formula: Formula)? {
-        if sums.isEmpty { return nil }
+    func derivedTotal(from bases: [Int], among candidates: [Int]) -> (column: Int, formula: Formula)? {
+        if candidates.isEmpty { return nil }
         for base in bases {
             let formulas = formulas(startingFrom: base)
-            for column in sums {
+            for column in candidates {
                 let found = table.parsed.numbers(column)
-                func misses(_ formula: Formula) -> Int {
+                func mismatches(_ formula: Formula) -> Int {
                     zip(found, formula.sums).count { found, sum in
                         sum.map { !ParsedSample.areEqual($0, found ?? 0) } ?? false
                     }
                 }
-                let baselineMisses = misses(formulas[0])
-                if baselineMisses >= 2,
-                    let formula = formulas.dropFirst().first(where: { misses($0) * 5 <= baselineMisses })
+                let baselineMismatches = mismatches(formulas[0])
+                if baselineMismatches >= 2,
+                    let formula = formulas.dropFirst().first(where: { mismatches($0) * 5 <= baselineMismatches })
                 {
                     return (column, formula)
                 }
@@ -187,7 +192,7 @@ extension ColumnFinder {
             formulas.append(Formula(sums: sums, summary: "\(formulas[0].summary) times '\(names[quantity].text)'"))
         }
         let parts = names.indices.filter {
-            $0 != base && profiles[$0].isAmount && profiles[$0].nonzero > 0
+            $0 != base && profiles[$0].isAmount && profiles[$0].nonzeroRows > 0
                 && names[$0].hasAny([.tax, .shipping, .discount])
                 && !names[$0].hasAny([.number, .returned, .incidental, .phone, .unit])
         }
@@ -221,7 +226,8 @@ extension ColumnFinder {
         if isConfirmed { return }
         let isPerUnit = name.normalised.split(separator: " ").contains { ["per", "pro", "por", "par"].contains($0) }
         let count = unknownColumns(given: columns).first {
-            guard profiles[$0].values.count > 1, profiles[$0].filled * 10 >= profiles[price].filled * 9 else {
+            guard profiles[$0].valueCounts.count > 1, profiles[$0].filledRows * 10 >= profiles[price].filledRows * 9
+            else {
                 return false
             }
             // In a short table, row numbers are small integers too.
@@ -230,7 +236,7 @@ extension ColumnFinder {
             return isCount($0, upTo: isAdjacent ? 200 : 10) && table.parsed.numbers($0).contains(1)
                 && !rises(price, with: $0)
         }
-        guard count != nil && chosen(.amount) == nil || isPerUnit else { return }
+        guard count != nil && userColumn(for: .amount) == nil || isPerUnit else { return }
         let advice = count.map { "If '\(names[$0].text)' is the quantity: --quantity \(quoted($0))" }
         throw Refusal(
             "\(table.name): '\(name.text)', such as '\(profiles[price].example)', may be a unit price. "
@@ -242,7 +248,8 @@ extension ColumnFinder {
     /// than of one night.
     private func rises(_ price: Int, with count: Int) -> Bool {
         let rows = table.parsed.pairs(count, price).sorted { $0.0 < $1.0 }
-        let (few, many) = (rows.prefix(rows.count / 3), rows.suffix(rows.count / 3))
-        return few.count >= 5 && many.reduce(0) { $0 + $1.1 } > 1.5 * few.reduce(0) { $0 + $1.1 }
+        let (lowestCounts, highestCounts) = (rows.prefix(rows.count / 3), rows.suffix(rows.count / 3))
+        return lowestCounts.count >= 5
+            && highestCounts.reduce(0) { $0 + $1.1 } > 1.5 * lowestCounts.reduce(0) { $0 + $1.1 }
     }
 }

@@ -2,13 +2,13 @@
 
 extension ColumnFinder {
     func customers() -> [Int] {
-        if let chosen = chosen(.buyer) { return [chosen] }
-        let rowsWithName = names.indices.filter { names[$0].has(.customer) && profiles[$0].isWord }.map {
-            profiles[$0].filled
+        if let chosen = userColumn(for: .buyer) { return [chosen] }
+        let rowsWithName = names.indices.filter { names[$0].has(.customer) && profiles[$0].isTextWithoutDigits }.map {
+            profiles[$0].filledRows
         }.max()
         func score(_ column: Int) -> Int {
             let (name, profile) = (names[column], profiles[column])
-            guard profile.filled > 0, !profile.isTime, !name.hasAny([.status, .currency, .time, .lifetime, .item])
+            guard profile.filledRows > 0, !profile.isTime, !name.hasAny([.status, .currency, .time, .lifetime, .item])
             else {
                 return 0
             }
@@ -20,10 +20,10 @@ extension ColumnFinder {
             if name.has(.shipping) && !name.hasAny([.email, .customer]) { return 0 }
             // An account may be the buyer's, a bookkeeping account, or the shop's own.
             if ColumnFinder.accountHeaders.contains(name.normalised) {
-                let isLedgerAccount = profile.values.keys.contains { value in
+                let isLedgerAccount = profile.valueCounts.keys.contains { value in
                     ColumnFinder.ledgerAccountWords.contains(where: value.lowercased().contains)
                 }
-                let isOwnAccount = profile.values.count == 1 && profile.filled > 1 || isLedgerAccount
+                let isOwnAccount = profile.valueCounts.count == 1 && profile.filledRows > 1 || isLedgerAccount
                 if isOwnAccount && profile.isEmail
                     || (isOwnAccount || name.normalised.hasSuffix("code")) && hasOtherBuyerColumn(column)
                 {
@@ -36,7 +36,7 @@ extension ColumnFinder {
                 return 0
             }
             // If few rows have an email address or phone number, names distinguish more customers.
-            let isRare = profile.filled * 2 < rowsWithName ?? 0
+            let isRare = profile.filledRows * 2 < rowsWithName ?? 0
             if name.has(.email) { return profile.isEmail ? (isRare ? 20 : name.has(.customer) ? 48 : 45) : 0 }
             if name.has(.incidental) { return 0 }
             // Shopify normalises `Phone`, but exports `Billing Phone` as it was typed.
@@ -45,11 +45,11 @@ extension ColumnFinder {
             if name.has(.name) {
                 if name.has(.customer) { return 12 }
                 let isPerson = ColumnFinder.personNameHeaders.contains(name.normalised) || isFirstOrLastName(column)
-                return isPerson && (profile.isWord || profile.isPhrase) ? 5 : 0
+                return isPerson && (profile.isTextWithoutDigits || profile.isFreeText) ? 5 : 0
             }
             if name.has(.company) && !name.has(.customer) {
                 // In a shop's own export, every row has the shop's company number.
-                return profile.values.count == 1 && profile.filled > 1 ? 2 : name.has(.number) ? 28 : 14
+                return profile.valueCounts.count == 1 && profile.filledRows > 1 ? 2 : name.has(.number) ? 28 : 14
             }
             guard name.has(.customer) else { return 0 }
             let isOrderer = ColumnFinder.ordererWords.contains { name.normalised.contains($0) }
@@ -61,7 +61,7 @@ extension ColumnFinder {
             if name.has(.number) { return 70 }
             if profile.isEmail { return 48 }
             if profile.isMoney && name.normalised.contains(" ") { return 0 }
-            return isCustomerAttribute(column) ? 3 : profile.isName || profile.isWord ? 25 : 50
+            return isCustomerAttribute(column) ? 3 : profile.isMultiWordName || profile.isTextWithoutDigits ? 25 : 50
         }
         guard var first = bestColumn(score) else { return [] }
         // Prefer an unambiguous name, unless both columns group the rows identically.
@@ -102,7 +102,7 @@ extension ColumnFinder {
             guard paddedName.contains(" \(word) ") else { return nil }
             let wanted = paddedName.replacing(" \(word) ", with: " \(other) ").dropFirst().dropLast()
             return names.indices.first {
-                names[$0].normalised == wanted && profiles[$0].filled * 10 >= profiles[column].filled * 9
+                names[$0].normalised == wanted && profiles[$0].filledRows * 10 >= profiles[column].filledRows * 9
                     && !isPart($0, of: column)
                     && !isPart(column, of: $0)
             }
@@ -135,7 +135,7 @@ extension ColumnFinder {
     /// Returns true for an attribute of the customer, such as `Customer age` or `Notas del comprador`. Its name has an
     /// unknown word, its values are not ids, and a column of email addresses or names identifies the customer.
     private func isCustomerAttribute(_ column: Int) -> Bool {
-        if profiles[column].isNumbered && profiles[column].values.keys.contains(where: { $0.count > 3 }) {
+        if profiles[column].endsInDigit && profiles[column].valueCounts.keys.contains(where: { $0.count > 3 }) {
             return false
         }
         guard names[column].hasUnknownWord else { return false }
@@ -143,9 +143,10 @@ extension ColumnFinder {
             let identifiesPeople =
                 profiles[other].isEmail || names[other].has(.login) || names[other].hasAll([.customer, .name])
             let isMoreSelective =
-                !profiles[column].isNumbered || profiles[other].values.count * 2 >= profiles[column].values.count * 3
+                !profiles[column].endsInDigit
+                || profiles[other].valueCounts.count * 2 >= profiles[column].valueCounts.count * 3
             return identifiesPeople && !names[other].has(.otherParty)
-                && profiles[other].filled >= profiles[column].filled && isMoreSelective
+                && profiles[other].filledRows >= profiles[column].filledRows && isMoreSelective
         }
     }
 
@@ -161,7 +162,7 @@ extension ColumnFinder {
     /// Returns true if a column other than `account` identifies the buyer.
     private func hasOtherBuyerColumn(_ account: Int) -> Bool {
         names.indices.contains { column in
-            column != account && profiles[column].filled * 2 > profiles[account].filled
+            column != account && profiles[column].filledRows * 2 > profiles[account].filledRows
                 && !names[column].hasAny([.otherParty, .incidental, .item, .status, .time, .currency])
                 && (names[column].has(.email) && profiles[column].isEmail
                     || ColumnFinder.personNameHeaders.contains(names[column].normalised)

@@ -2,7 +2,7 @@
 
 extension ColumnFinder {
     func checkCustomer(_ columns: Columns) throws(Refusal) {
-        guard chosen(.buyer) == nil else { return }
+        guard userColumn(for: .buyer) == nil else { return }
         let selected = columns.customers[0]
         if let (rival, reason) = rival(beside: columns) {
             throw Refusal(
@@ -26,15 +26,18 @@ extension ColumnFinder {
         let (selected, used) = (columns.customers[0], Set(columns.used))
         let (selectedName, rivals) = (names[selected].text, personColumns.filter { !used.contains($0) })
         // Names do not compete with ids or email addresses, because a row that has only a name is a guest.
-        let comparable = rivals.filter { profiles[$0].isEmail || profiles[selected].isWord }
-        if !choices.isNamedOnce, let (rival, count, all) = bestFallback(of: comparable, beside: columns) {
+        let comparable = rivals.filter { profiles[$0].isEmail || profiles[selected].isTextWithoutDigits }
+        if !choices.inheritsCustomerFromAbove,
+            let (rival, count, orderCount) = bestFallback(of: comparable, beside: columns)
+        {
             return (
                 rival,
-                "'\(selectedName)' has no customer for \(count) of \(all) orders, but '\(names[rival].text)' has one"
+                "'\(selectedName)' has no customer for \(count) of \(orderCount) orders, but '\(names[rival].text)' has one"
             )
         }
-        if let key = columns.key, let other = columns.customers.dropFirst().first, spreads(key, over: selected),
-            isDetermined(other, by: key), profiles[other].filled == profiles[other].rows
+        if let key = columns.orderKey, let other = columns.customers.dropFirst().first,
+            occursWithSeveralValues(key, of: selected),
+            isDetermined(other, by: key), profiles[other].filledRows == profiles[other].rows
         {
             return (other, "the rows of an order have the same '\(names[other].text)' but differ in '\(selectedName)'")
         }
@@ -50,16 +53,16 @@ extension ColumnFinder {
                 !names[selected].hasAny([.customer, .email, .phone, .login])
                 || isVague(selected) && !names[selected].has(.number) && profiles[selected].isAmount
             if isCustomer, isWeak,
-                profiles[rival].filled >= profiles[selected].filled,
-                profiles[rival].values.count > profiles[selected].values.count
+                profiles[rival].filledRows >= profiles[selected].filledRows,
+                profiles[rival].valueCounts.count > profiles[selected].valueCounts.count
             {
                 return (rival, "'\(names[rival].text)' tells more customers apart than '\(selectedName)'")
             }
             // An account may have several contacts who place orders.
             if isVague(selected), names[selected].has(.customer),
-                !isCustomer || !isGenericParty(rival) || profiles[selected].values.count == 1,
-                spreads(selected, over: rival)
-                    || isCustomer && !names[selected].has(.number) && spreads(rival, over: selected)
+                !isCustomer || !isGenericParty(rival) || profiles[selected].valueCounts.count == 1,
+                occursWithSeveralValues(selected, of: rival)
+                    || isCustomer && !names[selected].has(.number) && occursWithSeveralValues(rival, of: selected)
             {
                 return (
                     rival,
@@ -74,25 +77,27 @@ extension ColumnFinder {
     private func equallyLikely(to selected: Int, beside columns: Columns) -> Int? {
         let isQualified = names[selected].hasUnknownWord && !names[selected].has(.name) && isGenericParty(selected)
         return names.indices.first { other in
-            guard other != selected, profiles[other].isFull, !names[other].hasAny([.otherParty, .shipping]) else {
+            guard other != selected, profiles[other].isMostlyFilled, !names[other].hasAny([.otherParty, .shipping])
+            else {
                 return false
             }
             if names[other].normalised == names[selected].normalised {
-                return spreads(other, over: selected) || spreads(selected, over: other)
+                return occursWithSeveralValues(other, of: selected) || occursWithSeveralValues(selected, of: other)
             }
             return isQualified && profiles[other].isEmail && !names[other].hasUnknownWord
-                && (spreads(other, over: selected) || spreads(selected, over: other))
+                && (occursWithSeveralValues(other, of: selected) || occursWithSeveralValues(selected, of: other))
         }
     }
 
     /// Returns a reason to suspect that the column does not identify customers at all, or nil if there is none.
     private func reasonToDoubt(of selected: Int, _ columns: Columns) -> String? {
-        if isVague(selected), profiles[selected].values.count == 1, profiles[selected].filled >= 5 {
+        if isVague(selected), profiles[selected].valueCounts.count == 1, profiles[selected].filledRows >= 5 {
             return "is the same in every row"
         }
-        guard ColumnFinder.personNameHeaders.contains(names[selected].normalised), !profiles[selected].isName,
+        guard ColumnFinder.personNameHeaders.contains(names[selected].normalised), !profiles[selected].isMultiWordName,
             columns.product == nil,
-            columns.fullName == nil, case .product(let price, _) = columns.amount, profiles[price].values.count > 1,
+            columns.fullName == nil, case .product(let price, _) = columns.amount,
+            profiles[price].valueCounts.count > 1,
             isDetermined(price, by: selected)
         else { return nil }
         return "may be the product, because each value has its own price"
@@ -101,10 +106,11 @@ extension ColumnFinder {
     /// Returns the column of `rivals` that identifies the most orders whose chosen customer columns are empty. Also
     /// returns how many such orders it identifies, and the total number of orders. Returns nil unless it identifies at
     /// least three of them, and more than half of the total.
-    private func bestFallback(of rivals: [Int], beside columns: Columns) -> (rival: Int, count: Int, all: Int)? {
+    private func bestFallback(of rivals: [Int], beside columns: Columns) -> (rival: Int, count: Int, orderCount: Int)? {
         let days = table.parsed.days(columns.times[0])
         let rows = table.sample.indices.filter { days[$0] != nil }
-        let orders = Dictionary(grouping: rows) { row in columns.key.map { table.sample[row][$0] } ?? "\(row)" }.values
+        let orders = Dictionary(grouping: rows) { row in columns.orderKey.map { table.sample[row][$0] } ?? "\(row)" }
+            .values
         func isIdentified(_ order: [Int], by column: Int) -> Bool {
             order.contains { CustomerText.identifier(table.sample[$0][column]) != nil }
         }
@@ -118,7 +124,7 @@ extension ColumnFinder {
     }
 
     /// Returns true if most of the repeated values of `column` occur with several different values of `other`.
-    private func spreads(_ column: Int, over other: Int) -> Bool {
+    private func occursWithSeveralValues(_ column: Int, of other: Int) -> Bool {
         let rows = table.sample.filter { row in [column, other].allSatisfy { CustomerText.identifier(row[$0]) != nil } }
         let groups = Dictionary(grouping: rows) { $0[column] }.values.filter { $0.count > 1 }
         let extraValues = groups.map { Set($0.map { $0[other].lowercased() }).count - 1 }
@@ -137,14 +143,15 @@ extension ColumnFinder {
         names.indices.filter { column in
             let (name, profile) = (names[column], profiles[column])
             let isRecipient = ColumnFinder.recipientWords.contains(where: name.normalised.contains)
-            guard profile.filled > 0, !profile.isMasked, !name.hasAny([.item, .incidental, .status]),
+            guard profile.filledRows > 0, !profile.isMasked, !name.hasAny([.item, .incidental, .status]),
                 !name.has(.otherParty) || isRecipient
             else { return false }
             if profile.isEmail { return true }
-            return (profile.isWord || profile.isPhrase) && !profile.isYesOrNo
+            return (profile.isTextWithoutDigits || profile.isFreeText) && !profile.isYesOrNo
                 && (name.has(.name) && (name.hasAny([.customer, .company]) || isRecipient)
                     || ColumnFinder.personNameHeaders.contains(name.normalised)
-                    || name.hasAny([.customer, .login]) && (!name.hasUnknownWord || profile.isName || profile.isPhrase))
+                    || name.hasAny([.customer, .login])
+                        && (!name.hasUnknownWord || profile.isMultiWordName || profile.isFreeText))
         }
     }
 
@@ -157,16 +164,17 @@ extension ColumnFinder {
         }) {
             return "; '\(names[masked].text)' is masked, as in '\(profiles[masked].example)'"
         }
-        let (known, full) = (
-            personColumns, names.indices.filter { profiles[$0].filled * 2 > profiles[$0].rows && !profiles[$0].isTime }
+        let (known, mostlyFilled) = (
+            personColumns,
+            names.indices.filter { profiles[$0].filledRows * 2 > profiles[$0].rows && !profiles[$0].isTime }
         )
-        let namedAsCustomer = full.filter { names[$0].has(.customer) && !known.contains($0) }
-        let unknown = full.filter {
-            names[$0].concepts.subtracting(.name).isEmpty && profiles[$0].isName && !known.contains($0)
+        let namedAsCustomer = mostlyFilled.filter { names[$0].has(.customer) && !known.contains($0) }
+        let unknown = mostlyFilled.filter {
+            names[$0].concepts.subtracting(.name).isEmpty && profiles[$0].isMultiWordName && !known.contains($0)
         }
         // A customer id repeats, because some customers order again.
-        let numbers = full.filter {
-            names[$0].concepts == .number && !profiles[$0].isMostlyDistinct && profiles[$0].values.count > 1
+        let numbers = mostlyFilled.filter {
+            names[$0].concepts == .number && !profiles[$0].isMostlyDistinct && profiles[$0].valueCounts.count > 1
         }
         return suggestions(known + namedAsCustomer + unknown + numbers)
     }

@@ -4,8 +4,8 @@ import Model
 
 extension ColumnFinder {
     func amount() throws(Refusal) -> Columns.Amount? {
-        if let column = chosen(.amount) {
-            if let quantity = chosen(.quantity) { return .product(price: column, quantity: quantity) }
+        if let column = userColumn(for: .amount) {
+            if let quantity = userColumn(for: .quantity) { return .product(price: column, quantity: quantity) }
             // Here `--amount` only selects one of several competing price columns.
             let isPrice = quantity != nil && itemTotals.isEmpty && !names[column].has(.total)
             if isPrice && priceCandidates.count > 1 && priceCandidates.contains(column) {
@@ -17,23 +17,30 @@ extension ColumnFinder {
         func score(_ column: Int) -> Int {
             let (name, profile) = (names[column], profiles[column])
             let excludedConcepts: ColumnName.Concepts = [
-                .part, .shipping, .tax, .discount, .returned, .quantity, .converted, .lifetime, .unit, .item, .status,
-                .laterEvent, .zone, .future,
+                .otherAmount, .shipping, .tax, .discount, .returned, .quantity, .converted, .lifetime, .unit, .item,
+                .status,
+                .laterEvent, .zone, .dueOrBirthDate,
             ]
-            guard profile.isAmount, profile.nonzero > 0, !isFlag(column), !name.hasAny(excludedConcepts),
+            guard profile.isAmount, profile.nonzeroRows > 0, !isFlag(column), !name.hasAny(excludedConcepts),
                 name.hasAny([.amount, .total, .paid]),
                 !isOwed(column) || name.normalised.contains("total a pa")
             else {
                 return 0
             }
-            let isPlain = AmountWords.plain.contains { name.normalised.contains($0) }
-            if ColumnFinder.documentWords.contains(where: name.normalised.contains) && !name.has(.total) && !isPlain {
+            let hasExplicitAmountWord = AmountWords.explicit.contains { name.normalised.contains($0) }
+            if ColumnFinder.documentWords.contains(where: name.normalised.contains) && !name.has(.total)
+                && !hasExplicitAmountWord
+            {
                 return 0
             }
             if name.has(.number) && !name.hasAny([.total, .amount]) { return 0 }
             // A name such as `Sales order no` is an id, although "sales" can mean an amount.
-            if name.has(.number) && name.has(.deal) && !name.has(.total) && !isPlain && !profile.isMoney { return 0 }
-            var score = name.has(.total) ? 50 : isPlain ? 40 : 30
+            if name.has(.number) && name.has(.transaction) && !name.has(.total) && !hasExplicitAmountWord
+                && !profile.isMoney
+            {
+                return 0
+            }
+            var score = name.has(.total) ? 50 : hasExplicitAmountWord ? 40 : 30
             if name.has(.paid) { score = name.has(.total) || name.has(.amount) ? 65 : 40 }
             if name.has(.price) && !name.has(.total) { score = quantity == nil ? 30 : 0 }
             if name.has(.order) { score += 5 }
@@ -48,10 +55,10 @@ extension ColumnFinder {
         if let first = bestColumn(score) {
             let candidates = names.indices.filter { score($0) == score(first) }
             if candidates.count == 2,
-                let whole = sum(of: [candidates[0]], among: [candidates[1]])
-                    ?? sum(of: [candidates[1]], among: [candidates[0]])
+                let derived = derivedTotal(from: [candidates[0]], among: [candidates[1]])
+                    ?? derivedTotal(from: [candidates[1]], among: [candidates[0]])
             {
-                return .column(whole.column)
+                return .column(derived.column)
             }
             try refuseIfTheyDiffer(candidates)
             if let total = total(of: first, among: { score($0) > 0 }) { return .column(total) }
@@ -63,23 +70,24 @@ extension ColumnFinder {
 
     /// Returns true for a flag such as `is_gross`, which holds 0 or 1.
     private func isFlag(_ column: Int) -> Bool {
-        profiles[column].isYesOrNo && (profiles[column].values.count > 1 || names[column].normalised.hasPrefix("is "))
+        profiles[column].isYesOrNo
+            && (profiles[column].valueCounts.count > 1 || names[column].normalised.hasPrefix("is "))
     }
 
     /// The column to use as a last resort: a subtotal or a total of costs, provided that it is the only money column.
     private var fallbackTotal: Int? {
         let money = names.indices.filter {
-            profiles[$0].isAmount && profiles[$0].nonzero > 0 && !names[$0].hasAny([.number, .quantity])
-                && names[$0].hasAny([.amount, .total, .price, .part, .tax, .shipping, .discount])
+            profiles[$0].isAmount && profiles[$0].nonzeroRows > 0 && !names[$0].hasAny([.number, .quantity])
+                && names[$0].hasAny([.amount, .total, .price, .otherAmount, .tax, .shipping, .discount])
         }
-        guard money.count == 1, names[money[0]].hasAll([.total, .part]) else { return nil }
+        guard money.count == 1, names[money[0]].hasAll([.total, .otherAmount]) else { return nil }
         return ["sub", "cost"].contains(where: names[money[0]].normalised.contains) ? money[0] : nil
     }
 
     /// A hint for the error message when no amount column was found.
     var amountHint: String {
         let numbers = names.indices.filter {
-            profiles[$0].isAmount && profiles[$0].nonzero * 2 > profiles[$0].rows
+            profiles[$0].isAmount && profiles[$0].nonzeroRows * 2 > profiles[$0].rows
                 && !names[$0].hasAny([.number, .quantity, .phone, .time, .incidental, .tax, .discount, .name, .status])
         }
         let isLikely = { (column: Int) in profiles[column].isMoney || names[column].hasAny([.amount, .total, .price]) }
@@ -93,7 +101,7 @@ extension ColumnFinder {
         for other in candidates.dropFirst() {
             let rows = table.sample.filter { !$0[first].isEmpty && !$0[other].isEmpty }
             // The same value may be formatted in two ways, such as €5.00 and 5.
-            guard let row = rows.first(where: { $0[first] != $0[other] && !isSame($0[first], $0[other]) }) else {
+            guard let row = rows.first(where: { $0[first] != $0[other] && !isSameAmount($0[first], $0[other]) }) else {
                 continue
             }
             throw Refusal(
@@ -110,8 +118,8 @@ extension ColumnFinder {
         return names.indices.first { column in
             guard column != paid, isCandidate(column), !names[column].has(.paid) else { return false }
             let rows = table.sample.compactMap { row in
-                value(row[column]).map {
-                    (total: $0.coefficient, isSame: value(row[paid]) == $0, paid: value(row[paid]))
+                parseAmount(row[column]).map {
+                    (total: $0.coefficient, isSame: parseAmount(row[paid]) == $0, paid: parseAmount(row[paid]))
                 }
             }
             return rows.allSatisfy { $0.isSame || $0.paid?.coefficient ?? 0 == 0 }
@@ -127,9 +135,9 @@ extension ColumnFinder {
         guard names[paid].has(.paid) else { return nil }
         return names.indices.first { column in
             names[column].has(.total) && profiles[column].isAmount
-                && !names[column].hasAny([.part, .tax, .shipping, .returned])
+                && !names[column].hasAny([.otherAmount, .tax, .shipping, .returned])
                 && table.sample.contains { row in
-                    (value(row[column])?.coefficient ?? 0) < 0 && value(row[paid])?.coefficient ?? 0 == 0
+                    (parseAmount(row[column])?.coefficient ?? 0) < 0 && parseAmount(row[paid])?.coefficient ?? 0 == 0
                 }
         }
     }
@@ -140,13 +148,14 @@ extension ColumnFinder {
         func isFee(_ column: Int) -> Bool { ColumnFinder.feeWords.contains(where: names[column].normalised.contains) }
         // Shipping may be deducted from the payout too.
         let costs = names.indices.filter { column in
-            (isFee(column) || names[column].has(.shipping)) && profiles[column].isAmount && profiles[column].nonzero > 0
-                && profiles[column].values.keys.allSatisfy { (value($0)?.coefficient ?? 0) <= 0 }
+            (isFee(column) || names[column].has(.shipping)) && profiles[column].isAmount
+                && profiles[column].nonzeroRows > 0
+                && profiles[column].valueCounts.keys.allSatisfy { (parseAmount($0)?.coefficient ?? 0) <= 0 }
         }
         guard costs.contains(where: isFee) else { return nil }
         let grossAmounts = table.sample.compactMap { row -> (Decimal, [String])? in
-            guard var sum = value(row[total]), costs.contains(where: { !row[$0].isEmpty }) else { return nil }
-            for cost in costs.compactMap({ value(row[$0]) }) {
+            guard var sum = parseAmount(row[total]), costs.contains(where: { !row[$0].isEmpty }) else { return nil }
+            for cost in costs.compactMap({ parseAmount(row[$0]) }) {
                 guard let newSum = sum.adding(Decimal(coefficient: -cost.coefficient, scale: cost.scale)) else {
                     return nil
                 }
@@ -156,7 +165,7 @@ extension ColumnFinder {
         }
         return names.indices.first { column in
             column != total && profiles[column].isAmount && names[column].hasAny([.amount, .total, .item, .price])
-                && grossAmounts.count { value($1[column]) == $0 } * 2 > grossAmounts.count
+                && grossAmounts.count { parseAmount($1[column]) == $0 } * 2 > grossAmounts.count
         }
     }
 
@@ -175,37 +184,37 @@ extension ColumnFinder {
         let (grossAmounts, deductions, netAmounts) = (
             table.parsed.numbers(gross), table.parsed.numbers(discount), table.parsed.numbers(net)
         )
-        let fits = grossAmounts.indices.compactMap { row -> Bool? in
+        let rowMatches = grossAmounts.indices.compactMap { row -> Bool? in
             guard let grossAmount = grossAmounts[row], let deductions = deductions[row],
                 let netAmounts = netAmounts[row],
                 deductions != 0
             else { return nil }
             return ParsedSample.areEqual(abs(grossAmount) - abs(deductions), abs(netAmounts))
         }
-        guard fits.count(where: \.self) * 10 > fits.count * 9 else { return nil }
-        let taxes = amounts.filter { names[$0].has(.tax) && !names[$0].hasAny([.part, .shipping, .returned]) }
+        guard rowMatches.count(where: \.self) * 10 > rowMatches.count * 9 else { return nil }
+        let taxes = amounts.filter { names[$0].has(.tax) && !names[$0].hasAny([.otherAmount, .shipping, .returned]) }
         return .parts(plus: [net] + taxes, minus: [])
     }
 
-    func value(_ cell: String) -> Decimal? {
+    func parseAmount(_ cell: String) -> Decimal? {
         var cell = cell
         let amount = cell.withUTF8 { try? AmountText(UnsafeRawBufferPointer($0), decimalSeparator: nil) }
         return amount?.number
     }
 
-    func isSame(_ one: String, _ other: String) -> Bool {
-        value(one).map { $0.withoutFloatNoise == value(other)?.withoutFloatNoise } ?? false
+    func isSameAmount(_ one: String, _ other: String) -> Bool {
+        parseAmount(one).map { $0.withoutFloatNoise == parseAmount(other)?.withoutFloatNoise } ?? false
     }
 
     /// True if prices already include tax, which is the convention outside North America.
     private var pricesIncludeTax: Bool {
         let currencies = names.indices.first { names[$0].has(.currency) && profiles[$0].isCurrency }
-        return currencies.map { !profiles[$0].values.keys.contains { ["USD", "CAD"].contains($0.uppercased()) } }
+        return currencies.map { !profiles[$0].valueCounts.keys.contains { ["USD", "CAD"].contains($0.uppercased()) } }
             ?? false
     }
 
     var quantity: Int? {
-        if isSpecified(.quantity) { return chosen(.quantity) }
+        if isSpecified(.quantity) { return userColumn(for: .quantity) }
         return names.indices.first {
             names[$0].has(.quantity) && profiles[$0].isAmount && !names[$0].hasAny([.amount, .price, .returned])
         }
@@ -213,7 +222,7 @@ extension ColumnFinder {
 
     private var itemTotals: [Int] {
         names.indices.filter { column in
-            profiles[column].isAmount && profiles[column].nonzero > 0 && names[column].has(.item)
+            profiles[column].isAmount && profiles[column].nonzeroRows > 0 && names[column].has(.item)
                 && names[column].has(.total)
                 && !names[column].hasAny([.tax, .discount, .shipping, .quantity, .returned, .lifetime])
         }
@@ -225,21 +234,21 @@ extension ColumnFinder {
             guard profiles[column].isAmount, names[column].has(.price) || names[column].hasAll([.unit, .amount]) else {
                 return 0
             }
-            if names[column].hasAny([.discount, .tax, .shipping, .part, .returned]) { return 0 }
+            if names[column].hasAny([.discount, .tax, .shipping, .otherAmount, .returned]) { return 0 }
             if names[column].hasAny([.net, .original, .total]) { return 1 }
             return names[column].has(.unit) ? 4 : names[column].has(.item) ? 3 : 2
         }
         guard let first = bestColumn(score) else { return [] }
-        return names.indices.filter { $0 == first || score($0) == score(first) && profiles[$0].nonzero > 0 }
+        return names.indices.filter { $0 == first || score($0) == score(first) && profiles[$0].nonzeroRows > 0 }
     }
 
     /// Calculates the amount when no column holds the total, either as price times quantity or from the components that
     /// a marketplace lists for each item.
     private func sumOfParts(price: Int?) -> Columns.Amount? {
         let totals = itemTotals
-        let itemTotal = totals.first { !names[$0].has(.part) } ?? totals.first
+        let itemTotal = totals.first { !names[$0].has(.otherAmount) } ?? totals.first
         // If there is also an item subtotal, the item total already includes tax.
-        if let itemTotal, !names[itemTotal].has(.part), totals.contains(where: { names[$0].has(.part) }) {
+        if let itemTotal, !names[itemTotal].has(.otherAmount), totals.contains(where: { names[$0].has(.otherAmount) }) {
             return .column(itemTotal)
         }
         guard let price = itemTotal ?? price else { return nil }
@@ -247,7 +256,7 @@ extension ColumnFinder {
             names.indices.filter {
                 // Exclude columns such as `Shipping zip`, which are numeric too.
                 profiles[$0].isAmount && $0 != price && names[$0].has(concept)
-                    && !names[$0].hasAny([.part, .incidental, .phone, .number, .status])
+                    && !names[$0].hasAny([.otherAmount, .incidental, .phone, .number, .status])
             }
         }
         let discounts = amounts(.discount)
@@ -267,19 +276,22 @@ extension ColumnFinder {
     /// Returns true if the price already covers the whole quantity. If the data does not show this, it is assumed only
     /// for a marketplace's list of components.
     private func isLineTotal(_ price: Int, _ quantity: Int, hasExtras: Bool) -> Bool {
-        if chosen(.quantity) != nil { return false }
-        guard let (grows, stays) = growth(of: price, with: quantity) else {
+        if userColumn(for: .quantity) != nil { return false }
+        guard let (proportionalCount, constantCount) = priceScaling(of: price, with: quantity) else {
             return hasExtras && names[price].has(.item)
         }
-        return grows == stays ? hasExtras && !names[price].has(.unit) : grows > stays
+        return proportionalCount == constantCount
+            ? hasExtras && !names[price].has(.unit) : proportionalCount > constantCount
     }
 
     func findMoney(_ columns: inout Columns) {
         if case .column(let amount) = columns.amount { columns.creditNoteTotal = creditNoteTotal(beside: amount) }
         if case .product = columns.amount {
             columns.shipping = names.indices.first {
-                names[$0].has(.shipping) && profiles[$0].isAmount && profiles[$0].nonzero > 0
-                    && !names[$0].hasAny([.discount, .tax, .part, .returned, .status, .incidental, .phone, .number])
+                names[$0].has(.shipping) && profiles[$0].isAmount && profiles[$0].nonzeroRows > 0
+                    && !names[$0].hasAny([
+                        .discount, .tax, .otherAmount, .returned, .status, .incidental, .phone, .number,
+                    ])
             }
         }
         findRefunds(&columns)
@@ -294,14 +306,14 @@ extension ColumnFinder {
             guard profiles[column].isCurrency else { return 0 }
             // Words such as "cup" and "top" are currency codes too.
             let isOther = names[column].hasAny([.item, .name, .customer, .incidental, .status, .company, .otherParty])
-            return isOther || profiles[column].currencies < profiles[column].filled ? 0 : 1
+            return isOther || profiles[column].currencies < profiles[column].filledRows ? 0 : 1
         }
     }
 }
 
 enum AmountWords {
     /// Words that clearly mean the amount of an order.
-    static let plain = [
+    static let explicit = [
         "amount", "betrag", "montant", "importe", "importo", "valor", "gross", "brutto", "kwota", "belopp", "bedrag",
         "金额", "金額", "货款", "금액", "сумма", "belob", "wartosc", "tutar", "castka", "osszeg", "iznos", "ποσο", "so tien",
     ]

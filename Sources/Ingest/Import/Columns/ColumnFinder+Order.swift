@@ -1,16 +1,16 @@
 // Finds the column of order numbers. Candidates are chosen by name, and their values must confirm the choice.
 
 extension ColumnFinder {
-    /// The candidates for `Columns.key` and `Columns.id`, chosen by name alone.
+    /// The candidates for `Columns.orderKey` and `Columns.firstRowOrderID`, chosen by name alone.
     typealias OrderNumberColumns = (key: Int?, id: Int?)
 
     /// Chooses the order number columns by name. `isAllowed` reports whether a column's values permit the choice.
     func orderNumbers(time: Int?, isAllowed: (Int) -> Bool = { _ in true }) -> OrderNumberColumns {
         if choices.isDeclaredAbsent(.order) { return (nil, nil) }
-        if let chosen = chosen(.order) { return (chosen, nil) }
-        let scored = names.indices.map { ($0, score(ofNumber: $0, time)) }.filter { $0.1 > 0 && isAllowed($0.0) }
-        guard let maxFilled = scored.map({ profiles[$0.0].filled }).max() else { return (nil, nil) }
-        var keys = scored.filter { profiles[$0.0].filled * 10 >= maxFilled * 9 }
+        if let chosen = userColumn(for: .order) { return (chosen, nil) }
+        let scored = names.indices.map { ($0, score(asOrderNumber: $0, time)) }.filter { $0.1 > 0 && isAllowed($0.0) }
+        guard let maxFilled = scored.map({ profiles[$0.0].filledRows }).max() else { return (nil, nil) }
+        var keys = scored.filter { profiles[$0.0].filledRows * 10 >= maxFilled * 9 }
         // If one candidate repeats over several rows, a candidate that changes on every row numbers the lines, not the
         // orders.
         if keys.contains(where: { profiles[$0.0].repeated > 0 && $0.1 >= 30 }) {
@@ -24,31 +24,31 @@ extension ColumnFinder {
     /// Finds the order number once the customer and time columns are known. All rows of an order must agree on both.
     func findOrder(_ columns: inout Columns) throws(Refusal) {
         let (visits, time) = (Visits(table, columns), columns.times[0])
-        let candidates = names.indices.filter { score(ofNumber: $0, time) > 0 }
+        let candidates = names.indices.filter { score(asOrderNumber: $0, time) > 0 }
         let groupings = Dictionary(uniqueKeysWithValues: candidates.map { ($0, visits.grouped(by: $0)) })
-        (columns.key, columns.id) = orderNumbers(time: time) { isConfirmedByValues($0, groupings) }
-        if columns.key == nil, !choices.isDeclaredAbsent(.order),
+        (columns.orderKey, columns.firstRowOrderID) = orderNumbers(time: time) { isConfirmedByValues($0, groupings) }
+        if columns.orderKey == nil, !choices.isDeclaredAbsent(.order),
             let found = try orderNumberByValues(visits, beside: columns)
         {
-            columns.key = found
+            columns.orderKey = found
             columns.reasons[found] = "rows with the same value have the same customer and day"
         }
-        guard let key = columns.key else { return }
-        let rows = visits.grouped(by: key)
+        guard let key = columns.orderKey else { return }
+        let grouping = visits.grouped(by: key)
         columns.areNumbersReused =
-            rows.otherCustomers >= 2 && rows.otherCustomers > rows.conflicting - rows.otherCustomers
+            grouping.otherCustomers >= 2 && grouping.otherCustomers > grouping.conflicting - grouping.otherCustomers
         let orders = Dictionary(grouping: table.sample) { $0[key] }.values
         columns.hasOneRowPerOrder = orders.allSatisfy { rows in rows.allSatisfy { $0 == rows[0] } }
         let areRowsPayments = names.indices.contains {
             $0 != key && names[$0].hasAll([.paid, .number]) && profiles[$0].isMostlyDistinct
-                && profiles[$0].filled == profiles[$0].rows
+                && profiles[$0].filledRows == profiles[$0].rows
         }
         // An occasional row without a number is more likely an opening balance than an order.
         columns.isNumberOptional =
             !names[key].has(.order)
-            && (areRowsPayments || !names[key].has(.invoice) && profiles[key].filled * 5 < profiles[key].rows * 4)
+            && (areRowsPayments || !names[key].has(.invoice) && profiles[key].filledRows * 5 < profiles[key].rows * 4)
         columns.rowsAreInstalments =
-            areRowsPayments && names[time].has(.paid) && rows.conflicting > rows.matching
+            areRowsPayments && names[time].has(.paid) && grouping.conflicting > grouping.matching
             && !names[columns.amounts[0]].hasAny([.total, .order, .invoice])
     }
 
@@ -60,11 +60,11 @@ extension ColumnFinder {
         // Reject a constant, such as the number of one invoice for a whole month. Numbers that a spreadsheet truncated
         // pass here and are refused later.
         let isTruncated = profile.example.count > 15 || profile.example.uppercased().contains("E+")
-        if profile.values.count == 1 && grouping.conflicting >= 2 && !isTruncated { return false }
+        if profile.valueCounts.count == 1 && grouping.conflicting >= 2 && !isTruncated { return false }
         // A clearly named column may repeat its values, because a till reuses receipt numbers and a refund has the
         // number of its sale.
         if grouping.conflicting == 0 || isClearlyOrderNumber(column) && name.hasAny([.order, .invoice]) { return true }
-        let others = groupings.filter { $0.key != column && profiles[$0.key].filled >= profile.filled }
+        let others = groupings.filter { $0.key != column && profiles[$0.key].filledRows >= profile.filledRows }
         // A value that is scattered over many customers and days may be the id of a branch or of a payment method.
         if grouping.isScattered,
             others.contains(where: {
@@ -85,18 +85,22 @@ extension ColumnFinder {
     private func orderNumberByValues(_ visits: Visits, beside columns: Columns) throws(Refusal) -> Int? {
         let found = unknownColumns(given: columns).filter { column in
             let profile = profiles[column]
-            guard profile.isFull, profile.values.count > 1, profile.isNumbered || profile.isCode, !profile.isTime,
+            guard profile.isMostlyFilled, profile.valueCounts.count > 1, profile.endsInDigit || profile.isUppercaseCode,
+                !profile.isTime,
                 !profile.isTimeOfDay,
                 !profile.isYesOrNo,
-                !profile.values.keys.contains(where: { profile.isAmount && $0.contains { ".,-".contains($0) } })
+                !profile.valueCounts.keys.contains(where: { profile.isAmount && $0.contains { ".,-".contains($0) } })
             else { return false }
             let grouping = visits.grouped(by: column)
             // If no customer orders twice, a postcode groups the rows equally well.
-            return grouping.identifiesVisits && (grouping.changed + grouping.split > 0 || column == 0)
+            return grouping.identifiesVisits
+                && (grouping.laterVisitsWithNewValue + grouping.newValuesWithinVisit > 0 || column == 0)
         }
         guard let first = found.first else { return nil }
         let grouping = visits.grouped(by: first)
-        if found.count == 1 && grouping.matching >= 2 && grouping.changed > 0 && grouping.split <= grouping.matching {
+        if found.count == 1 && grouping.matching >= 2 && grouping.laterVisitsWithNewValue > 0
+            && grouping.newValuesWithinVisit <= grouping.matching
+        {
             return first
         }
         throw Refusal(
@@ -109,15 +113,16 @@ extension ColumnFinder {
     private func isClearlyOrderNumber(_ column: Int) -> Bool {
         let name = names[column]
         if name.normalised == "name" { return true }
-        return name.hasAny([.order, .invoice, .deal]) && (name.has(.number) || !name.hasUnknownWord)
+        return name.hasAny([.order, .invoice, .transaction]) && (name.has(.number) || !name.hasUnknownWord)
     }
 
-    private func score(ofNumber column: Int, _ time: Int?) -> Int {
+    private func score(asOrderNumber column: Int, _ time: Int?) -> Int {
         let (name, profile) = (names[column], profiles[column])
-        guard profile.filled > 0, !profile.isTime, !profile.isEmail else { return 0 }
+        guard profile.filledRows > 0, !profile.isTime, !profile.isEmail else { return 0 }
         let excludedConcepts: ColumnName.Concepts = [
-            .item, .customer, .status, .currency, .otherParty, .incidental, .quantity, .total, .original, .part, .phone,
-            .email, .lifetime, .zone, .shipping, .tax, .discount, .laterEvent, .future, .returned,
+            .item, .customer, .status, .currency, .otherParty, .incidental, .quantity, .total, .original, .otherAmount,
+            .phone,
+            .email, .lifetime, .zone, .shipping, .tax, .discount, .laterEvent, .dueOrBirthDate, .returned,
         ]
         if ColumnFinder.orderCountHeaders.contains(name.normalised) && profile.isAmount { return 0 }
         if name.hasAny(excludedConcepts) || !name.has(.number) && (name.has(.time) || profile.isMoney) { return 0 }
@@ -129,17 +134,18 @@ extension ColumnFinder {
             return 0
         }
         // A fee can be negative, but an order number cannot.
-        if profile.isAmount && profile.values.keys.contains(where: { $0.hasPrefix("-") }) { return 0 }
-        var score = name.has(.order) ? 50 : name.has(.deal) ? 35 : name.has(.invoice) ? 30 : 0
+        if profile.isAmount && profile.valueCounts.keys.contains(where: { $0.hasPrefix("-") }) { return 0 }
+        var score = name.has(.order) ? 50 : name.has(.transaction) ? 35 : name.has(.invoice) ? 30 : 0
         if score > 0 && name.has(.paid) { score -= 10 }
         if score > 0 && name.has(.number) { score += 20 }
         if name.normalised == "id" { score = 60 }
-        if score == 0, name.normalised == "name", profile.isNumbered { score = 40 }
+        if score == 0, name.normalised == "name", profile.endsInDigit { score = 40 }
         if score == 0, name.has(.number), !name.has(.name), !spansSeveralDays(column, time) { score = 10 }
         // "Orden" may mean a rank or the buyer's own reference, but is still a better candidate than a house number.
         if score == 10 && name.normalised.hasSuffix("orden") { score = 15 }
         // A column of words rather than numbers holds the title of a deal or the name of the other party.
-        let isWords = profile.isName || profile.isPhrase || profile.isWord && !profile.isCode
+        let isWords =
+            profile.isMultiWordName || profile.isFreeText || profile.isTextWithoutDigits && !profile.isUppercaseCode
         return isWords || name.has(.company) && !name.has(.number) || name.has(.name) && name.normalised != "name"
             ? 0 : score
     }

@@ -5,8 +5,8 @@ extension ColumnFinder {
     func findRefunds(_ columns: inout Columns) {
         let returned = names.indices.filter {
             names[$0].has(.returned) && !names[$0].isHypothetical
-                && !names[$0].hasAny([.number, .converted, .quantity, .time, .part, .shipping, .tax, .remaining])
-                && profiles[$0].filled > 0
+                && !names[$0].hasAny([.number, .converted, .quantity, .time, .otherAmount, .shipping, .tax, .remaining])
+                && profiles[$0].filledRows > 0
         }
         // In a table with an outbound journey, "retour" means the return journey.
         let isTravelTable = names.contains {
@@ -15,7 +15,7 @@ extension ColumnFinder {
         // Ignore the column if the amount is already net of refunds, or they would be deducted twice.
         columns.refunded =
             isSpecified(.refunded)
-            ? chosen(.refunded)
+            ? userColumn(for: .refunded)
             : returned.first {
                 profiles[$0].isAmount && !profiles[$0].isYesOrNo && !isTravelTable
                     && !isAlreadyDeducted($0, columns.amount)
@@ -26,7 +26,7 @@ extension ColumnFinder {
         if columns.refunded == nil, quantity != nil, names.contains(where: { $0.has(.returned) && $0.has(.status) }) {
             columns.returnedQuantity = names.indices.first {
                 names[$0].has(.returned) && names[$0].has(.quantity) && profiles[$0].isAmount
-                    && profiles[$0].nonzero > 0
+                    && profiles[$0].nonzeroRows > 0
             }
         }
         columns.refundedAt = names.indices.first { names[$0].has(.returned) && profiles[$0].isTime }
@@ -50,7 +50,7 @@ extension ColumnFinder {
         }
         for column in unknownColumns(given: columns)
         where profiles[column].isAmount && !profiles[column].isYesOrNo
-            && profiles[column].nonzero * 2 < profiles[column].rows
+            && profiles[column].nonzeroRows * 2 < profiles[column].rows
         {
             let refundAmounts = table.parsed.numbers(column).map { abs($0 ?? 0) }
             let rows = refundAmounts.indices.filter { refundAmounts[$0] > 0 }
@@ -83,17 +83,17 @@ extension ColumnFinder {
             return false
         }
         let discount = names.indices.first { names[$0].has(.discount) && profiles[$0].isAmount }
-        let rows = table.sample.filter { value($0[returned])?.coefficient ?? 0 != 0 }
+        let rows = table.sample.filter { parseAmount($0[returned])?.coefficient ?? 0 != 0 }
         func negated(_ cell: String) -> Decimal? {
-            value(cell).map { Decimal(coefficient: -abs($0.coefficient), scale: $0.scale) }
+            parseAmount(cell).map { Decimal(coefficient: -abs($0.coefficient), scale: $0.scale) }
         }
         return !rows.isEmpty
             && rows.allSatisfy { row in
-                var rest = value(row[gross])
+                var rest = parseAmount(row[gross])
                 for column in [discount, returned].compactMap(\.self) where !row[column].isEmpty {
                     rest = rest.flatMap { rest in negated(row[column]).flatMap(rest.adding) }
                 }
-                return rest != nil && rest == value(row[net])
+                return rest != nil && rest == parseAmount(row[net])
             }
     }
 
@@ -102,7 +102,7 @@ extension ColumnFinder {
         columns.remaining = names.indices.first {
             $0 != amount && names[$0].has(.remaining) && !names[$0].hasAny([.net, .discount, .tax, .shipping])
                 && profiles[$0].isAmount
-                && profiles[$0].nonzero > 0
+                && profiles[$0].nonzeroRows > 0
         }
         guard let remaining = columns.remaining else { return }
         let hasUnrefundedTotal = table.sample.contains {

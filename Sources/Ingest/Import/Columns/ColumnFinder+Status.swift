@@ -7,12 +7,12 @@ extension ColumnFinder {
             // The user listed the statuses with `--sales`, so use the column that contains them.
             let wanted = Set(choices.saleStatuses.map(ColumnName.normalised))
             let matching = names.indices.filter { column in
-                profiles[column].values.keys.contains { wanted.contains(ColumnName.normalised($0)) }
+                profiles[column].valueCounts.keys.contains { wanted.contains(ColumnName.normalised($0)) }
             }
             guard let chosen = matching.first(where: { names[$0].has(.status) }) ?? matching.first else {
                 throw Refusal("\(table.name): --sales: no column has the value '\(choices.saleStatuses[0])'")
             }
-            (columns.statuses, columns.chosenStatus) = ([chosen], chosen)
+            (columns.statuses, columns.salesOptionColumn) = ([chosen], chosen)
             if isPaymentStatus(chosen) { columns.paymentStatuses.insert(chosen) }
         }
         let nonSales = Set(choices.nonSaleStatuses.map(ColumnName.normalised))
@@ -23,15 +23,15 @@ extension ColumnFinder {
         }
         // The `--no-sales` values may be in a column of any name.
         let matchingNonSales = names.indices.filter { column in
-            profiles[column].values.keys.contains { nonSales.contains(ColumnName.normalised($0)) }
+            profiles[column].valueCounts.keys.contains { nonSales.contains(ColumnName.normalised($0)) }
         }
         let nonSalesColumn = matchingNonSales.contains { names[$0].has(.status) } ? nil : matchingNonSales.first
-        for column in names.indices where column != columns.chosenStatus && !profiles[column].isTime {
+        for column in names.indices where column != columns.salesOptionColumn && !profiles[column].isTime {
             if isDeliveryStatus(column) {
                 addDeliveryStatus(column, &columns)
                 continue
             }
-            if column == nonSalesColumn, columns.chosenStatus == nil {
+            if column == nonSalesColumn, columns.salesOptionColumn == nil {
                 columns.statuses.append(column)
                 columns.reasons[column] = "it has the statuses in --no-sales"
                 continue
@@ -41,7 +41,7 @@ extension ColumnFinder {
                 continue
             }
             if isRegion(column) || isCustomerType(column) || isPaymentMethod(column) { continue }
-            let values = profiles[column].values.filter { !StatusWords.isPlaceholder($0.key) }
+            let values = profiles[column].valueCounts.filter { !StatusWords.isPlaceholder($0.key) }
             let isNumeric = profiles[column].isAmount
             if isNumeric {
                 // Some systems use numeric statuses, whose meaning cannot be guessed.
@@ -52,7 +52,7 @@ extension ColumnFinder {
             if !names[column].has(.status) && !hasCancellations { continue }
             // With `--sales`, other status columns apply only if they describe the payment or report a cancellation or
             // return.
-            if columns.chosenStatus != nil && !isPaymentStatus(column) {
+            if columns.salesOptionColumn != nil && !isPaymentStatus(column) {
                 if hasCancellationsOrReturns(column) { addDeliveryStatus(column, &columns) }
                 continue
             }
@@ -62,7 +62,7 @@ extension ColumnFinder {
                 columns.statuses.append(column)
                 if names[column].has(.item) { columns.itemStatuses.insert(column) }
                 if isPaymentStatus(column) { columns.paymentStatuses.insert(column) }
-            } else if columns.chosenStatus != nil {
+            } else if columns.salesOptionColumn != nil {
                 continue
             } else if hasNonSales(column) {
                 throw unknownStatus(column)
@@ -74,21 +74,25 @@ extension ColumnFinder {
             }
         }
         // A deal that is won keeps its last pipeline stage, so the stage must not exclude it.
-        if columns.statuses.contains(where: { profiles[$0].values.keys.contains { ColumnName.normalised($0) == "won" } }
+        if columns.statuses.contains(where: {
+            profiles[$0].valueCounts.keys.contains { ColumnName.normalised($0) == "won" }
+        }
         ) {
             columns.statuses.removeAll { column in
                 ["stage", "phase", "pipeline"].contains(where: names[column].normalised.contains)
-                    && !profiles[column].values.keys.contains { ColumnName.normalised($0).contains("won") }
+                    && !profiles[column].valueCounts.keys.contains { ColumnName.normalised($0).contains("won") }
             }
         }
         columns.isPaid = names.indices.first { column in
-            let flags = profiles[column].values.keys.compactMap(ColumnProfile.yesOrNo)
+            let flags = profiles[column].valueCounts.keys.compactMap(ColumnProfile.yesOrNo)
             let isOther = ["prepaid", " by ", " via ", " per "].contains(where: names[column].normalised.contains)
             return names[column].has(.paid)
-                && !names[column].hasAny([.future, .time, .part, .tax, .shipping, .returned, .incidental, .number])
+                && !names[column].hasAny([
+                    .dueOrBirthDate, .time, .otherAmount, .tax, .shipping, .returned, .incidental, .number,
+                ])
                 && !isOther && !isOwed(column)
                 && Set(flags).count == 2
-                && profiles[column].values.count <= 4
+                && profiles[column].valueCounts.count <= 4
         }
         if !columns.hasStatus, columns.isPaid == nil,
             let column = names.indices.first(where: looksLikePaymentStatus)
@@ -100,13 +104,13 @@ extension ColumnFinder {
         findOwed(&columns)
         if !columns.hasStatus && columns.isPaid == nil { findPayment(&columns) }
         // On an invoice, the status "sent" does not mean that it was paid.
-        if isInvoiceTable(columns), columns.chosenStatus == nil {
+        if isInvoiceTable(columns), columns.salesOptionColumn == nil {
             columns.rowsAreInvoices = true
             columns.paidAt =
                 columns.paidAt
                 ?? names.indices.first {
-                    names[$0].has(.paid) && !names[$0].has(.future) && profiles[$0].isTime
-                        && profiles[$0].filled < profiles[$0].rows
+                    names[$0].has(.paid) && !names[$0].has(.dueOrBirthDate) && profiles[$0].isTime
+                        && profiles[$0].filledRows < profiles[$0].rows
                 }
         }
     }
@@ -117,13 +121,13 @@ extension ColumnFinder {
         let name = names[column]
         if name.normalised.contains("status") || name.hasAll([.status, .paid]) { return true }
         // The column is used for free-text notes.
-        if profiles[column].isPhrase && profiles[column].isMostlyDistinct && profiles[column].values.count > 5 {
+        if profiles[column].isFreeText && profiles[column].isMostlyDistinct && profiles[column].valueCounts.count > 5 {
             return false
         }
         if name.normalised.split(separator: " ").contains(where: ColumnFinder.statusHeaderWords.contains) {
             return true
         }
-        return hasKnownWords && !isTypeColumn(column) && profiles[column].values.count <= 8
+        return hasKnownWords && !isTypeColumn(column) && profiles[column].valueCounts.count <= 8
     }
 
     private static let statusHeaderWords: Set<Substring> = [
@@ -153,7 +157,7 @@ extension ColumnFinder {
     private func hasCancellationsOrReturns(_ column: Int) -> Bool {
         guard names[column].has(.status) || hasCancellations(column) else { return false }
         let nonSales = choices.nonSaleStatuses.map(ColumnName.normalised)
-        return profiles[column].values.keys.contains {
+        return profiles[column].valueCounts.keys.contains {
             StatusWords.isUnpaid($0) || [.gone, .returned].contains(StatusWords.meaning($0))
                 || nonSales.contains(ColumnName.normalised($0))
         }
@@ -163,11 +167,12 @@ extension ColumnFinder {
     /// one must mean "paid", and at least one must mean unpaid, cancelled or refunded.
     private func looksLikePaymentStatus(_ column: Int) -> Bool {
         let profile = profiles[column]
-        guard names[column].concepts.isSubset(of: [.order, .invoice]), profile.values.count <= 10,
-            profile.filled * 2 > profile.rows, !profile.isYesOrNo
+        guard names[column].concepts.isSubset(of: [.order, .invoice]), profile.valueCounts.count <= 10,
+            profile.filledRows * 2 > profile.rows, !profile.isYesOrNo
         else { return false }
-        let meanings = profile.values.keys.map(StatusWords.meaning)
-        return !meanings.contains(nil) && profile.values.keys.contains { StatusWords.isPaid($0) && !$0.contains(" ") }
+        let meanings = profile.valueCounts.keys.map(StatusWords.meaning)
+        return !meanings.contains(nil)
+            && profile.valueCounts.keys.contains { StatusWords.isPaid($0) && !$0.contains(" ") }
             && meanings.contains { [.open, .gone, .returned, .refund].contains($0) }
     }
 
@@ -175,7 +180,7 @@ extension ColumnFinder {
     private func hasNonSales(_ column: Int) -> Bool {
         // Ignore values that start with "new". A new order may be paid, and the word also starts place names.
         let (name, words) = (
-            names[column], profiles[column].values.keys.filter { !ColumnName.normalised($0).hasPrefix("new") }
+            names[column], profiles[column].valueCounts.keys.filter { !ColumnName.normalised($0).hasPrefix("new") }
         )
         guard words.count <= ColumnFinder.maxStatuses, !name.has(.item) else { return false }
         // `Transfer` can also be a payment method.
@@ -189,22 +194,22 @@ extension ColumnFinder {
     private static let maxStatuses = 50
 
     /// Returns true if the column is used as a checkbox: marked in some rows and empty in the others.
-    func isCheckbox(_ column: Int, _ isWord: (String) -> Bool) -> Bool {
+    func isCheckbox(_ column: Int, _ isMarkerWord: (String) -> Bool) -> Bool {
         let profile = profiles[column]
-        return profile.filled > 0 && profile.filled < profile.rows && !profile.isYesOrNo
-            && (profile.isMark || profile.values.keys.allSatisfy(isWord))
+        return profile.filledRows > 0 && profile.filledRows < profile.rows && !profile.isYesOrNo
+            && (profile.isCheckMark || profile.valueCounts.keys.allSatisfy(isMarkerWord))
     }
 
     /// Returns true for a status per item, which marketplaces report.
     private func isItemStatus(_ column: Int) -> Bool {
         ["status", "状态", "状態"].contains(where: names[column].normalised.contains)
-            && profiles[column].values.keys.contains { [.gone, .returned].contains(StatusWords.meaning($0)) }
+            && profiles[column].valueCounts.keys.contains { [.gone, .returned].contains(StatusWords.meaning($0)) }
     }
 
     /// Returns true for a column of payment methods. There, `Transfer` is how the customer paid, not a payout to the
     /// shop's bank.
     private func isPaymentMethod(_ column: Int) -> Bool {
-        let (words, nonSales) = (profiles[column].values.keys, choices.nonSaleStatuses.map(ColumnName.normalised))
+        let (words, nonSales) = (profiles[column].valueCounts.keys, choices.nonSaleStatuses.map(ColumnName.normalised))
         return names[column].has(.paid) && isTypeColumn(column)
             && !words.contains { nonSales.contains(ColumnName.normalised($0)) }
             && !words.contains {
@@ -219,7 +224,7 @@ extension ColumnFinder {
     /// Returns true if `State` holds region codes such as TX or OK.
     private func isRegion(_ column: Int) -> Bool {
         names[column].normalised == "state"
-            && profiles[column].values.keys.allSatisfy { $0.count <= 3 && $0 == $0.uppercased() }
+            && profiles[column].valueCounts.keys.allSatisfy { $0.count <= 3 && $0 == $0.uppercased() }
     }
 
     /// Returns true if the column describes the customer as new or returning, rather than the order.
@@ -227,10 +232,10 @@ extension ColumnFinder {
         let words: Set<String> = [
             "new", "returning", "repeat", "existing", "renewal", "neu", "neukunde", "bestandskunde", "stammkunde",
         ]
-        return profiles[column].values.keys.contains {
+        return profiles[column].valueCounts.keys.contains {
             ["returning", "repeat", "existing", "renewal"].contains(ColumnName.normalised($0))
         }
-            && profiles[column].values.keys.allSatisfy { words.contains(ColumnName.normalised($0)) }
+            && profiles[column].valueCounts.keys.allSatisfy { words.contains(ColumnName.normalised($0)) }
     }
 
     static func isTestGateway(_ gateway: String) -> Bool { gateway.lowercased().contains("bogus") }
@@ -242,22 +247,25 @@ extension ColumnFinder {
     /// Finds the payment date or the amount paid in a table that has no status column.
     private func findPayment(_ columns: inout Columns) {
         let paid = names.indices.filter {
-            names[$0].has(.paid) && !names[$0].hasAny([.future, .returned, .part]) && !isOwed($0)
-                && profiles[$0].filled > 0
+            names[$0].has(.paid) && !names[$0].hasAny([.dueOrBirthDate, .returned, .otherAmount]) && !isOwed($0)
+                && profiles[$0].filledRows > 0
         }
-        let hasGaps = { (column: Int) in profiles[column].filled < profiles[column].rows }
+        let hasGaps = { (column: Int) in profiles[column].filledRows < profiles[column].rows }
         columns.paidAt = paid.first {
-            profiles[$0].isTime && profiles[$0].filled * 10 > profiles[$0].rows || profiles[$0].isMark && hasGaps($0)
+            profiles[$0].isTime && profiles[$0].filledRows * 10 > profiles[$0].rows
+                || profiles[$0].isCheckMark && hasGaps($0)
         }
-        if columns.paidAt != nil || paid.contains(where: { profiles[$0].isMark && !profiles[$0].isAmount }) { return }
+        if columns.paidAt != nil || paid.contains(where: { profiles[$0].isCheckMark && !profiles[$0].isAmount }) {
+            return
+        }
         guard case .column(let amount) = columns.amount else { return }
         columns.paid = paid.first { column in
             guard column != amount, profiles[column].isAmount, !names[column].hasAny([.tax, .shipping]) else {
                 return false
             }
             // Deposits and payment fees are "paid" too, so the column must usually equal the order amount.
-            let nonzeroRows = table.sample.filter { value($0[column])?.coefficient ?? 0 != 0 }
-            return nonzeroRows.count { isSame($0[column], $0[amount]) } * 2 > nonzeroRows.count
+            let nonzeroRows = table.sample.filter { parseAmount($0[column])?.coefficient ?? 0 != 0 }
+            return nonzeroRows.count { isSameAmount($0[column], $0[amount]) } * 2 > nonzeroRows.count
         }
     }
 
@@ -267,7 +275,7 @@ extension ColumnFinder {
         let isInvoiceTable = names.contains { $0.has(.invoice) }
         columns.owed = names.indices.first { [columns] column in
             let name = names[column].normalised
-            return column != amount && profiles[column].isAmount && profiles[column].nonzero > 0
+            return column != amount && profiles[column].isAmount && profiles[column].nonzeroRows > 0
                 && !staysDueAfterPayment(column, columns)
                 && (isOwed(column)
                     || isInvoiceTable && ["balance", "open balance", "due"].contains(name)
@@ -279,7 +287,9 @@ extension ColumnFinder {
     private func staysDueAfterPayment(_ due: Int, _ columns: Columns) -> Bool {
         guard isOwed(due) else { return false }
         let paid = table.sample.filter { row in columns.statuses.contains { StatusWords.isPaid(row[$0]) } }
-        return paid.count { value($0[due])?.coefficient ?? 0 != 0 && isSame($0[due], $0[columns.amounts[0]]) } * 2
+        return paid.count {
+            parseAmount($0[due])?.coefficient ?? 0 != 0 && isSameAmount($0[due], $0[columns.amounts[0]])
+        } * 2
             > paid.count
     }
 
@@ -287,15 +297,15 @@ extension ColumnFinder {
     /// exceeds the row's amount, whereas an invoice's is lower.
     private func isAccountBalance(_ balance: Int, beside amount: Int) -> Bool {
         let differences = table.sample.compactMap { row -> Decimal? in
-            guard let amount = value(row[amount]), amount.coefficient > 0 else { return nil }
-            return value(row[balance])?.adding(Decimal(coefficient: -amount.coefficient, scale: amount.scale))
+            guard let amount = parseAmount(row[amount]), amount.coefficient > 0 else { return nil }
+            return parseAmount(row[balance])?.adding(Decimal(coefficient: -amount.coefficient, scale: amount.scale))
         }
         return differences.count { $0.coefficient > 0 } > differences.count { $0.coefficient < 0 }
     }
 
     private func isInvoiceTable(_ columns: Columns) -> Bool {
-        columns.key.map { names[$0].has(.invoice) && !names[$0].has(.order) } == true
-            && columns.statuses.contains { profiles[$0].values.keys.contains(where: StatusWords.isPaid) }
+        columns.orderKey.map { names[$0].has(.invoice) && !names[$0].has(.order) } == true
+            && columns.statuses.contains { profiles[$0].valueCounts.keys.contains(where: StatusWords.isPaid) }
     }
 
     private static let owedWords = [
@@ -309,16 +319,16 @@ extension ColumnFinder {
     func isOwed(_ column: Int) -> Bool { ColumnFinder.owedWords.contains(where: names[column].normalised.contains) }
 
     /// Finds the column that marks test payments, which many exports mix with real ones.
-    func testMarker() -> (column: Int, answer: Bool)? {
+    func testMarker() -> (column: Int, valueForTests: Bool)? {
         let modeColumn = names.indices.first { column in
             ["mode", "environment"].contains(names[column].normalised)
-                && profiles[column].values.keys.contains { ColumnName.normalised($0) == "test" }
+                && profiles[column].valueCounts.keys.contains { ColumnName.normalised($0) == "test" }
         }
         if let modeColumn { return (modeColumn, true) }
         // Shopify's test gateway is called "bogus".
         let gatewayColumn = names.indices.first { column in
             names[column].normalised == "payment method"
-                && profiles[column].values.keys.contains(where: ColumnFinder.isTestGateway)
+                && profiles[column].valueCounts.keys.contains(where: ColumnFinder.isTestGateway)
         }
         if let gatewayColumn { return (gatewayColumn, true) }
         let flags = names.indices.filter { profiles[$0].isYesOrNo }
@@ -331,12 +341,12 @@ extension ColumnFinder {
     /// column's name or language.
     private func hasCancellations(_ column: Int) -> Bool {
         let profile = profiles[column]
-        return profile.values.count <= 20 && profile.filled * 2 > profile.rows && !profile.isYesOrNo
-            && profile.values.keys.contains(where: StatusWords.isCancelled)
+        return profile.valueCounts.count <= 20 && profile.filledRows * 2 > profile.rows && !profile.isYesOrNo
+            && profile.valueCounts.keys.contains(where: StatusWords.isCancelled)
     }
 
     private func unknownStatus(_ column: Int) -> Refusal {
-        ColumnFinder.unknownStatus(table, column, profiles[column].values.keys.sorted())
+        ColumnFinder.unknownStatus(table, column, profiles[column].valueCounts.keys.sorted())
     }
 
     /// Returns the refusal for unknown statuses. `values` are taken from the column, and at least one of them is
@@ -344,7 +354,7 @@ extension ColumnFinder {
     static func unknownStatus(_ table: Table, _ column: Int, _ values: [String]) -> Refusal {
         // List all statuses at once. A user may copy the suggested option, and that also affects every status that the
         // option omits.
-        let all = Set(values + table.profiles[column].values.keys.sorted().prefix(maxStatuses))
+        let all = Set(values + table.profiles[column].valueCounts.keys.sorted().prefix(maxStatuses))
         let unknown = all.filter { StatusWords.meaning($0) == nil && !StatusWords.isPlaceholder($0) }.sorted()
         let sales = all.filter { StatusWords.meaning($0) == .sale }.sorted()
         let nonSales = all.filter { [.open, .gone].contains(StatusWords.meaning($0)) }.sorted()

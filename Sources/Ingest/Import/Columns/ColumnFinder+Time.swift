@@ -3,8 +3,8 @@
 extension ColumnFinder {
     /// Returns the time columns in order of preference. For each row, the first one that holds a time is used.
     func orderTimes() throws(Refusal) -> [Int] {
-        if let chosen = chosen(.time) {
-            guard profiles[chosen].times + profiles[chosen].serials > 0 else {
+        if let chosen = userColumn(for: .time) {
+            guard profiles[chosen].times + profiles[chosen].serialTimes > 0 else {
                 throw Refusal(
                     "\(table.name): --time: '\(names[chosen].text)' has no dates that can be read, such as '\(profiles[chosen].example)'"
                 )
@@ -20,7 +20,7 @@ extension ColumnFinder {
     /// Refuses the table if no name identifies the order date and the values suggest a different column from the chosen
     /// one.
     func checkTime(_ columns: Columns) throws(Refusal) {
-        guard chosen(.time) == nil else { return }
+        guard userColumn(for: .time) == nil else { return }
         let (time, scores) = (columns.times[0], timeScores)
         if !names[time].has(.time), names[time].hasAny([.quantity, .price, .total, .email]) {
             throw Refusal(
@@ -33,13 +33,14 @@ extension ColumnFinder {
         guard scores[time] <= ColumnFinder.genericTimeScore, !isGenericDate else { return }
         let visits = Visits(table, columns)
         for other in names.indices
-        where other != time && scores[other] > 0 && profiles[other].filled >= profiles[time].filled {
+        where other != time && scores[other] > 0 && profiles[other].filledRows >= profiles[time].filledRows {
             guard !names[other].hasAny([.laterEvent, .paid, .signUp, .customer, .item]) else { continue }
             var alternative = columns
             alternative.times = [other]
             // A sign-up date is the same on all of a customer's rows.
             let isPerCustomer =
-                Visits(table, alternative).grouped(by: time).isPerCustomer && visits.grouped(by: other).changed == 0
+                Visits(table, alternative).grouped(by: time).isPerCustomer
+                && visits.grouped(by: other).laterVisitsWithNewValue == 0
             guard isPerCustomer || isShortlyBefore(other, time) else { continue }
             throw Refusal(
                 "\(table.name): two columns could say when an order was placed, '\(names[time].text)' and '\(names[other].text)': "
@@ -74,7 +75,7 @@ extension ColumnFinder {
         return zip(names, profiles).map { name, profile in
             // Prices, such as `Compare at price`, may fall in the range of a spreadsheet's serial dates.
             let isSerial = profile.isSerialTime && name.has(.time) && !name.hasAny([.zone, .price, .total])
-            guard profile.isTime || isSerial, !name.has(.future) else { return 0 }
+            guard profile.isTime || isSerial, !name.has(.dueOrBirthDate) else { return 0 }
             if name.has(.laterEvent) { return name.has(.created) ? 30 : 5 }
             // A deal becomes a sale when it is closed.
             if isDealTable && ["close", "closing", "won", "gewonnen"].contains(where: name.normalised.contains) {
@@ -84,12 +85,12 @@ extension ColumnFinder {
             // The date of the sale ranks above the creation date, because a record may be created long after the sale.
             let isInvoiceDate = name.normalised == "invoice date" && !hasOrders
             if (isInvoiceDate || ColumnFinder.saleDateHeaders.contains(name.normalised))
-                && profile.filled == profile.rows
+                && profile.filledRows == profile.rows
             {
                 return 61
             }
             if name.has(.paid) { return 30 }
-            if name.hasAny([.order, .invoice, .deal]) { return 55 }
+            if name.hasAny([.order, .invoice, .transaction]) { return 55 }
             if name.has(.signUp) { return 15 }
             return name.has(.time) ? ColumnFinder.genericTimeScore : 20
         }

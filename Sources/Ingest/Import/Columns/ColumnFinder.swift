@@ -32,7 +32,9 @@ struct ColumnFinder {
         if table.sample.isEmpty { return .none(.noPurchases, "it has a header but no rows") }
         let times = try orderTimes()
         let key = orderNumbers(time: times.first).key
-        if chosen(.order) == nil, let reason = customerListReason(key, times) { return .none(.customers, reason) }
+        if userColumn(for: .order) == nil, let reason = customerListReason(key, times) {
+            return .none(.customers, reason)
+        }
         let customers = self.customers()
         let hasMoney = names.indices.contains {
             profiles[$0].isAmount && names[$0].hasAny([.amount, .total, .price, .paid])
@@ -77,20 +79,20 @@ struct ColumnFinder {
             profiles[$0].isTimeOfDay && names[$0].has(.time) && !times.contains($0)
         }
         columns.zone = names.indices.first {
-            names[$0].has(.zone) && profiles[$0].filled > 0 && !profiles[$0].isTime && !profiles[$0].isTimeOfDay
+            names[$0].has(.zone) && profiles[$0].filledRows > 0 && !profiles[$0].isTime && !profiles[$0].isTimeOfDay
         }
         columns.pastTimes = names.indices.filter {
-            profiles[$0].isTime && !times.contains($0) && !names[$0].hasAny([.future, .incidental])
+            profiles[$0].isTime && !times.contains($0) && !names[$0].hasAny([.dueOrBirthDate, .incidental])
                 && names[$0].hasAny([.time, .laterEvent])
         }
         try checkAmount(&columns)
         findMoney(&columns)
-        columns.discounts = try discounts(applyingTo: columns.amount, columns.key)
+        columns.discounts = try discounts(applyingTo: columns.amount, columns.orderKey)
         columns.test = testMarker()
         try findStatus(&columns)
         try findUnnamedRefunds(&columns)
         columns.product = names.indices.first { column in
-            names[column].has(.item) && profiles[column].filled > 0 && !profiles[column].isAmount
+            names[column].has(.item) && profiles[column].filledRows > 0 && !profiles[column].isAmount
                 && !names[column].hasAny([.quantity, .price, .amount, .status, .time])
         }
         if case .column(let amount) = columns.amount {
@@ -98,23 +100,26 @@ struct ColumnFinder {
                 $0 != amount && names[$0].has(.price) && profiles[$0].isAmount && !names[$0].has(.total)
             }
         }
-        columns.original = names.indices.first {
-            names[$0].has(.original) && names[$0].hasAny([.order, .deal, .invoice, .number]) && profiles[$0].filled > 0
+        columns.originalOrderNumber = names.indices.first {
+            names[$0].has(.original) && names[$0].hasAny([.order, .transaction, .invoice, .number])
+                && profiles[$0].filledRows > 0
         }
     }
 
     /// Returns the column that the user named for a role, if this table has it.
-    func chosen(_ role: ImportChoices.Role) -> Int? { choices.column(role, in: table) }
+    func userColumn(for role: ImportChoices.Role) -> Int? { choices.column(role, in: table) }
 
     /// Returns true if the user named a column for the role, or declared that there is none.
-    func isSpecified(_ role: ImportChoices.Role) -> Bool { chosen(role) != nil || choices.isDeclaredAbsent(role) }
+    func isSpecified(_ role: ImportChoices.Role) -> Bool {
+        userColumn(for: role) != nil || choices.isDeclaredAbsent(role)
+    }
 
     /// Returns the non-empty columns that have an unrecognised name and no role yet.
     func unknownColumns(given columns: Columns) -> [Int] {
         let used = Set(columns.used)
         return names.indices.filter {
             let nameBytes = Array(names[$0].normalised.utf8)
-            return names[$0].concepts.isEmpty && !nameBytes.isEmpty && profiles[$0].filled > 0 && !used.contains($0)
+            return names[$0].concepts.isEmpty && !nameBytes.isEmpty && profiles[$0].filledRows > 0 && !used.contains($0)
                 && !Vocabulary.irrelevantNumbers.contains { $0.occurs(in: nameBytes) }
         }
     }
@@ -134,13 +139,16 @@ struct ColumnFinder {
     private func mayHavePartialReturns(given key: Int) -> Bool {
         names.indices.contains {
             $0 != key
-                && (names[$0].has(.item) || profiles[$0].nonzero > 0 && !profiles[$0].isTime && !names[$0].has(.number))
+                && (names[$0].has(.item)
+                    || profiles[$0].nonzeroRows > 0 && !profiles[$0].isTime && !names[$0].has(.number))
         }
     }
 
     /// A hint about a column that is named like a time but holds something else. Empty if there is no such column.
     private var unreadableTimeHint: String {
-        let column = names.indices.first { names[$0].has(.time) && profiles[$0].filled > 0 && !profiles[$0].isAmount }
+        let column = names.indices.first {
+            names[$0].has(.time) && profiles[$0].filledRows > 0 && !profiles[$0].isAmount
+        }
         return column.map { " ('\(names[$0].text)' has no dates that can be read, such as '\(profiles[$0].example)')" }
             ?? ""
     }
@@ -154,7 +162,7 @@ struct ColumnFinder {
     /// Returns the reason for treating the table as a list of customers, or nil if it is not one. Such a list cannot be
     /// imported as orders, because lifetime totals have no date.
     private func customerListReason(_ key: Int?, _ times: [Int]) -> String? {
-        if key.map({ names[$0].hasAny([.order, .invoice, .deal]) }) == true { return nil }
+        if key.map({ names[$0].hasAny([.order, .invoice, .transaction]) }) == true { return nil }
         if let time = times.first, names[time].has(.signUp) {
             return
                 "it has one row for each customer and none for each order: '\(names[time].text)' is the sign-up date. Use the orders "
@@ -177,7 +185,7 @@ struct ColumnFinder {
     }
 
     private func nonOrderKind(_ key: Int?, _ customers: [Int]) -> NonOrderKind {
-        if key.map({ names[$0].hasAny([.order, .invoice, .deal]) }) == true {
+        if key.map({ names[$0].hasAny([.order, .invoice, .transaction]) }) == true {
             // Order numbers with items but no customer are the line items of orders in another table.
             return customers.isEmpty && names.contains { $0.has(.item) } ? .noPurchases : .unclear
         }

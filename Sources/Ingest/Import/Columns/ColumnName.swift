@@ -9,7 +9,9 @@ struct ColumnName {
         static let order = Concepts(rawValue: 1 << 0)
         /// An invoice or a receipt. There is usually one per order.
         static let invoice = Concepts(rawValue: 1 << 1)
-        static let deal = Concepts(rawValue: 1 << 2)
+        /// Another word for a sale, such as transaction, deal, booking or payment.
+        static let transaction = Concepts(rawValue: 1 << 2)
+        /// An identifier, such as `id`, `no` or `code`.
         static let number = Concepts(rawValue: 1 << 3)
         static let item = Concepts(rawValue: 1 << 4)
         static let customer = Concepts(rawValue: 1 << 5)
@@ -31,7 +33,7 @@ struct ColumnName {
         static let tax = Concepts(rawValue: 1 << 20)
         static let discount = Concepts(rawValue: 1 << 21)
         /// A component of the total, or an amount other than the order total.
-        static let part = Concepts(rawValue: 1 << 22)
+        static let otherAmount = Concepts(rawValue: 1 << 22)
         static let returned = Concepts(rawValue: 1 << 23)
         static let currency = Concepts(rawValue: 1 << 24)
         static let status = Concepts(rawValue: 1 << 25)
@@ -50,11 +52,13 @@ struct ColumnName {
         /// The order total after refunds.
         static let remaining = Concepts(rawValue: 1 << 37)
         static let test = Concepts(rawValue: 1 << 38)
+        /// A value that was converted to another currency.
         static let converted = Concepts(rawValue: 1 << 30)
+        /// The original of something, such as the order that a refund refers to or a price before discounts.
         static let original = Concepts(rawValue: 1 << 31)
         static let net = Concepts(rawValue: 1 << 32)
         /// A date that may be later than the export, such as a due date, or far earlier, such as a date of birth.
-        static let future = Concepts(rawValue: 1 << 33)
+        static let dueOrBirthDate = Concepts(rawValue: 1 << 33)
     }
 
     let text: String
@@ -109,7 +113,7 @@ struct ColumnName {
             return normalised
         }
         var normalised = normalised.replacing("mw st", with: "mwst")
-        for (written, replacement) in taxQualifiers { normalised = normalised.replacing(written, with: replacement) }
+        for (spelling, replacement) in taxQualifiers { normalised = normalised.replacing(spelling, with: replacement) }
         return normalised
     }
 
@@ -170,10 +174,10 @@ struct ColumnName {
 
     /// Converts a full-width character to ASCII. In China and Japan, ID is often typed as ＩＤ.
     private static func halfWidth(_ character: Character) -> Character {
-        guard let wide = character.unicodeScalars.first?.value, (0xFF01...0xFF5E).contains(wide) else {
+        guard let codePoint = character.unicodeScalars.first?.value, (0xFF01...0xFF5E).contains(codePoint) else {
             return character
         }
-        return Character(Unicode.Scalar(UInt8(wide - 0xFEE0)))
+        return Character(Unicode.Scalar(UInt8(codePoint - 0xFEE0)))
     }
 
     private static let accents: [Character: String] = {

@@ -5,38 +5,38 @@ import Model
 /// Counts how many values of each kind a column has in the sample.
 struct ColumnProfile {
     private(set) var rows = 0
-    private(set) var filled = 0
+    private(set) var filledRows = 0
     private(set) var times = 0
     /// Numbers that may be a spreadsheet's serial dates or Unix timestamps.
-    private(set) var serials = 0
+    private(set) var serialTimes = 0
     /// Times of day without a date.
     private(set) var timesOfDay = 0
     private(set) var amounts = 0
-    private(set) var nonzero = 0
+    private(set) var nonzeroRows = 0
     /// Amounts with non-zero cents, or 0.00. A value such as 17.00 does not count, because a spreadsheet may format any
     /// number that way.
-    private(set) var cents = 0
+    private(set) var amountsWithCents = 0
     private(set) var emails = 0
     private(set) var currencies = 0
     /// Currency codes, symbols and names, such as EUR, € and Euro.
     private(set) var currencyWords = 0
     /// Values with spaces and no digits, such as full names.
-    private(set) var phrases = 0
+    private(set) var multiWordNames = 0
     /// Values with letters and no digits, such as full, first or last names.
-    private(set) var words = 0
+    private(set) var textsWithoutDigits = 0
     /// Phrases that may contain numbers, such as "2 croissants".
-    private(set) var phrasesWithNumbers = 0
+    private(set) var freeTexts = 0
     /// Values that have only upper-case letters and digits, such as booking codes.
-    private(set) var codes = 0
+    private(set) var uppercaseCodes = 0
     /// Values without spaces that end in a digit, such as #1042 and INV-17.
-    private(set) var numbered = 0
+    private(set) var valuesEndingInDigit = 0
     /// Values that are masked with asterisks, such as 138****1111.
     private(set) var masked = 0
     /// Values that equal the previous value.
     private(set) var repeated = 0
     private(set) var example = ""
     /// The number of rows for each distinct value, for up to `maxDistinctValues` values.
-    private(set) var values: [String: Int] = [:]
+    private(set) var valueCounts: [String: Int] = [:]
     private var previous = ""
 
     static let maxDistinctValues = 200
@@ -45,78 +45,84 @@ struct ColumnProfile {
         rows += 1
         let bytes = row[column]
         if bytes.isEmpty { return }
-        filled += 1
+        filledRows += 1
         let text = String(decoding: bytes, as: UTF8.self)
         if example.isEmpty { example = text }
         if text == previous { repeated += 1 }
         previous = text
-        if values.count < ColumnProfile.maxDistinctValues || values[text] != nil { values[text, default: 0] += 1 }
-        if WrittenTime.timeOfDay(bytes) != nil { timesOfDay += 1 }
-        if WrittenTime(bytes) != nil { times += 1 } else if WrittenTime(number: bytes) != nil { serials += 1 }
-        if let amount = WrittenAmount.shape(bytes) {
+        if valueCounts.count < ColumnProfile.maxDistinctValues || valueCounts[text] != nil {
+            valueCounts[text, default: 0] += 1
+        }
+        if CellTime.timeOfDay(bytes) != nil { timesOfDay += 1 }
+        if CellTime(bytes) != nil { times += 1 } else if CellTime(number: bytes) != nil { serialTimes += 1 }
+        if let amount = CellAmount.shape(bytes) {
             amounts += 1
-            if amount.isNonzero { nonzero += 1 }
-            if let sign = amount.decimalSeparator, bytes.dropLast(2).last == sign,
+            if amount.isNonzero { nonzeroRows += 1 }
+            if let separator = amount.decimalSeparator, bytes.dropLast(2).last == separator,
                 !text.hasSuffix("00") || !amount.isNonzero
             {
-                cents += 1
+                amountsWithCents += 1
             }
         }
-        if let at = bytes.firstIndex(of: 0x40), at > 0, bytes[at...].contains(0x2E) { emails += 1 }
+        if let atSign = bytes.firstIndex(of: 0x40), atSign > 0, bytes[atSign...].contains(0x2E) { emails += 1 }
         if bytes.count == 3, Currencies.exponent(text.uppercased()) != nil { currencies += 1 }
         if bytes.count <= 16, CurrencySymbols.currencies(text) != nil { currencyWords += 1 }
         if text.contains("**") { masked += 1 }
-        if text.contains(" "), !text.contains(where: \.isNumber) { phrases += 1 }
+        if text.contains(" "), !text.contains(where: \.isNumber) { multiWordNames += 1 }
         if bytes.contains(0x20), bytes.count(where: { $0 >= 0x61 && $0 <= 0x7A || $0 >= 0x80 }) > 2 {
-            phrasesWithNumbers += 1
+            freeTexts += 1
         }
         if text.contains(where: \.isLetter), !text.contains(where: { $0.isNumber || "@_#/".contains($0) }) {
-            words += 1
+            textsWithoutDigits += 1
         }
-        if bytes.count >= 5, bytes.allSatisfy({ $0 >= 0x41 && $0 <= 0x5A || $0 &- 0x30 < 10 }) { codes += 1 }
-        if bytes.last.map({ $0 &- 0x30 < 10 }) == true, bytes.count <= 40, !bytes.contains(0x20) { numbered += 1 }
+        if bytes.count >= 5, bytes.allSatisfy({ $0 >= 0x41 && $0 <= 0x5A || $0 &- 0x30 < 10 }) { uppercaseCodes += 1 }
+        if bytes.last.map({ $0 &- 0x30 < 10 }) == true, bytes.count <= 40, !bytes.contains(0x20) {
+            valuesEndingInDigit += 1
+        }
     }
 
     /// Returns true if `count` covers nearly all values. A few exceptions are allowed, such as the total rows at the
     /// end of a short table.
     private func nearlyAll(_ count: Int) -> Bool {
-        count > 0 && filled - count <= max(filled / 20, count >= 4 ? 2 : count >= 2 ? 1 : 0)
+        count > 0 && filledRows - count <= max(filledRows / 20, count >= 4 ? 2 : count >= 2 ? 1 : 0)
     }
 
     /// True if at least 90% of the rows have a value.
-    var isFull: Bool { filled * 10 >= rows * 9 }
+    var isMostlyFilled: Bool { filledRows * 10 >= rows * 9 }
     var isTime: Bool { nearlyAll(times) }
-    var isSerialTime: Bool { nearlyAll(serials + times) }
+    var isSerialTime: Bool { nearlyAll(serialTimes + times) }
     var isTimeOfDay: Bool { nearlyAll(timesOfDay) }
+    /// True if nearly all values are numbers. They need not be money.
     var isAmount: Bool { nearlyAll(amounts) && !isTime }
-    var isMoney: Bool { isAmount && cents * 2 > filled }
-    var isEmail: Bool { emails * 2 > filled }
+    /// True if the values are numbers, and most of them have cents.
+    var isMoney: Bool { isAmount && amountsWithCents * 2 > filledRows }
+    var isEmail: Bool { emails * 2 > filledRows }
     var isCurrency: Bool { nearlyAll(currencies) }
-    var isName: Bool { phrases * 2 > filled }
-    var isWord: Bool { words * 2 > filled }
-    var isMasked: Bool { masked * 2 > filled }
-    var isYesOrNo: Bool { !values.isEmpty && values.keys.allSatisfy { ColumnProfile.yesOrNo($0) != nil } }
-    var isPhrase: Bool { phrasesWithNumbers * 2 > filled }
-    var isCode: Bool { codes * 2 > filled }
-    var isNumbered: Bool { nearlyAll(numbered) }
+    var isMultiWordName: Bool { multiWordNames * 2 > filledRows }
+    var isTextWithoutDigits: Bool { textsWithoutDigits * 2 > filledRows }
+    var isMasked: Bool { masked * 2 > filledRows }
+    var isYesOrNo: Bool { !valueCounts.isEmpty && valueCounts.keys.allSatisfy { ColumnProfile.yesOrNo($0) != nil } }
+    var isFreeText: Bool { freeTexts * 2 > filledRows }
+    var isUppercaseCode: Bool { uppercaseCodes * 2 > filledRows }
+    var endsInDigit: Bool { nearlyAll(valuesEndingInDigit) }
     /// True if every value is a cross, a tick or a yes.
-    var isMark: Bool {
-        !values.isEmpty
-            && values.keys.allSatisfy {
-                ColumnProfile.marks.contains($0.lowercased()) || ColumnProfile.yesOrNo($0) == true
+    var isCheckMark: Bool {
+        !valueCounts.isEmpty
+            && valueCounts.keys.allSatisfy {
+                ColumnProfile.checkMarks.contains($0.lowercased()) || ColumnProfile.yesOrNo($0) == true
             }
     }
     /// True if hardly any value occurs twice.
-    var isMostlyDistinct: Bool { values.values.reduce(0, +) - values.count <= values.count / 20 }
+    var isMostlyDistinct: Bool { valueCounts.values.reduce(0, +) - valueCounts.count <= valueCounts.count / 20 }
     /// True if no two consecutive rows have the same value.
     var hasNoConsecutiveRepeats: Bool { repeated == 0 }
 
     /// Returns true if a cell is ticked, says yes, or says "returned".
     static func isTicked(_ text: String) -> Bool {
-        yesOrNo(text) == true || marks.contains(text.lowercased()) || StatusWords.meaning(text) == .returned
+        yesOrNo(text) == true || checkMarks.contains(text.lowercased()) || StatusWords.meaning(text) == .returned
     }
 
-    private static let marks = ["x", "✓", "✔", "√"]
+    private static let checkMarks = ["x", "✓", "✔", "√"]
 
     /// Parses yes or no in many languages. Returns nil for anything else.
     static func yesOrNo(_ text: String) -> Bool? {

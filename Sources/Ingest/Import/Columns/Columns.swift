@@ -10,9 +10,9 @@ struct Columns {
     }
 
     /// The column that has the same value on all rows of an order. If it is nil, each row is an order without a number.
-    var key: Int?
+    var orderKey: Int?
     /// The order id, if it appears only on the first row of each order.
-    var id: Int?
+    var firstRowOrderID: Int?
     /// True if different customers share an order number, as when a till restarts at 1 every morning. An order is then
     /// limited to one day.
     var areNumbersReused = false
@@ -53,7 +53,7 @@ struct Columns {
     var currency: Int?
     var statuses: [Int] = []
     /// The status column that contains the values of `--sales`.
-    var chosenStatus: Int?
+    var salesOptionColumn: Int?
     /// The status columns that describe the payment.
     var paymentStatuses: Set<Int> = []
     /// The status columns that describe only the row's item.
@@ -81,11 +81,11 @@ struct Columns {
     var discounts: [Discount] = []
     var shipping: Int?
     /// The column that marks test orders, and the value that it has for them.
-    var test: (column: Int, answer: Bool)?
+    var test: (column: Int, valueForTests: Bool)?
     /// The unit price, if the table also has an amount column.
     var price: Int?
     /// The number of the sale that a refund refers to.
-    var original: Int?
+    var originalOrderNumber: Int?
     /// The reason for choosing a column, if it was not chosen by name.
     var reasons: [Int: String] = [:]
 
@@ -106,7 +106,8 @@ struct Columns {
     /// The columns that are used to describe an order, in file order.
     var used: [Int] {
         let singleColumns = [
-            key, id, timeOfDay, zone, refunded, refundList, currency, paidAt, isPaid, isCancelled, cancelledAt,
+            orderKey, firstRowOrderID, timeOfDay, zone, refunded, refundList, currency, paidAt, isPaid, isCancelled,
+            cancelledAt,
             quantity,
             fullName?.given, fullName?.family,
         ].compactMap { $0 }

@@ -29,10 +29,10 @@ final class ParsedSample {
     /// unless the column shows otherwise.
     func days(_ column: Int) -> [Int64?] {
         if let cached = days[column] { return cached }
-        let times = sample.map { row -> WrittenTime? in
+        let times = sample.map { row -> CellTime? in
             var cell = row[column]
             return cell.withUTF8 {
-                WrittenTime(UnsafeRawBufferPointer($0)) ?? WrittenTime(number: UnsafeRawBufferPointer($0))
+                CellTime(UnsafeRawBufferPointer($0)) ?? CellTime(number: UnsafeRawBufferPointer($0))
             }
         }
         let order: DateOrder = times.contains { $0 != nil && $0?.dayFirst == nil } ? .monthFirst : .dayFirst

@@ -3,7 +3,7 @@ import Model
 
 struct TableEvidence {
     private(set) var dates = DateOrderEvidence()
-    private var decimals: [Int: DecimalSeparatorEvidence] = [:]
+    private var separatorEvidence: [Int: DecimalSeparatorEvidence] = [:]
     /// True if some row has a negative amount or quantity.
     private(set) var hasReturns = false
     private var inheritedDateOrder: DateOrder?
@@ -12,40 +12,41 @@ struct TableEvidence {
 
     init(_ table: Table, _ columns: Columns, _ progress: (String, Int) -> Void) throws(Refusal) {
         (self.table, self.columns) = (table, columns)
-        for column in columns.amounts { decimals[column] = DecimalSeparatorEvidence() }
+        for column in columns.amounts { separatorEvidence[column] = DecimalSeparatorEvidence() }
         // Other amount columns use the same format as the order amount, so they are evidence too.
         let others = table.columns.indices.filter {
-            decimals[$0] == nil && table.profiles[$0].isAmount
+            separatorEvidence[$0] == nil && table.profiles[$0].isAmount
                 && table.columns[$0].hasAny([.amount, .shipping, .tax, .price])
         }.prefix(6)
-        for column in others { decimals[column] = DecimalSeparatorEvidence() }
-        let numbers = [columns.key, columns.id].compactMap { $0 } + columns.customers.prefix(1)
-        var detectors = numbers.map { TruncationDetector($0) }
-        let amountColumns = Array(decimals.keys)
-        let signed = columns.amounts.prefix(1) + [columns.quantity].compactMap { $0 }
+        for column in others { separatorEvidence[column] = DecimalSeparatorEvidence() }
+        let idColumns = [columns.orderKey, columns.firstRowOrderID].compactMap { $0 } + columns.customers.prefix(1)
+        var detectors = idColumns.map { TruncationDetector($0) }
+        let amountColumns = Array(separatorEvidence.keys)
+        let signedColumns = columns.amounts.prefix(1) + [columns.quantity].compactMap { $0 }
         try table.rewind()
         var count = 0
         while let row = try table.rows.next() {
             count += 1
             if count % 10_000 == 0 { progress(table.name, count) }
             for (index, column) in columns.times.enumerated() {
-                dates.add(row, column, key: index == 0 ? columns.key : nil, isFirst: index == 0)
+                dates.add(row, column, key: index == 0 ? columns.orderKey : nil, isPrimaryTimeColumn: index == 0)
             }
             for column in columns.pastTimes { dates.learn(row, column) }
-            for column in amountColumns { decimals[column]?.add(row, column) }
+            for column in amountColumns { separatorEvidence[column]?.add(row, column) }
             for index in detectors.indices { detectors[index].add(row) }
-            if !hasReturns { hasReturns = signed.contains(where: row.hasMinus) }
+            if !hasReturns { hasReturns = signedColumns.contains(where: row.hasMinus) }
         }
-        for numbers in detectors {
-            if let example = numbers.example { throw truncationRefusal(numbers.column, example) }
+        for detector in detectors {
+            if let example = detector.example { throw truncationRefusal(detector.column, example) }
         }
     }
 
     /// Adopts the date order and decimal separators that another table of the same export has established.
     mutating func learn(from other: TableEvidence) {
         inheritedDateOrder = inheritedDateOrder ?? other.dates.order
-        for (column, evidence) in other.decimals where evidence.separator != nil && decimals[column]?.separator == nil {
-            decimals[column]?.add(evidence)
+        for (column, evidence) in other.separatorEvidence
+        where evidence.separator != nil && separatorEvidence[column]?.separator == nil {
+            separatorEvidence[column]?.add(evidence)
         }
     }
 
@@ -67,7 +68,7 @@ struct TableEvidence {
         }
         guard let ambiguous = dates.ambiguous else { return nil }
         if let order = choices.dateOrder ?? dates.order ?? inheritedDateOrder { return order }
-        if WrittenTime.isDotted(ambiguous.text) { return .dayFirst }
+        if CellTime.isDotted(ambiguous.text) { return .dayFirst }
         let name = table.columns[ambiguous.column].text
         throw Refusal(
             "\(table.name): days and months cannot be told apart in '\(name)': '\(ambiguous.text)' in row \(ambiguous.row) may be read both "
@@ -77,14 +78,14 @@ struct TableEvidence {
 
     /// Returns the decimal separator of each amount column.
     func decimalSeparators(_ choices: ImportChoices, hasCents: Bool) throws(Refusal) -> [Int: UInt8] {
-        if let sign = choices.decimalSeparator { return decimals.mapValues { _ in sign } }
+        if let separator = choices.decimalSeparator { return separatorEvidence.mapValues { _ in separator } }
         var all = DecimalSeparatorEvidence()
-        for evidence in decimals.values { all.add(evidence) }
+        for evidence in separatorEvidence.values { all.add(evidence) }
         var separators: [Int: UInt8] = [:]
         for column in columns.amounts {
-            guard let evidence = decimals[column] else { continue }
-            if let sign = evidence.separator ?? (evidence.points + evidence.commas == 0 ? all.separator : nil) {
-                separators[column] = sign
+            guard let evidence = separatorEvidence[column] else { continue }
+            if let separator = evidence.separator ?? (evidence.points + evidence.commas == 0 ? all.separator : nil) {
+                separators[column] = separator
             } else if let ambiguous = evidence.ambiguous, !hasCents || usesThousandsSeparator(column) {
                 separators[column] = ambiguous.text.contains(",") ? 0x2E : 0x2C
             } else if let ambiguous = evidence.ambiguous {
@@ -125,21 +126,21 @@ struct DateOrderEvidence {
     /// The number of native spreadsheet dates, and how many of them have a day above 12.
     private var (nativeDates, unambiguousNativeDates) = (0, 0)
     /// An unambiguous date that is stored as text.
-    private var text: (text: String, row: Int, column: Int)?
+    private var textDate: (text: String, row: Int, column: Int)?
     /// An example of a date that a spreadsheet left as text after it swapped day and month in the others. It is nil
     /// unless all ambiguous dates are native dates and only the rest are text.
     fileprivate var unconvertedDate: (text: String, row: Int, column: Int)? {
-        nativeDates > 0 && unambiguousNativeDates == 0 && ambiguous == nil ? text : nil
+        nativeDates > 0 && unambiguousNativeDates == 0 && ambiguous == nil ? textDate : nil
     }
 
-    fileprivate mutating func add(_ row: Row, _ column: Int, key: Int?, isFirst: Bool) {
-        guard let time = WrittenTime(row[column]) else { return }
+    fileprivate mutating func add(_ row: Row, _ column: Int, key: Int?, isPrimaryTimeColumn: Bool) {
+        guard let time = CellTime(row[column]) else { return }
         // The workbook reader formats native dates with the year first.
         if row[column].count > 9, row[column][4] == 0x2D {
             nativeDates += 1
             if row.text(column).dropFirst(8).prefix(2) > "12" { unambiguousNativeDates += 1 }
-        } else if row[column].contains(0x2F), !time.isAmbiguous, text == nil {
-            text = (row.text(column), row.number, column)
+        } else if row[column].contains(0x2F), !time.isAmbiguous, textDate == nil {
+            textDate = (row.text(column), row.number, column)
         }
         if time.isAmbiguous {
             if ambiguous == nil { ambiguous = (row.text(column), row.number, column) }
@@ -148,7 +149,7 @@ struct DateOrderEvidence {
         } else if time.dayFirst == nil {
             onlyMonthFirst += 1
         }
-        guard isFirst, days.count < DateOrderEvidence.maxDays, onlyDayFirst + onlyMonthFirst == 0,
+        guard isPrimaryTimeColumn, days.count < DateOrderEvidence.maxDays, onlyDayFirst + onlyMonthFirst == 0,
             let one = time.dayFirst, let other = time.monthFirst
         else { return }
         let digits = key.map { row[$0].filter { $0 &- 0x30 < 10 } } ?? []
@@ -157,7 +158,7 @@ struct DateOrderEvidence {
 
     /// Adds the evidence from a secondary time column, whose date order also applies to the order time.
     fileprivate mutating func learn(_ row: Row, _ column: Int) {
-        guard let time = WrittenTime(row[column]), !time.isAmbiguous else { return }
+        guard let time = CellTime(row[column]), !time.isAmbiguous else { return }
         if time.monthFirst == nil { onlyDayFirst += 1 } else if time.dayFirst == nil { onlyMonthFirst += 1 }
     }
 
@@ -168,10 +169,11 @@ struct DateOrderEvidence {
         }
         // Exports are usually sorted by time, or their orders are numbered in sequence. Use the interpretation that
         // puts the dates in order, if only one does.
-        return DateOrderEvidence.sorted(days) ?? DateOrderEvidence.sorted(days.sorted { $0.number < $1.number })
+        return DateOrderEvidence.orderThatSorts(days)
+            ?? DateOrderEvidence.orderThatSorts(days.sorted { $0.number < $1.number })
     }
 
-    private static func sorted(_ days: [(dayFirst: Int64, monthFirst: Int64, number: Int64)]) -> DateOrder? {
+    private static func orderThatSorts(_ days: [(dayFirst: Int64, monthFirst: Int64, number: Int64)]) -> DateOrder? {
         let (one, other) = (isSorted(days.map(\.dayFirst)), isSorted(days.map(\.monthFirst)))
         return one == other ? nil : one ? .dayFirst : .monthFirst
     }

@@ -13,18 +13,23 @@ struct Visits {
         /// The `conflicting` rows that have a different customer.
         var otherCustomers = 0
         /// Rows that have a new value although the customer and day are the same.
-        var split = 0
+        var newValuesWithinVisit = 0
         /// How often a customer who returns on another day keeps the same value or gets a new one.
-        var (kept, changed) = (0, 0)
+        var (laterVisitsWithSameValue, laterVisitsWithNewValue) = (0, 0)
 
         /// True if few rows conflict. Some may, because an item can be added to an order on a later day.
         var isConsistent: Bool { conflicting * 6 <= rows }
         /// True if most rows conflict.
         var isScattered: Bool { conflicting * 2 > rows }
         /// True if the value repeats within a visit more often than by chance, and hardly ever across visits.
-        var identifiesVisits: Bool { matching > min(split, 1) && conflicting * 20 <= matching && kept * 20 <= changed }
+        var identifiesVisits: Bool {
+            matching > min(newValuesWithinVisit, 1) && conflicting * 20 <= matching
+                && laterVisitsWithSameValue * 20 <= laterVisitsWithNewValue
+        }
         /// True if the value belongs to the customer, as a phone number does.
-        var isPerCustomer: Bool { kept >= 2 && kept * 4 > changed }
+        var isPerCustomer: Bool {
+            laterVisitsWithSameValue >= 2 && laterVisitsWithSameValue * 4 > laterVisitsWithNewValue
+        }
     }
 
     private struct Visit {
@@ -67,9 +72,9 @@ struct Visits {
             else { continue }
             switch (previous.day == visit.day, previous.cells[column] == visit.cells[column]) {
             case (true, true): break
-            case (true, false): grouping.split += 1
-            case (false, true): grouping.kept += 1
-            case (false, false): grouping.changed += 1
+            case (true, false): grouping.newValuesWithinVisit += 1
+            case (false, true): grouping.laterVisitsWithSameValue += 1
+            case (false, false): grouping.laterVisitsWithNewValue += 1
             }
         }
         return grouping

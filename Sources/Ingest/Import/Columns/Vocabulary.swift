@@ -2,11 +2,10 @@
 // before matching.
 
 enum Vocabulary {
-    /// A substring of a name, such as `bestell` in `bestelldatum`. With `isWord` it matches only a whole word.
+    /// A substring of a name, such as `bestell` in `bestelldatum`. With `isWholeWord` it matches only a whole word.
     struct Stem {
         fileprivate var text: [UInt8]
-        fileprivate var isWord: Bool
-        var isWhole: Bool { isWord }
+        var isWholeWord: Bool
 
         /// Returns true if the stem occurs in `normalised`, which is a name or status that `ColumnName` has normalised.
         func occurs(in normalised: [UInt8]) -> Bool { firstIndex(in: normalised) != nil }
@@ -19,7 +18,7 @@ enum Vocabulary {
             for start in 0...(normalised.count - text.count) where normalised[start] == first {
                 let end = start + text.count
                 guard normalised[start..<end].elementsEqual(text) else { continue }
-                if !isWord
+                if !isWholeWord
                     || (start == 0 || normalised[start - 1] == 0x20)
                         && (end == normalised.count || normalised[end] == 0x20)
                 {
@@ -34,7 +33,7 @@ enum Vocabulary {
     static func stems(_ text: String) -> [Stem] {
         text.split(separator: ",").map { part in
             let word = part.drop { $0 == " " || $0 == "\n" }
-            return Stem(text: Array((word.first == "=" ? word.dropFirst() : word).utf8), isWord: word.first == "=")
+            return Stem(text: Array((word.first == "=" ? word.dropFirst() : word).utf8), isWholeWord: word.first == "=")
         }
     }
 
@@ -110,7 +109,7 @@ enum Vocabulary {
                 """)
         ),
         (
-            .deal,
+            .transaction,
             stems(
                 """
                 transaction, transaktion, transaccion, transazione, =txn, deal, =sale, =sales, =sold, booking, buchung, payment, zahlung, charge, \
@@ -206,7 +205,7 @@ enum Vocabulary {
                 """)
         ),
         (
-            .future,
+            .dueOrBirthDate,
             stems(
                 """
                 =due, =dni, =gun, =days, =tage, =dage, =jours, =dias, =dagen, vadesi, termin zaplat, frist, =term, =terms, taksit, vilkar, villkor, \
@@ -280,7 +279,7 @@ enum Vocabulary {
                 """)
         ),
         (
-            .part,
+            .otherAmount,
             stems(
                 """
                 you received, subtotal, sub total, zwischensumme, sous total, =cargo, comision, guthaben, poplat, kosten, =fee, =fees, gebuhr, commission, \

@@ -2,7 +2,7 @@
 
 extension Dialect {
     /// Returns the best dialect, or nil if none splits the rows into columns.
-    static func find(_ text: TextStream) throws(Refusal) -> Dialect? {
+    static func detect(_ text: TextStream) throws(Refusal) -> Dialect? {
         var best: (dialect: Dialect, score: Double)?
         for separator in [0x2C, 0x3B, 0x09, 0x7C] as [UInt8] {
             // Tab-separated exports often do not escape quotes, as in the length 12".

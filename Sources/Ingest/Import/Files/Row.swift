@@ -101,7 +101,7 @@ final class Row {
         guard let first = cells.indices.first(where: { !self[$0].isEmpty }), let letter = self[first].first,
             letter >= 0x41, self[first].count <= 60
         else { return false }
-        return Vocabulary.mentionsTotal(text(first)) && !cells.indices.contains { WrittenTime(self[$0]) != nil }
+        return Vocabulary.mentionsTotal(text(first)) && !cells.indices.contains { CellTime(self[$0]) != nil }
     }
 
     func text(_ column: Int) -> String { String(decoding: self[column], as: UTF8.self) }

@@ -3,7 +3,7 @@ import Model
 
 final class SheetRows: RowSource, XMLHandler {
     private let workbook: Workbook
-    private let part: String
+    private let entryPath: String
     private var file: ZipEntry?
     private var reader: XMLReader?
     private var offset = 0
@@ -16,7 +16,7 @@ final class SheetRows: RowSource, XMLHandler {
     private var consumedCount = 0
     private var spare: [Row] = []
     private var row = Row()
-    private var number = 0
+    private var rowNumber = 0
 
     private var kind = Kind.number
     private var style = 0
@@ -32,16 +32,16 @@ final class SheetRows: RowSource, XMLHandler {
     private var activeMerges: [Int: (last: Int, text: [UInt8], isNumber: Bool)] = [:]
     private static let maxMergedRanges = 100_000
 
-    private enum Kind { case number, shared, text, boolean, formulaError }
+    private enum Kind { case number, sharedString, text, boolean, formulaError }
 
-    init(_ workbook: Workbook, _ part: String) { (self.workbook, self.part) = (workbook, part) }
+    init(_ workbook: Workbook, _ entryPath: String) { (self.workbook, self.entryPath) = (workbook, entryPath) }
 
     deinit { buffer.deallocate() }
 
     func rewind() throws(Refusal) {
-        file = try workbook.archive.entry(part)
+        file = try workbook.archive.entry(entryPath)
         reader = XMLReader(self)
-        (offset, isAtEnd, number) = (0, file == nil, 0)
+        (offset, isAtEnd, rowNumber) = (0, file == nil, 0)
         spare += ready
         ready.removeAll()
         consumedCount = 0
@@ -67,7 +67,7 @@ final class SheetRows: RowSource, XMLHandler {
         offset += count
         isAtEnd = count == 0
         if !reader.parse(UnsafeRawBufferPointer(rebasing: buffer[..<count]), isLast: isAtEnd) {
-            throw Refusal("'\(part)' in the workbook is damaged: open it in a spreadsheet and save it again")
+            throw Refusal("'\(entryPath)' in the workbook is damaged: open it in a spreadsheet and save it again")
         }
         // Release the parser to avoid a reference cycle.
         if isAtEnd { self.reader = nil }
@@ -83,9 +83,9 @@ final class SheetRows: RowSource, XMLHandler {
         case "rPh": isInPhoneticRun = true
         case "mergeCell": if let range = attributes.text("ref") { addMergedRange(range) }
         case "row":
-            number = attributes["r"].map { SheetRows.number($0) } ?? number + 1
+            rowNumber = attributes["r"].map { SheetRows.number($0) } ?? rowNumber + 1
             row = spare.popLast() ?? Row()
-            row.begin(number)
+            row.begin(rowNumber)
         default: break
         }
     }
@@ -130,7 +130,7 @@ final class SheetRows: RowSource, XMLHandler {
             type == nil || type?.isSame(as: "n") == true
             ? .number
             : type?.isSame(as: "s") == true
-                ? .shared
+                ? .sharedString
                 : type?.isSame(as: "b") == true ? .boolean : type?.isSame(as: "e") == true ? .formulaError : .text
     }
 
@@ -155,13 +155,13 @@ final class SheetRows: RowSource, XMLHandler {
     }
 
     private func rememberMergedValue(_ column: Int) {
-        guard !mergedRanges.isEmpty, let last = mergedRanges[column]?[number] else { return }
+        guard !mergedRanges.isEmpty, let last = mergedRanges[column]?[rowNumber] else { return }
         activeMerges[column] = (last, Array(row[column]), row.isNumber(column))
     }
 
     /// Ends an empty cell. If it is part of a merged range, it gets the value of the range's first cell.
     private func endEmptyCell() {
-        guard let cell = activeMerges[row.count], number <= cell.last else { return row.endCell() }
+        guard let cell = activeMerges[row.count], rowNumber <= cell.last else { return row.endCell() }
         row.append(cell.text)
         row.endCell(isNumber: cell.isNumber, isMergedCopy: cell.isNumber)
     }
@@ -173,7 +173,7 @@ final class SheetRows: RowSource, XMLHandler {
         var isNumber = false
         value.withUnsafeBytes { bytes in
             switch kind {
-            case .shared:
+            case .sharedString:
                 workbook.sharedStrings.withString(Int(String(decoding: bytes, as: UTF8.self)) ?? -1) { row.append($0) }
             case .text: row.append(bytes)
             case .boolean: row.append(Array((bytes.first == 0x31 ? "TRUE" : "FALSE").utf8))
@@ -202,7 +202,7 @@ final class SheetRows: RowSource, XMLHandler {
         } else {
             row.append(bytes)
         }
-        if case .money(let sign) = meaning { row.append(Array(" \(sign)".utf8)) }
+        if case .money(let symbol) = meaning { row.append(Array(" \(symbol)".utf8)) }
         return true
     }
 

@@ -103,8 +103,8 @@ final class Table {
 
     /// Returns the column with exactly this name or, failing that, one that differs only in case and punctuation.
     func column(named requested: String) -> Int? {
-        let plain = ColumnName.normalised(requested)
-        return columns.firstIndex { $0.text == requested } ?? columns.firstIndex { $0.normalised == plain }
+        let normalisedName = ColumnName.normalised(requested)
+        return columns.firstIndex { $0.text == requested } ?? columns.firstIndex { $0.normalised == normalisedName }
     }
 
     /// Returns whether both tables have the same columns, and so come from the same kind of export.
@@ -128,7 +128,7 @@ final class Table {
             let score = names.reduce(0) { $0 + headerScore($1) }
             if score > best?.score ?? 1 { best = (score, row.number, names, textAbove) }
             if !hasSeenDate, row.filledCount >= 3 {
-                hasSeenDate = names.indices.contains { WrittenTime(row[$0]) != nil }
+                hasSeenDate = names.indices.contains { CellTime(row[$0]) != nil }
                 if !hasSeenDate {
                     fallback = names.allSatisfy { headerScore($0) >= 0 } ? (row.number, names, textAbove) : nil
                 }

@@ -8,7 +8,7 @@ enum TableFinder {
             throw Refusal("\(file.shortName) is \(advice)")
         }
         if firstBytes.starts(with: ZipArchive.signature) { return try zipTables(file) }
-        return try text(file, name: file.shortName)
+        return try delimitedTables(file, name: file.shortName)
     }
 
     /// The signatures of unsupported formats that users are likely to have, each with advice on what to do.
@@ -36,10 +36,10 @@ enum TableFinder {
         ("word/document.xml", "a text document: save its table as XLSX or CSV"),
     ]
 
-    private static func text(_ file: any ImportFile, name: String) throws(Refusal) -> [Table] {
-        let encoding = try TextEncoding.find(file)
+    private static func delimitedTables(_ file: any ImportFile, name: String) throws(Refusal) -> [Table] {
+        let encoding = try TextEncoding.detect(file)
         let text = try TextStream(file, encoding)
-        guard let dialect = try Dialect.find(text) else {
+        guard let dialect = try Dialect.detect(text) else {
             throw Refusal(
                 "\(name): no columns are found: a table has commas, semicolons or tabs between its cells, or is an XLSX workbook"
             )
@@ -89,7 +89,7 @@ enum TableFinder {
         }
         for name in names.sorted() {
             guard let entry = try archive.entry(name) else { continue }
-            tables += try text(entry, name: "\(file.shortName): \(entry.shortName)")
+            tables += try delimitedTables(entry, name: "\(file.shortName): \(entry.shortName)")
         }
         return tables
     }

@@ -10,7 +10,10 @@ struct TextEncoding: Equatable {
     var bomLength = 0
 
     /// Fragments of common column names in Polish, Czech, Slovak, Hungarian, Romanian, Croatian and Slovene.
-    fileprivate static let centralEuropean = [
+    ///
+    /// They are matched before the encoding is known, so a space stands for a non-ASCII byte. For example, `zam wie`
+    /// matches the start of "zamówienie".
+    fileprivate static let centralEuropeanHeaderFragments = [
         "objedn", "zakazn", "zam wie", "zamowie", "nabywc", "kwota", "nazwisk", "imi ", "jm no", "jmeno", "p ijmen",
         "celkem", "stka", "rendel",
         "v s rl", "sszeg", "comand", "narud", "kupac", "iznos", "plac", "klient;", "klient,", "klient\t", "datum objed",
@@ -28,18 +31,18 @@ struct TextEncoding: Equatable {
     ]
 
     /// Detects the encoding. This scans the whole file, because the only non-ASCII character may be on the last line.
-    static func find(_ file: any ImportFile) throws(Refusal) -> TextEncoding {
+    static func detect(_ file: any ImportFile) throws(Refusal) -> TextEncoding {
         let firstBytes = try file.firstBytes(4_096)
         let bomEncoding = byteOrderMarks.first { firstBytes.starts(with: $0.bytes) }?.encoding
         if let bomEncoding, bomEncoding.name != "UTF-8" { return bomEncoding }
-        if let wide = utf16WithoutBOM(firstBytes) { return wide }
+        if let utf16 = utf16WithoutBOM(firstBytes) { return utf16 }
         var scan = Scan()
         try scan.run(file)
-        if scan.invalid == 0 {
+        if scan.invalidBytes == 0 {
             return TextEncoding(iconvName: nil, name: "UTF-8", bomLength: bomEncoding?.bomLength ?? 0)
         }
         // A few invalid bytes mean that a program truncated a string inside a character. The file is still UTF-8.
-        if bomEncoding != nil || scan.valid > 10 * scan.invalid {
+        if bomEncoding != nil || scan.validCharacters > 10 * scan.invalidBytes {
             return TextEncoding(iconvName: "UTF-8", name: "UTF-8", bomLength: bomEncoding?.bomLength ?? 0)
         }
         return scan.guess()
@@ -61,8 +64,8 @@ struct TextEncoding: Equatable {
 
     /// Counts valid multi-byte UTF-8 characters and invalid bytes, and keeps a sample of the text around them.
     private struct Scan {
-        var valid = 0
-        var invalid = 0
+        var validCharacters = 0
+        var invalidBytes = 0
         /// The chunks of the file that contain non-ASCII bytes.
         private var sample: [UInt8] = []
         /// The number of continuation bytes that the current character still needs.
@@ -79,7 +82,7 @@ struct TextEncoding: Equatable {
                 offset += count
                 consume(UnsafeRawBufferPointer(rebasing: buffer[..<count]))
             }
-            if pendingBytes > 0 { invalid += 1 }
+            if pendingBytes > 0 { invalidBytes += 1 }
         }
 
         private mutating func consume(_ bytes: UnsafeRawBufferPointer) {
@@ -97,10 +100,10 @@ struct TextEncoding: Equatable {
                 if pendingBytes > 0 {
                     if byte & 0xC0 == 0x80 {
                         pendingBytes -= 1
-                        if pendingBytes == 0 { valid += 1 }
+                        if pendingBytes == 0 { validCharacters += 1 }
                         continue
                     }
-                    (pendingBytes, invalid) = (0, invalid + 1)
+                    (pendingBytes, invalidBytes) = (0, invalidBytes + 1)
                 }
                 if byte < 0x80 { continue }
                 isASCII = false
@@ -108,7 +111,7 @@ struct TextEncoding: Equatable {
                 case 0xC2...0xDF: pendingBytes = 1
                 case 0xE0...0xEF: pendingBytes = 2
                 case 0xF0...0xF4: pendingBytes = 3
-                default: invalid += 1
+                default: invalidBytes += 1
                 }
             }
             if !isASCII { sample += bytes.prefix(max(0, Scan.sampleBytes - sample.count)) }
@@ -120,8 +123,8 @@ struct TextEncoding: Equatable {
             // The ranges cover €, quotes, dashes, the non-breaking space, £, §, °, ª, º, ä ö ü ß, and the accented
             // letters of French, Spanish, Italian and Portuguese. Some of these bytes are also Central European
             // letters, so check the language of the column names first.
-            let names = String(decoding: sample.prefix(2_000).map { $0 < 0x80 ? $0 | 0x20 : 0x20 }, as: UTF8.self)
-            if TextEncoding.centralEuropean.contains(where: names.contains) { return false }
+            let asciiHeader = String(decoding: sample.prefix(2_000).map { $0 < 0x80 ? $0 | 0x20 : 0x20 }, as: UTF8.self)
+            if TextEncoding.centralEuropeanHeaderFragments.contains(where: asciiHeader.contains) { return false }
             let western: [ClosedRange<UInt8>] = [
                 0x80...0x80, 0x85...0x85, 0x91...0x97, 0xA0...0xA0, 0xA3...0xA3, 0xA7...0xA7, 0xAA...0xAB, 0xB0...0xB0,
                 0xBA...0xBA,
@@ -159,18 +162,18 @@ struct TextEncoding: Equatable {
         /// Whether most double-byte characters follow another one, as in Shift JIS. Accented letters in DOS and Mac
         /// encodings use the same bytes, but appear alone between ASCII letters.
         private var hasDoubleByteRuns: Bool {
-            var (pairs, runs, at) = (0, 0, 0)
+            var (pairs, runs, index) = (0, 0, 0)
             var wasPair = false
-            while at + 1 < sample.count {
-                let lead = sample[at]
+            while index + 1 < sample.count {
+                let lead = sample[index]
                 let isPair = (0x81...0x9F).contains(lead) || (0xE0...0xFC).contains(lead)
                 if isPair {
-                    guard sample[at + 1] >= 0x40, sample[at + 1] != 0x7F else { return false }
+                    guard sample[index + 1] >= 0x40, sample[index + 1] != 0x7F else { return false }
                     pairs += 1
                     if wasPair { runs += 1 }
                 }
                 wasPair = isPair
-                at += isPair ? 2 : 1
+                index += isPair ? 2 : 1
             }
             return runs * 2 > pairs
         }

@@ -3,7 +3,7 @@ import Model
 
 final class Workbook {
     /// Each sheet's name, and the path of the archive entry that holds its rows.
-    let sheets: [(name: String, part: String)]
+    let sheets: [(name: String, entryPath: String)]
     let sharedStrings: SharedStrings
     let styles: CellStyles
     /// Whether dates count from 1904, as in workbooks from old Macs.
@@ -23,14 +23,14 @@ final class Workbook {
             return (name, target.hasPrefix("/") ? String(target.dropFirst()) : "xl/\(target)")
         }
         sharedStrings = SharedStrings()
-        if let part = try archive.entry("xl/sharedStrings.xml") { try XMLReader.read(part, sharedStrings) }
+        if let entry = try archive.entry("xl/sharedStrings.xml") { try XMLReader.read(entry, sharedStrings) }
         if sharedStrings.isTooLong {
             throw Refusal(
                 "the workbook holds more than \(Limits.importSharedBytes) bytes of text: save the sheet with the orders as CSV"
             )
         }
         styles = CellStyles()
-        if let part = try archive.entry("xl/styles.xml") { try XMLReader.read(part, styles) }
+        if let entry = try archive.entry("xl/styles.xml") { try XMLReader.read(entry, styles) }
     }
 }
 
@@ -55,7 +55,7 @@ private final class SheetList: XMLHandler {
 /// The workbook's shared string table, which cells refer to by index.
 final class SharedStrings: XMLHandler {
     private var bytes: [UInt8] = []
-    private var ends: [Int] = []
+    private var endOffsets: [Int] = []
     var isTooLong: Bool { bytes.count > Limits.importSharedBytes }
     private var isInText = false
     /// Whether the parser is inside a pronunciation hint, which Japanese workbooks store next to a word.
@@ -73,17 +73,17 @@ final class SharedStrings: XMLHandler {
         switch name {
         case "t": isInText = false
         case "rPh": isInPhoneticRun = false
-        case "si": ends.append(bytes.count)
+        case "si": endOffsets.append(bytes.count)
         default: break
         }
     }
 
     func text(_ more: UnsafeRawBufferPointer) { if isInText, !isTooLong { bytes += more } }
 
-    func withString(_ number: Int, _ body: (UnsafeRawBufferPointer) -> Void) {
-        guard ends.indices.contains(number) else { return }
+    func withString(_ index: Int, _ body: (UnsafeRawBufferPointer) -> Void) {
+        guard endOffsets.indices.contains(index) else { return }
         bytes.withUnsafeBytes { all in
-            body(UnsafeRawBufferPointer(rebasing: all[(number == 0 ? 0 : ends[number - 1])..<ends[number]]))
+            body(UnsafeRawBufferPointer(rebasing: all[(index == 0 ? 0 : endOffsets[index - 1])..<endOffsets[index]]))
         }
     }
 }
@@ -97,7 +97,7 @@ final class CellStyles: XMLHandler {
         case money(String)
     }
 
-    private var codes: [Int: String] = [:]
+    private var formatCodes: [Int: String] = [:]
     private var meanings: [Meaning] = []
     private var isInCellFormats = false
 
@@ -105,7 +105,7 @@ final class CellStyles: XMLHandler {
         switch name {
         case "numFmt":
             if let id = attributes.text("numFmtId").flatMap({ Int($0) }) {
-                codes[id] = attributes.text("formatCode") ?? ""
+                formatCodes[id] = attributes.text("formatCode") ?? ""
             }
         case "cellXfs": isInCellFormats = true
         case "xf": if isInCellFormats { meanings.append(meaning(attributes.text("numFmtId").flatMap { Int($0) } ?? 0)) }
@@ -116,10 +116,10 @@ final class CellStyles: XMLHandler {
     func end(_ name: XMLName) { if name == "cellXfs" { isInCellFormats = false } }
     func text(_ bytes: UnsafeRawBufferPointer) {}
 
-    func meaning(ofStyle number: Int) -> Meaning { meanings.indices.contains(number) ? meanings[number] : .number }
+    func meaning(ofStyle index: Int) -> Meaning { meanings.indices.contains(index) ? meanings[index] : .number }
 
     private func meaning(_ format: Int) -> Meaning {
-        if let code = codes[format] { return CellStyles.meaning(code) }
+        if let code = formatCodes[format] { return CellStyles.meaning(code) }
         // These are the built-in date and time formats, including the East Asian ones.
         return (14...22).contains(format) || (27...36).contains(format) || (45...47).contains(format)
             || (50...58).contains(format)
@@ -128,7 +128,7 @@ final class CellStyles: XMLHandler {
 
     /// Classifies a format code such as `yyyy-mm-dd`, `#,##0.00 "€"` or `[$¥-804]#,##0.00`.
     static func meaning(_ code: String) -> Meaning {
-        var plain = ""
+        var unquotedCode = ""
         var symbol = ""
         var bracket: String?
         var isQuoted = false
@@ -149,11 +149,11 @@ final class CellStyles: XMLHandler {
             } else if character == "[" {
                 bracket = ""
             } else {
-                plain.append(character)
+                unquotedCode.append(character)
             }
         }
-        if plain != "General", plain.contains(where: { "ymdhsYMDHS".contains($0) }) { return .time }
-        let words = symbol.filter { !$0.isWhitespace }
-        return words.isEmpty || words.count > 3 ? .number : .money(words)
+        if unquotedCode != "General", unquotedCode.contains(where: { "ymdhsYMDHS".contains($0) }) { return .time }
+        let trimmedSymbol = symbol.filter { !$0.isWhitespace }
+        return trimmedSymbol.isEmpty || trimmedSymbol.count > 3 ? .number : .money(trimmedSymbol)
     }
 }

@@ -49,7 +49,7 @@ package enum CustomerNames {
         switch CustomerIDKind(id) {
         case .other where id.allSatisfy { $0.isASCII && $0.isWholeNumber || " .,'-".contains($0) }:
             String(id.filter(\.isWholeNumber).drop { $0 == "0" })
-        case .address, .other: id.lowercased()
+        case .emailAddress, .other: id.lowercased()
         case .telephone: String(id.filter(\.isWholeNumber).suffix(8))
         case .number: String(id.drop { $0 == "0" })
         }
@@ -79,7 +79,7 @@ package enum CustomerNames {
         for kind in inLive.sorted where (inLive.isCommon(kind) || proven[kind] != nil) && !inFiles.has(kind) {
             // Live records may identify guests by e-mail address or telephone, and other customers by number. The
             // absence of such guests from the files is not evidence of a mismatch.
-            if inLive.isCommon(dominant) && (kind == .address || kind == .telephone) { continue }
+            if inLive.isCommon(dominant) && (kind == .emailAddress || kind == .telephone) { continue }
             guard let same = proven[kind]?.min(by: { $0.key < $1.key }) else {
                 return (inFiles.kindExample(dominant), inLive.kindExample(kind))
             }
@@ -91,7 +91,7 @@ package enum CustomerNames {
 
 /// The kind of a customer id, judged by its format.
 enum CustomerIDKind: String {
-    case address = "e-mail address"
+    case emailAddress = "e-mail address"
     case telephone = "telephone number"
     case number
     case other = "other names"
@@ -99,7 +99,7 @@ enum CustomerIDKind: String {
     init(_ id: String) {
         let digits = id.filter { $0.isASCII && $0.isWholeNumber }
         if id.contains("@") {
-            self = .address
+            self = .emailAddress
         } else if digits.count < id.count {
             let isFormatted = id.allSatisfy { $0.isASCII && $0.isWholeNumber || "+ -()/.".contains($0) }
             let isLong = digits.count >= 10 || digits.count >= 7 && "+0(".contains(id.first ?? " ")
@@ -128,8 +128,10 @@ private struct CustomerIDsByKind {
         count = ids.count
         // An id such as 2125551234 could be a customer number. Treat it as a telephone number if the other side's
         // numbers are all much shorter.
-        let (own, other) = (CustomerIDsByKind.lengths(ids), CustomerIDsByKind.lengths(others))
-        if let own, let other, own.lowerBound >= 9, own.upperBound <= 12, other.upperBound + 2 <= own.lowerBound {
+        let (ownLengths, other) = (CustomerIDsByKind.lengths(ids), CustomerIDsByKind.lengths(others))
+        if let ownLengths, let other, ownLengths.lowerBound >= 9, ownLengths.upperBound <= 12,
+            other.upperBound + 2 <= ownLengths.lowerBound
+        {
             idsByKind[.telephone, default: []] += idsByKind.removeValue(forKey: .number) ?? []
         }
     }

@@ -81,7 +81,7 @@ extension Importer {
     /// customer's activity.
     private func append(_ refund: SettledReturn, to buffer: ByteBuffer) {
         let order = ledger.orders[Int(settlement.orders[Int(refund.order)].ledgerIndex)]
-        append("refund", refund.id, of: order, refund.time, refund.units, to: buffer)
+        append("refund", refund.id, of: order, refund.time, refund.minorUnits, to: buffer)
         buffer.append(contentsOf: ",\"currency\":")
         buffer.appendJSON(ledger.currencies[Int(order.currency)].code)
         buffer.append(UInt8(ascii: "}"))
@@ -111,7 +111,7 @@ extension Importer {
 
     /// Appends the fields that all events share, up to and including the amount.
     private func append(
-        _ type: String, _ id: String, of order: Order, _ time: Int64, _ units: Int64, to buffer: ByteBuffer
+        _ type: String, _ id: String, of order: Order, _ time: Int64, _ minorUnits: Int64, to buffer: ByteBuffer
     ) {
         buffer.append(contentsOf: "{\"type\":\"")
         buffer.append(text: type)
@@ -124,6 +124,7 @@ extension Importer {
         buffer.append(contentsOf: ",\"occurred_at\":")
         buffer.appendTimestamp(time)
         buffer.append(contentsOf: ",\"amount\":")
-        buffer.appendMoney(units, exponent: order.currency < 0 ? 2 : ledger.currencies[Int(order.currency)].exponent)
+        buffer.appendMoney(
+            minorUnits, exponent: order.currency < 0 ? 2 : ledger.currencies[Int(order.currency)].exponent)
     }
 }

@@ -22,16 +22,16 @@ struct KnownCustomers {
     init(_ table: Table) throws(Refusal) { try learn(from: table) }
 
     private mutating func learn(from table: Table) throws(Refusal) {
-        guard let number = KnownCustomers.number(in: table) else { return }
-        let names = table.columns.indices.filter { column in
-            column != number && table.profiles[column].filled > 0
+        guard let numberColumn = KnownCustomers.numberColumn(in: table) else { return }
+        let aliasColumns = table.columns.indices.filter { column in
+            column != numberColumn && table.profiles[column].filledRows > 0
                 && table.columns[column].hasAny([.email, .phone, .login])
                 && !table.columns[column].hasAny([.otherParty, .status, .time]) && !table.profiles[column].isYesOrNo
         }
         try table.rewind()
         while let row = try table.rows.next() {
-            guard let id = CustomerText.identifier(row[number]) else { continue }
-            for column in names {
+            guard let id = CustomerText.identifier(row[numberColumn]) else { continue }
+            for column in aliasColumns {
                 // If two customers share an address, the first one wins.
                 let name = CustomerText.identifier(row[column], isPhone: table.columns[column].has(.phone))
                 if let name = name?.lowercased(), numbers[name] == nil {
@@ -53,15 +53,15 @@ struct KnownCustomers {
         return names.filter { !ids.contains($0) && (commonKind == .other || CustomerIDKind($0) != commonKind) }
     }
 
-    private static func number(in table: Table) -> Int? {
-        let all = table.columns.indices.filter { table.profiles[$0].filled > 0 && !table.profiles[$0].isEmail }
+    private static func numberColumn(in table: Table) -> Int? {
+        let all = table.columns.indices.filter { table.profiles[$0].filledRows > 0 && !table.profiles[$0].isEmail }
         let explicit = all.first { column in
             let name = table.columns[column]
             return name.has(.customer) && name.has(.number)
                 && !name.hasAny([.email, .phone, .order, .tax, .otherParty, .incidental])
         }
         // A column called `id` holds the customer number only if the table lists customers rather than orders.
-        let isOrderTable = table.columns.contains { $0.hasAny([.order, .invoice, .deal]) && !$0.has(.lifetime) }
+        let isOrderTable = table.columns.contains { $0.hasAny([.order, .invoice, .transaction]) && !$0.has(.lifetime) }
         return explicit ?? (isOrderTable ? nil : all.first { table.columns[$0].normalised == "id" })
     }
 }

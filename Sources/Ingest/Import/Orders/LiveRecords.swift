@@ -25,9 +25,9 @@ package final class LiveRecords {
     /// Maps a customer's id in the files to their id in the live records. Both are indexes into the ledger's customers.
     private var liveIDs: [Int32: Int32] = [:]
     /// A sample of live customer ids, large enough to show which kinds are in use.
-    private var names: Set<String> = []
+    private var sampledLiveIDs: Set<String> = []
     /// The number of live orders within the files' time span that are in the files, and the number that are not.
-    private var (shared, missing) = (0, 0)
+    private var (liveOrdersInFiles, liveOrdersNotInFiles) = (0, 0)
     private let span: ClosedRange<Int64>
 
     /// The refunded orders from files with an unknown export time, each with the latest time in its file.
@@ -73,10 +73,10 @@ package final class LiveRecords {
             {
                 idCollisions[candidate] = ledger.customer(customer)
             }
-            if isInSpan { missing += 1 }
+            if isInSpan { liveOrdersNotInFiles += 1 }
             return false
         }
-        if isInSpan { shared += 1 }
+        if isInSpan { liveOrdersInFiles += 1 }
         if !isImported || owners[index]?.isLive != true {
             owners[index] = Owner(customer: ledger.customer(customer), isLive: !isImported)
         }
@@ -104,12 +104,12 @@ package final class LiveRecords {
         return order.id.hasSuffix(day) ? String(order.id.dropLast(day.count)) : ""
     }
 
-    private func recordCustomerID(_ name: String) {
-        if names.count < LiveRecords.maxSampledIDs { names.insert(name) }
-        if let person = ledger.customer(withAlias: name), liveIDs[person] == nil {
-            liveIDs[person] = ledger.customer(name)
+    private func recordCustomerID(_ liveID: String) {
+        if sampledLiveIDs.count < LiveRecords.maxSampledIDs { sampledLiveIDs.insert(liveID) }
+        if let fileCustomer = ledger.customer(withAlias: liveID), liveIDs[fileCustomer] == nil {
+            liveIDs[fileCustomer] = ledger.customer(liveID)
         }
-        if let person = ledger.index(ofCustomer: name) { liveIDs[person] = person }
+        if let fileCustomer = ledger.index(ofCustomer: liveID) { liveIDs[fileCustomer] = fileCustomer }
     }
 
     /// Returns whether a live order is the same as an imported order with that id. Short numbers may be reused every
@@ -130,8 +130,8 @@ package final class LiveRecords {
     ///
     /// Throws, and changes nothing, if one person would become two customers or a refund might be deducted twice.
     package func join() throws(Refusal) -> String {
-        let names = matchedCustomers()
-        if let problem = mismatch(names) { throw Refusal(problem) }
+        let matchedIDs = matchedCustomers()
+        if let problem = mismatch(matchedIDs) { throw Refusal(problem) }
         // A live refund is harmless if a live order update follows it, because the latest update wins over the files.
         if let index = laterRefunds.first(where: { $1 > lastUpdates[$0] ?? .min })?.key {
             throw Refusal(
@@ -139,20 +139,20 @@ package final class LiveRecords {
                     + "exported, such as --exported 2026-11-23T09:00:00Z")
         }
         var renamed: [Int32: Int32] = [:]
-        var kept = 0
+        var keptFromEarlierImport = 0
         // If the topics belong to the same shop as the files, assume that rfmd has seen the orders whose records were
         // deleted.
-        let assumesKnown = isTruncated && shared >= missing
+        let assumesKnown = isTruncated && liveOrdersInFiles >= liveOrdersNotInFiles
         for index in ledger.orders.indices where ledger.orders[index].customer >= 0 {
             let (fileCustomer, owner) = (ledger.orders[index].customer, owners[Int32(index)])
             ledger.orders[index].isAlreadyKnown = owner != nil || assumesKnown
-            let name = names[fileCustomer] ?? fileCustomer
-            if let owner, owner.customer != name {
-                if !owner.isLive { kept += 1 }
+            let liveID = matchedIDs[fileCustomer] ?? fileCustomer
+            if let owner, owner.customer != liveID {
+                if !owner.isLive { keptFromEarlierImport += 1 }
                 ledger.orders[index].customer = owner.customer
-            } else if name != fileCustomer {
-                renamed[fileCustomer] = name
-                ledger.orders[index].customer = name
+            } else if liveID != fileCustomer {
+                renamed[fileCustomer] = liveID
+                ledger.orders[index].customer = liveID
             }
         }
         for (index, customer) in idCollisions where ledger.orders[Int(index)].customer == customer {
@@ -160,57 +160,59 @@ package final class LiveRecords {
             ledger.orders[Int(index)].id += "/\(CivilTime.text(time).prefix(10))"
         }
         importer.selectCancellations { self.owners[$0.ledgerIndex] != nil || assumesKnown }
-        return summary(renamed, kept)
+        return summary(renamed, keptFromEarlierImport)
     }
 
     /// Returns the live id of each imported customer who appears in the live records. Keys and values are indexes into
     /// the ledger's customers.
     private func matchedCustomers() -> [Int32: Int32] {
-        var names = liveIDs
+        var matchedIDs = liveIDs
         if isTruncated {
             // The records with the customer's number may have been deleted, leaving only those in which they were a
             // guest.
-            names = names.filter { $0 == $1 || !hasLive(CustomerIDKind(ledger.customers[Int($0)])) }
+            matchedIDs = matchedIDs.filter { $0 == $1 || !hasLiveIDs(CustomerIDKind(ledger.customers[Int($0)])) }
         }
         // A customer whose orders appear under another live id gets that id. If there are several, the latest order
         // decides.
         for order in importer.settlement.orders {
             let fileCustomer = ledger.orders[Int(order.ledgerIndex)].customer
             guard liveIDs[fileCustomer] == nil, let owner = owners[order.ledgerIndex], owner.isLive else { continue }
-            names[fileCustomer] = owner.customer
+            matchedIDs[fileCustomer] = owner.customer
         }
-        return names
+        return matchedIDs
     }
 
-    private lazy var liveKinds = Set(names.map(CustomerIDKind.init))
+    private lazy var liveKinds = Set(sampledLiveIDs.map(CustomerIDKind.init))
 
-    private func hasLive(_ kind: CustomerIDKind) -> Bool { liveKinds.contains(kind) }
+    private func hasLiveIDs(_ kind: CustomerIDKind) -> Bool { liveKinds.contains(kind) }
 
-    private func mismatch(_ names: [Int32: Int32]) -> String? {
-        let persons = Set(importer.settlement.orders.map { ledger.orders[Int($0.ledgerIndex)].customer })
+    private func mismatch(_ matchedIDs: [Int32: Int32]) -> String? {
+        let fileCustomers = Set(importer.settlement.orders.map { ledger.orders[Int($0.ledgerIndex)].customer })
         var matched: [String: String] = [:]
-        for (person, name) in names where persons.contains(person) {
-            matched[ledger.customers[Int(person)]] = ledger.customers[Int(name)]
+        for (fileCustomer, liveID) in matchedIDs where fileCustomers.contains(fileCustomer) {
+            matched[ledger.customers[Int(fileCustomer)]] = ledger.customers[Int(liveID)]
         }
-        var imported = Set(persons.map { ledger.customers[Int($0)] })
+        var imported = Set(fileCustomers.map { ledger.customers[Int($0)] })
         // A customer without a number in the customer export is a guest.
         if !importer.knownCustomers.file.isEmpty {
             for guest in importer.knownCustomers.unmatched(among: imported) where matched[guest] == nil {
                 imported.remove(guest)
             }
         }
-        return CustomerNames.mismatch(self.names, imported, matched: matched)
+        return CustomerNames.mismatch(sampledLiveIDs, imported, matched: matched)
     }
 
-    private func summary(_ renamed: [Int32: Int32], _ kept: Int) -> String {
+    private func summary(_ renamed: [Int32: Int32], _ keptFromEarlierImport: Int) -> String {
         var text = ""
-        if let (fileCustomer, name) = renamed.min(by: { ledger.customers[Int($0.key)] < ledger.customers[Int($1.key)] })
-        {
+        if let (fileCustomer, liveID) = renamed.min(by: {
+            ledger.customers[Int($0.key)] < ledger.customers[Int($1.key)]
+        }) {
             text +=
-                "\(renamed.count) customers are named as in the live records, such as '\(ledger.customers[Int(fileCustomer)])' as '\(ledger.customers[Int(name)])'\n"
+                "\(renamed.count) customers are named as in the live records, such as '\(ledger.customers[Int(fileCustomer)])' as '\(ledger.customers[Int(liveID)])'\n"
         }
-        if kept > 0 {
-            text += "\(kept) orders were assigned to another customer id by an earlier import, and keep it\n"
+        if keptFromEarlierImport > 0 {
+            text +=
+                "\(keptFromEarlierImport) orders were assigned to another customer id by an earlier import, and keep it\n"
         }
         return text
     }

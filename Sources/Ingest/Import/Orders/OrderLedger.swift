@@ -20,9 +20,9 @@ struct Order {
     /// Whether this is a payment. It is assumed to pay an invoice if the customer has one.
     var isPayment = false
     /// The amount that was refunded and later recovered, as with a chargeback that the shop won.
-    var reversed: Int64 = 0
+    var reversedRefunds: Int64 = 0
     /// Whether the order has a value in the status column that `--sales` applies to.
-    var hasChosenStatus = false
+    var hasValueInSalesOptionColumn = false
     var isCancelled = false
     var isTest = false
     /// Whether the status says that the order was partly refunded.
@@ -67,9 +67,9 @@ struct RowSum {
     /// Whether the first row is the total of the other rows.
     var startsWithTotal: Bool { rows > 2 && sum == first &* 2 }
 
-    mutating func add(_ units: Int64) {
-        if rows == 0 { first = units } else if units != first { isUniform = false }
-        (sum, rows) = (sum &+ units, rows + 1)
+    mutating func add(_ minorUnits: Int64) {
+        if rows == 0 { first = minorUnits } else if minorUnits != first { isUniform = false }
+        (sum, rows) = (sum &+ minorUnits, rows + 1)
     }
 }
 
@@ -85,25 +85,25 @@ struct Return {
     /// row sold the order.
     var isOrderStatus: Bool
     var time: Int64?
-    var units: Int64
+    var minorUnits: Int64
     /// The product's index, or -1 if the file names no product.
     var product: Int32
     var itemCount: Int32
     var row: Int32
 
-    func repeats(_ other: Return) -> Bool { (order, units, time) == (other.order, other.units, other.time) }
+    func repeats(_ other: Return) -> Bool { (order, minorUnits, time) == (other.order, other.minorUnits, other.time) }
 }
 
 struct RefundReversal: Hashable {
     var order: Int32
-    var units: Int64
+    var minorUnits: Int64
 }
 
 /// A refund whose amount and time come from columns of the order's own row.
 struct DatedRefund {
     var order: Int32
     var time: Int64
-    var units: Int64
+    var minorUnits: Int64
 }
 
 /// A sold line item. These are kept to match returns that do not name their order.
@@ -118,7 +118,7 @@ final class OrderLedger {
     var orders: [Order] = []
     var returns: [Return] = []
     var datedRefunds: [DatedRefund] = []
-    var lines: [SoldLine] = []
+    var soldLines: [SoldLine] = []
     /// The number of reversed refunds for each order and amount.
     private(set) var reversals: [RefundReversal: Int] = [:]
     /// The duplicate orders whose amounts differ between tables: the one that counts, and the one that does not.
@@ -225,9 +225,9 @@ final class OrderLedger {
     }
 
     /// Records that a refund was reversed, as with a chargeback that the shop won.
-    func reverseRefund(_ index: Int, units: Int64) {
-        orders[index].reversed &+= units
-        reversals[RefundReversal(order: Int32(index), units: units), default: 0] += 1
+    func reverseRefund(_ index: Int, minorUnits: Int64) {
+        orders[index].reversedRefunds &+= minorUnits
+        reversals[RefundReversal(order: Int32(index), minorUnits: minorUnits), default: 0] += 1
     }
 
     /// Returns whether two orders with the same number are the same order. If the number was reused, as when numbering

@@ -12,7 +12,7 @@ extension OrderReader {
             if CustomerText.isDitto(row[column], isLogin: table.columns[column].has(.login)) { return lastCustomer }
             if let name = identifier(row, column) { return knownCustomers.number(of: name) ?? name }
         }
-        return isNamedOnce ? lastCustomer : nil
+        return inheritsCustomerFromAbove ? lastCustomer : nil
     }
 
     private func identifier(_ row: Row, _ column: Int) -> String? {
@@ -46,7 +46,7 @@ extension OrderReader {
 
     func status(_ row: Row) throws(Refusal) -> OrderStatus? {
         if let column = columns.balanceImpact, row.text(column).lowercased() == "memo" { return .open }
-        var worst: OrderStatus?
+        var prevailingStatus: OrderStatus?
         var (isPaid, isPartlyReturned) = (false, false)
         for column in columns.statuses where !row[column].isEmpty && !row[column].isSpreadsheetError {
             let text = row.text(column)
@@ -56,7 +56,7 @@ extension OrderReader {
             } else {
                 resolved = StatusWords.isPlaceholder(text) ? nil : meaning(text, column)
                 let isIgnorable = columns.deliveryStatuses.contains(column) || StatusWords.isPlaceholder(text)
-                if resolved == nil && !isIgnorable && column != columns.chosenStatus && saleStatuses.isEmpty {
+                if resolved == nil && !isIgnorable && column != columns.salesOptionColumn && saleStatuses.isEmpty {
                     throw ColumnFinder.unknownStatus(table, column, [text])
                 }
                 statusCache[column, default: [:]][text] = .some(resolved)
@@ -70,24 +70,24 @@ extension OrderReader {
             if (status == .sale || status == .partlyReturned) && columns.paymentStatuses.contains(column) {
                 isPaid = true
             }
-            if status.precedence > worst?.precedence ?? -1 { worst = status }
+            if status.precedence > prevailingStatus?.precedence ?? -1 { prevailingStatus = status }
         }
         if let column = columns.isPaid, ColumnProfile.yesOrNo(row.text(column)) == false { return .open }
         if isUnpaid(row) { return .open }
         // An order that is both open and paid is only waiting for shipment, so it counts.
-        return worst == .open && isPaid ? (isPartlyReturned ? .partlyReturned : .sale) : worst
+        return prevailingStatus == .open && isPaid ? (isPartlyReturned ? .partlyReturned : .sale) : prevailingStatus
     }
 
     /// Returns whether the paid or owed column shows that nothing has been paid.
     private func isUnpaid(_ row: Row) -> Bool {
         guard columns.paid ?? columns.owed != nil, case .column(let amount) = columns.amount else { return false }
         // A user who lists an unpaid status in `--sales`, as for cash on delivery, knows that the money is still owed.
-        if let chosen = columns.chosenStatus, !unpaidSaleStatuses.isEmpty,
+        if let chosen = columns.salesOptionColumn, !unpaidSaleStatuses.isEmpty,
             unpaidSaleStatuses.contains(ColumnName.normalised(row.text(chosen)))
         {
             return false
         }
-        func isNonzero(_ column: Int) -> Bool? { WrittenAmount.shape(row[column])?.isNonzero }
+        func isNonzero(_ column: Int) -> Bool? { CellAmount.shape(row[column])?.isNonzero }
         guard isNonzero(amount) == true, !row.hasMinus(amount) else { return false }
         if let paid = columns.paid, isNonzero(paid) == false { return true }
         return columns.owed.map { row[$0].elementsEqual(row[amount]) } ?? false
@@ -95,8 +95,8 @@ extension OrderReader {
 
     private func meaning(_ text: String, _ column: Int) -> OrderStatus? {
         let found = StatusWords.meaning(text)
-        if columns.deliveryStatuses.contains(column) { return terminalStatus(text, found, column) }
-        if !saleStatuses.isEmpty && column != columns.chosenStatus {
+        if columns.deliveryStatuses.contains(column) { return cancellationOrReturnStatus(text, found, column) }
+        if !saleStatuses.isEmpty && column != columns.salesOptionColumn {
             if saleStatuses.contains(ColumnName.normalised(text)) { return .sale }
             if nonSaleStatuses.contains(ColumnName.normalised(text)) { return .gone }
             // `--sales` applies to another column. This column can still mark the order as unpaid or refunded.
@@ -114,7 +114,7 @@ extension OrderReader {
 
     /// Interprets a column that does not decide whether an order counts, but can show that it was cancelled or
     /// returned.
-    private func terminalStatus(_ text: String, _ found: OrderStatus?, _ column: Int) -> OrderStatus? {
+    private func cancellationOrReturnStatus(_ text: String, _ found: OrderStatus?, _ column: Int) -> OrderStatus? {
         let normalisedText = ColumnName.normalised(text)
         // If the table has no other status column, an order that is still in progress counts as a sale.
         let ongoing: OrderStatus? = columns.hasStatus ? nil : .sale
@@ -140,26 +140,26 @@ extension OrderReader {
     func hasNegativeQuantity(_ row: Row) -> Bool { columns.quantity.map(row.hasMinus) ?? false }
 
     /// Returns the row's amount in minor units, or nil if it has none.
-    func units(_ row: Row, _ currency: inout Int16) throws(Refusal) -> Int64? {
+    func minorUnits(_ row: Row, _ currency: inout Int16) throws(Refusal) -> Int64? {
         switch columns.amount {
         case .column(let column):
             // A credit note has no paid amount, so use its negative total.
             if let credit = columns.creditNoteTotal, row.hasMinus(credit) {
-                return try moneyParser.units(
+                return try moneyParser.minorUnits(
                     row, credit, decimalSeparators[credit] ?? decimalSeparators[column], &currency)
             }
-            return try moneyParser.units(row, column, decimalSeparators[column], &currency)
+            return try moneyParser.minorUnits(row, column, decimalSeparators[column], &currency)
         case .product(let price, let quantity):
             return try moneyParser.product(row, price, decimalSeparators[price], quantity, &currency)
         case .parts(let plus, let minus):
-            guard var sum = try moneyParser.units(row, plus[0], decimalSeparators[plus[0]], &currency) else {
+            guard var sum = try moneyParser.minorUnits(row, plus[0], decimalSeparators[plus[0]], &currency) else {
                 return nil
             }
             for column in plus.dropFirst() {
-                sum += try moneyParser.units(row, column, decimalSeparators[column], &currency) ?? 0
+                sum += try moneyParser.minorUnits(row, column, decimalSeparators[column], &currency) ?? 0
             }
             for column in minus {
-                sum -= abs(try moneyParser.units(row, column, decimalSeparators[column], &currency) ?? 0)
+                sum -= abs(try moneyParser.minorUnits(row, column, decimalSeparators[column], &currency) ?? 0)
             }
             return sum
         }
@@ -172,13 +172,13 @@ extension OrderReader {
     ) throws(Refusal) -> Int64 {
         var rest = abs(amount)
         for discount in columns.discounts where !row[discount.column].isEmpty {
-            let sign = decimalSeparators[discount.column]
+            let separator = decimalSeparators[discount.column]
             switch discount.form {
-            case .share(let whole):
-                rest = Discount.remainder(of: rest, less: row.text(discount.column), of: whole, sign) ?? rest
+            case .share(let denominator):
+                rest = Discount.remainder(of: rest, less: row.text(discount.column), of: denominator, separator) ?? rest
             case .money, .moneyPerOrder:
                 if discount.form == .moneyPerOrder && !isFirst { continue }
-                rest -= abs(try moneyParser.units(row, discount.column, sign, &currency) ?? 0)
+                rest -= abs(try moneyParser.minorUnits(row, discount.column, separator, &currency) ?? 0)
             }
         }
         return amount < 0 ? -rest : rest
@@ -191,7 +191,8 @@ extension OrderReader {
         for part in row.text(column).split(whereSeparator: { $0 == ";" || $0 == "|" }) {
             if part.hasPrefix("amount:") {
                 last = abs(
-                    moneyParser.units(String(part.dropFirst("amount:".count)), decimalSeparators[column], &currency)
+                    moneyParser.minorUnits(
+                        String(part.dropFirst("amount:".count)), decimalSeparators[column], &currency)
                         ?? 0)
                 sum += last
             } else if part.hasPrefix("date:") {
@@ -199,7 +200,7 @@ extension OrderReader {
                     continue
                 }
                 advanceLatestTime(to: time)
-                ledger.datedRefunds.append(DatedRefund(order: Int32(index), time: time.timestamp, units: last))
+                ledger.datedRefunds.append(DatedRefund(order: Int32(index), time: time.timestamp, minorUnits: last))
             }
         }
         ledger.orders[index].returned.add(sum)

@@ -5,13 +5,13 @@ import Model
 package enum ExclusionReason: String, CaseIterable, Sendable {
     case open = "not paid yet"
     case gone = "canceled, failed or lost"
-    case returnStatus = "refunded, and no other row has the sale"
-    case nobody = "no customer"
+    case refundedWithoutSale = "refunded, and no other row has the sale"
+    case noCustomer = "no customer"
     case total = "a total or a remark, not an order"
     case noNumber = "no order number"
     case noTime = "no time that can be read"
     case noAmount = "no amount that can be read"
-    case orphan = "refund of an order that is not in the files"
+    case orphanRefund = "refund of an order that is not in the files"
     case future = "lies in the future"
     case test = "a test"
 }
@@ -24,8 +24,8 @@ final class OrderReader {
     let decimalSeparators: [Int: UInt8]
     let timeParser: TimeParser
     let moneyParser: MoneyParser
-    private let keepsLines: Bool
-    private(set) var leftOut: [(reason: ExclusionReason, row: Int)] = []
+    private let recordsSoldLines: Bool
+    private(set) var excludedRows: [(reason: ExclusionReason, row: Int)] = []
     private(set) var rowCount = 0
     /// The count and sum of the amounts since the last subtotal. `runningTotal` covers the whole table so far.
     private var rowsAbove: (count: Int, sum: Int64) = (0, 0)
@@ -53,7 +53,7 @@ final class OrderReader {
     /// The previous row's customer, which a ditto mark (`"`) refers to.
     var lastCustomer: String?
     /// Whether an empty customer cell means the customer above.
-    let isNamedOnce: Bool
+    let inheritsCustomerFromAbove: Bool
     /// The first named column, which is used to detect a repeated header.
     private let header: (column: Int, name: [UInt8])?
     let saleStatuses: Set<String>
@@ -72,16 +72,19 @@ final class OrderReader {
         self.knownCustomers = knownCustomers
         (self.table, self.tableIndex, self.columns, self.ledger) = (table, Int32(tableIndex), columns, ledger)
         (self.decimalSeparators, self.timeParser, self.moneyParser) = (decimalSeparators, timeParser, moneyParser)
-        keepsLines = evidence.hasReturns && columns.original == nil && columns.product != nil && columns.quantity != nil
+        recordsSoldLines =
+            evidence.hasReturns && columns.originalOrderNumber == nil && columns.product != nil
+            && columns.quantity != nil
         // If the shop also uses "complete", then "closed" means that an order was not completed.
-        let words = columns.statuses.flatMap { table.profiles[$0].values.keys }
-        closedStatus = words.contains { ColumnName.normalised($0).contains("complete") } ? .gone : .sale
+        let statusValues = columns.statuses.flatMap { table.profiles[$0].valueCounts.keys }
+        closedStatus = statusValues.contains { ColumnName.normalised($0).contains("complete") } ? .gone : .sale
         statusesAreStates =
-            words.contains { StatusWords.meaning($0) == .sale } && !words.contains(where: StatusWords.isDocumentType)
-        hasInvoices = words.contains(where: StatusWords.isInvoice)
+            statusValues.contains { StatusWords.meaning($0) == .sale }
+            && !statusValues.contains(where: StatusWords.isDocumentType)
+        hasInvoices = statusValues.contains(where: StatusWords.isInvoice)
         isReturnsTable = table.isReturnsTable && columns.refunded == nil
         header = table.columns.firstIndex { !$0.text.isEmpty }.map { ($0, Array(table.columns[$0].text.utf8)) }
-        isNamedOnce = choices.isNamedOnce
+        inheritsCustomerFromAbove = choices.inheritsCustomerFromAbove
         saleStatuses = Set(choices.saleStatuses.map(ColumnName.normalised))
         unpaidSaleStatuses = saleStatuses.filter { StatusWords.meaning($0) == .open }
         nonSaleStatuses = Set(choices.nonSaleStatuses.map(ColumnName.normalised))
@@ -104,11 +107,11 @@ final class OrderReader {
         let parsedTime = try time(row)
         let time = parsedTime?.timestamp
         var currency = moneyParser.currency(row)
-        var amount = try units(row, &currency)
+        var amount = try minorUnits(row, &currency)
         // A footer may have arbitrary text in the status column. Do not refuse that text as an unknown status.
         let isFooter = time == nil && amount == nil
-        let reported = try isReturnsTable ? returnStatus(row) : isFooter ? try? status(row) : status(row)
-        let status = reported == .partlyReturned ? .sale : reported
+        let reportedStatus = try isReturnsTable ? returnStatus(row) : isFooter ? try? status(row) : status(row)
+        let status = reportedStatus == .partlyReturned ? .sale : reportedStatus
         if isSubtotal(row, amount) { return skip(row, .total) }
         lastCustomer = customer
         guard let index = orderIndex(row, customer, time, amount, status) else { return }
@@ -116,16 +119,16 @@ final class OrderReader {
         if hasInvoices, columns.statuses.contains(where: { StatusWords.isPayment(row.text($0)) }) {
             ledger.orders[index].isPayment = true
         }
-        if reported == .partlyReturned { ledger.orders[index].isPartlyReturned = true }
+        if reportedStatus == .partlyReturned { ledger.orders[index].isPartlyReturned = true }
         // Decide this before applying discounts, because an order's discount may exceed the amount of its first row.
         let isReturn = isReturn(row, status, amount)
-        if let whole = amount, !columns.discounts.isEmpty {
-            amount = try discounted(whole, row, isFirst: ledger.orders[index].amount.rows == 0, &currency)
+        if let undiscounted = amount, !columns.discounts.isEmpty {
+            amount = try discounted(undiscounted, row, isFirst: ledger.orders[index].amount.rows == 0, &currency)
         }
         if status == .refundReversed, let amount {
             merge(row, into: index, customer, parsedTime, .sale, currency)
             // Only record the reversal here. If the newest rows come first, the refund has not been read yet.
-            return ledger.reverseRefund(index, units: abs(amount))
+            return ledger.reverseRefund(index, minorUnits: abs(amount))
         }
         // This negative row is not a refund. It may be a fee that the shop pays, a failed refund or a temporary hold.
         if isReturn && (status == .gone || status == .open) {
@@ -147,35 +150,38 @@ final class OrderReader {
             }
         }
         if let column = columns.shipping, !isReturn,
-            let units = try moneyParser.units(row, column, decimalSeparators[column], &currency)
+            let minorUnits = try moneyParser.minorUnits(row, column, decimalSeparators[column], &currency)
         {
-            ledger.orders[index].shipping.add(abs(units))
+            ledger.orders[index].shipping.add(abs(minorUnits))
         }
         if let column = columns.returnedQuantity, let amount, let returnedCount = itemCount(row, column),
             returnedCount > 0
         {
-            let all = itemCount(row) ?? returnedCount
-            let part = Int64(clamping: Int128(abs(amount)) * Int128(returnedCount) / Int128(max(1, all)))
-            ledger.orders[index].returned.add(all <= returnedCount ? abs(amount) : part)
+            let soldCount = itemCount(row) ?? returnedCount
+            let returnedShare = Int64(clamping: Int128(abs(amount)) * Int128(returnedCount) / Int128(max(1, soldCount)))
+            ledger.orders[index].returned.add(soldCount <= returnedCount ? abs(amount) : returnedShare)
         }
         if let column = columns.isReturned, ColumnProfile.isTicked(row.text(column)),
-            columns.refunded.map({ WrittenAmount.shape(row[$0])?.isNonzero == true }) != true
+            columns.refunded.map({ CellAmount.shape(row[$0])?.isNonzero == true }) != true
         {
             ledger.orders[index].status = .returned
         }
         if let column = columns.refunded,
-            let units = try? moneyParser.units(row, column, decimalSeparators[column], &currency)
+            let minorUnits = try? moneyParser.minorUnits(row, column, decimalSeparators[column], &currency)
         {
-            ledger.orders[index].returned.add(abs(units))
-            if units != 0, let reported = columns.refundedAt, let time = try timeParser.parse(row, reported, nil) {
-                ledger.datedRefunds.append(DatedRefund(order: Int32(index), time: time.timestamp, units: abs(units)))
+            ledger.orders[index].returned.add(abs(minorUnits))
+            if minorUnits != 0, let timeColumn = columns.refundedAt,
+                let time = try timeParser.parse(row, timeColumn, nil)
+            {
+                ledger.datedRefunds.append(
+                    DatedRefund(order: Int32(index), time: time.timestamp, minorUnits: abs(minorUnits)))
             }
         } else if let column = columns.refundList, !row[column].isEmpty {
             try readRefundList(row, column, index, &currency)
         } else if let column = columns.remaining,
-            let units = try moneyParser.units(row, column, decimalSeparators[column], &currency)
+            let minorUnits = try moneyParser.minorUnits(row, column, decimalSeparators[column], &currency)
         {
-            ledger.orders[index].remaining.add(units)
+            ledger.orders[index].remaining.add(minorUnits)
         }
     }
 
@@ -187,14 +193,14 @@ final class OrderReader {
 
     /// Returns the status of a row in a table of returns. Some of these returns were only requested, and do not count.
     private func returnStatus(_ row: Row) throws(Refusal) -> OrderStatus {
-        let reported = try status(row)
-        return reported == .open || reported == .gone ? reported ?? .gone : .refund
+        let reportedStatus = try status(row)
+        return reportedStatus == .open || reportedStatus == .gone ? reportedStatus ?? .gone : .refund
     }
 
     private func isReturn(_ row: Row, _ status: OrderStatus?, _ amount: Int64?) -> Bool {
         var isNegative = amount.map { $0 < 0 } ?? false
         if case .parts(let plus, let minus) = columns.amount, !minus.isEmpty, !row.hasMinus(plus[0]),
-            WrittenAmount.shape(row[plus[0]])?.isNonzero == true
+            CellAmount.shape(row[plus[0]])?.isNonzero == true
         {
             isNegative = false
         }
@@ -206,7 +212,7 @@ final class OrderReader {
     private func isSubtotal(_ row: Row, _ amount: Int64?) -> Bool {
         guard let amount else { return false }
         // A row with an order number is an order, whatever its customer is called.
-        if let key = columns.key, !row[key].isEmpty { return false }
+        if let key = columns.orderKey, !row[key].isEmpty { return false }
         if columns.customers.contains(where: { Vocabulary.isTotal(row.text($0)) }) { return true }
         let isSum = rowsAbove.count > 1 && (amount == rowsAbove.sum || amount == runningTotal)
         if isSum, columns.customers.contains(where: { Vocabulary.mentionsTotal(row.text($0)) }) {
@@ -227,25 +233,29 @@ final class OrderReader {
         _ row: Row, _ customer: String?, _ time: Int64?, _ amount: Int64?, _ status: OrderStatus?
     ) -> Int? {
         if let lastOrder, continues(lastOrder, row, customer, time) { return lastOrder }
-        guard let key = columns.key, !lacksOptionalNumber(row, key, customer, time) else {
+        guard let key = columns.orderKey, !lacksOptionalNumber(row, key, customer, time) else {
             // In a group of rows, often only the first has the date and the customer.
-            if customer == nil || isNamedOnce, time == nil, amount != nil, let lastOrder, isContinuationLine(row) {
+            if customer == nil || inheritsCustomerFromAbove, time == nil, amount != nil, let lastOrder,
+                isContinuationLine(row)
+            {
                 return lastOrder
             }
             guard let customer, let time, let amount else {
-                skip(row, customer == nil && amount != nil && time != nil ? .nobody : time == nil ? .total : .noAmount)
+                skip(
+                    row,
+                    customer == nil && amount != nil && time != nil ? .noCustomer : time == nil ? .total : .noAmount)
                 return nil
             }
             // Derive the id from the row's content, so that another file with the same rows yields the same ids.
             // Identical orders are numbered in the order in which they appear.
             let content = "\(customer)/\(CivilTime.text(time))/\(amount)"
-            var name = content
+            var id = content
             var copy = 1
-            while ledger.isKnown(name, in: tableIndex) {
+            while ledger.isKnown(id, in: tableIndex) {
                 copy += 1
-                name = "\(content)/\(copy)"
+                id = "\(content)/\(copy)"
             }
-            let index = ledger.order(name, table: tableIndex, row: row.number)
+            let index = ledger.order(id, table: tableIndex, row: row.number)
             lastOrder = index
             return index
         }
@@ -282,7 +292,7 @@ final class OrderReader {
     /// Returns whether the row continues an order in a table where only the first item has the order number, but every
     /// item has the customer and the time.
     private func continues(_ index: Int, _ row: Row, _ customer: String?, _ time: Int64?) -> Bool {
-        guard let key = columns.key, row[key].isEmpty, let product = columns.product, !row[product].isEmpty else {
+        guard let key = columns.orderKey, row[key].isEmpty, let product = columns.product, !row[product].isEmpty else {
             return false
         }
         return customer != nil && matches(customer, index) && time != nil && time == ledger.orders[index].time
@@ -324,13 +334,15 @@ final class OrderReader {
     /// Finds or creates this customer's order with a number that the order at index `other` also uses.
     private func order(_ id: String, of customer: String, sharingNumberWith other: Int, _ row: Row) -> Int {
         let count = ledger.orders.count
-        let own = ledger.order("\(id)\n\(customer)", table: tableIndex, row: row.number)
-        if own == count {
-            ledger.orders[own].id = id
+        let customerOrder = ledger.order("\(id)\n\(customer)", table: tableIndex, row: row.number)
+        if customerOrder == count {
+            ledger.orders[customerOrder].id = id
             // Another table may have this order under the number alone.
-            if ledger.orders[own].duplicateOf < 0 { ledger.orders[own].duplicateOf = ledger.orders[other].duplicateOf }
+            if ledger.orders[customerOrder].duplicateOf < 0 {
+                ledger.orders[customerOrder].duplicateOf = ledger.orders[other].duplicateOf
+            }
         }
-        return own
+        return customerOrder
     }
 
     /// Returns whether `time` is on the order's day. This is only checked in tables that reuse order numbers regularly.
@@ -354,7 +366,7 @@ final class OrderReader {
     private func isTotal(_ row: Row, _ key: String, _ time: Int64?) -> Bool {
         if time != nil { return false }
         // The header is repeated where files were concatenated.
-        if key == columns.key.map({ table.columns[$0].text }) { return true }
+        if key == columns.orderKey.map({ table.columns[$0].text }) { return true }
         if row.filledCount <= 2 { return true }
         return ColumnName(key).has(.total)
     }
@@ -372,15 +384,17 @@ final class OrderReader {
         }
         if let status, ledger.orders[index].status == nil { ledger.orders[index].status = status }
         if currency >= 0, ledger.orders[index].currency < 0 { ledger.orders[index].currency = currency }
-        if let id = columns.id, !row[id].isEmpty, !row[id].isSpreadsheetError {
+        if let id = columns.firstRowOrderID, !row[id].isEmpty, !row[id].isSpreadsheetError {
             ledger.orders[index].id = CustomerText.number(row.text(id))
         }
-        if let chosen = columns.chosenStatus, !row[chosen].isEmpty { ledger.orders[index].hasChosenStatus = true }
+        if let chosen = columns.salesOptionColumn, !row[chosen].isEmpty {
+            ledger.orders[index].hasValueInSalesOptionColumn = true
+        }
         if let paid = columns.paidAt, !row[paid].isEmpty { ledger.orders[index].isPaid = true }
         if let test = columns.test {
             let text = row.text(test.column)
             let isTest = ColumnName.normalised(text) == "test" || ColumnFinder.isTestGateway(text)
-            if isTest || ColumnProfile.yesOrNo(text) == test.answer { ledger.orders[index].isTest = true }
+            if isTest || ColumnProfile.yesOrNo(text) == test.valueForTests { ledger.orders[index].isTest = true }
         }
         if let cancelled = columns.isCancelled, ColumnProfile.yesOrNo(row.text(cancelled)) == true {
             ledger.orders[index].isCancelled = true
@@ -415,10 +429,10 @@ final class OrderReader {
                 lineTotalRows += 1
             }
         }
-        guard keepsLines, let product = columns.product, let itemCount = itemCount(row) else { return }
+        guard recordsSoldLines, let product = columns.product, let itemCount = itemCount(row) else { return }
         let buyer = ledger.orders[index].customer
         if buyer >= 0 {
-            ledger.lines.append(
+            ledger.soldLines.append(
                 SoldLine(
                     customer: buyer, product: ledger.product(row.text(product)), order: Int32(index),
                     itemCount: itemCount)
@@ -430,19 +444,20 @@ final class OrderReader {
         if ledger.orders[index].amount.rows == 0 { ledger.orders[index].isReturn = true }
         if hasRefundStatus || time != ledger.orders[index].time { ledger.orders[index].isDeductionRefund = true }
         ledger.orders[index].deducted &+= abs(amount)
-        let product = keepsLines ? columns.product.map { ledger.product(row.text($0)) } : nil
+        let product = recordsSoldLines ? columns.product.map { ledger.product(row.text($0)) } : nil
         ledger.returns.append(
             Return(
                 order: Int32(index),
-                original: (columns.original ?? (isReturnsTable ? columns.key : nil)).map {
+                original: (columns.originalOrderNumber ?? (isReturnsTable ? columns.orderKey : nil)).map {
                     CustomerText.number(row.text($0))
                 } ?? "",
-                isOriginalCertain: columns.original != nil,
+                isOriginalCertain: columns.originalOrderNumber != nil,
                 isOrderStatus: hasRefundStatus && statusesAreStates && !isReturnsTable && amount > 0,
                 time: time,
-                units: abs(amount), product: product ?? -1, itemCount: Int32(clamping: abs(Int64(itemCount(row) ?? 0))),
+                minorUnits: abs(amount), product: product ?? -1,
+                itemCount: Int32(clamping: abs(Int64(itemCount(row) ?? 0))),
                 row: Int32(row.number)))
     }
 
-    private func skip(_ row: Row, _ reason: ExclusionReason) { leftOut.append((reason, row.number)) }
+    private func skip(_ row: Row, _ reason: ExclusionReason) { excludedRows.append((reason, row.number)) }
 }

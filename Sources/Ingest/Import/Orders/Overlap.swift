@@ -40,7 +40,7 @@ extension Importer {
     private func matchingAmounts(_ layouts: [Int]) -> (Pair, String)? {
         let spans = spans(layouts)
         var unmatched: [Sale: (layout: Int, time: Int64)] = [:]
-        var matches: [Pair: (count: Int, sums: Set<Int64>)] = [:]
+        var matches: [Pair: (count: Int, distinctAmounts: Set<Int64>)] = [:]
         for order in settlement.orders where order.amount > 0 {
             let entry = ledger.orders[Int(order.ledgerIndex)]
             let (sale, layout) = (Sale(customer: entry.customer, amount: order.amount), layouts[Int(entry.table)])
@@ -53,11 +53,11 @@ extension Importer {
             unmatched[sale] = nil
             let pair = Pair(one: min(layout, earlier.layout), other: max(layout, earlier.layout))
             matches[pair, default: (0, [])].count += 1
-            matches[pair]?.sums.insert(order.amount)
+            matches[pair]?.distinctAmounts.insert(order.amount)
         }
         // Require many distinct amounts, because regular customers buy the same few things both at the till and online.
         let found = matches.filter { pair, match in
-            match.sums.count >= 4 && match.sums.count * 4 > match.count
+            match.distinctAmounts.count >= 4 && match.distinctAmounts.count * 4 > match.count
                 && match.count * 3 > min(spans[pair.one]?.count ?? 0, spans[pair.other]?.count ?? 0) * 2
         }
         return found.min { ($0.key.one, $0.key.other) < ($1.key.one, $1.key.other) }.map {
@@ -69,7 +69,7 @@ extension Importer {
     /// the amounts need not match.
     private func paymentsAlongsideSales(_ layouts: [Int]) -> (Pair, String)? {
         func isPaymentTable(_ layout: Int) -> Bool {
-            tables[layout].columns.key.map { tables[layout].table.columns[$0].has(.paid) } ?? false
+            tables[layout].columns.orderKey.map { tables[layout].table.columns[$0].has(.paid) } ?? false
         }
         guard layouts.contains(where: isPaymentTable) else { return nil }
         let spans = spans(layouts)
@@ -78,9 +78,9 @@ extension Importer {
             let entry = ledger.orders[Int(order.ledgerIndex)]
             customers[layouts[Int(entry.table)], default: []].insert(entry.customer)
         }
-        for (payments, paid) in spans.sorted(by: { $0.key < $1.key }) where isPaymentTable(payments) {
-            for (sales, sold) in spans.sorted(by: { $0.key < $1.key })
-            where !isPaymentTable(sales) && paid.first <= sold.last && sold.first <= paid.last {
+        for (payments, paymentSpan) in spans.sorted(by: { $0.key < $1.key }) where isPaymentTable(payments) {
+            for (sales, saleSpan) in spans.sorted(by: { $0.key < $1.key })
+            where !isPaymentTable(sales) && paymentSpan.first <= saleSpan.last && saleSpan.first <= paymentSpan.last {
                 let payers = customers[payments] ?? []
                 let both = payers.intersection(customers[sales] ?? []).count
                 if both >= 3 && both * 10 >= payers.count * 8 {

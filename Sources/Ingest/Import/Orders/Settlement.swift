@@ -16,7 +16,7 @@ struct SettledReturn {
     /// An index into the settled orders.
     var order: Int32
     var time: Int64
-    var units: Int64
+    var minorUnits: Int64
     /// The event id, which distinguishes this refund from others of the same order.
     var id: String
 }
@@ -33,7 +33,7 @@ struct Settlement {
     /// Indexes into `returns`, keyed by the refunded order and the source of the refund.
     private var returnIndexes: [Int64: Int] = [:]
     /// For each table, the rows that produce no event, and the reasons.
-    private(set) var leftOut: [[(reason: ExclusionReason, row: Int)]]
+    private(set) var excludedRows: [[(reason: ExclusionReason, row: Int)]]
     private let ledger: OrderLedger
     private let now: Int64
     /// Maps a ledger index to an index into `orders`, or to -1 if the order does not count.
@@ -41,7 +41,7 @@ struct Settlement {
 
     init(_ ledger: OrderLedger, _ tables: [ParsedTable], now: Int64) {
         (self.ledger, self.now) = (ledger, now)
-        leftOut = tables.map(\.leftOut)
+        excludedRows = tables.map(\.excludedRows)
         settledIndexes = Array(repeating: -1, count: ledger.orders.count)
         settlePayments()
         let indexes = ledger.orders.indices.filter { !ledger.orders[$0].isReplaced && !ledger.orders[$0].isReturn }
@@ -50,7 +50,7 @@ struct Settlement {
             switch settle(order, index, tables[Int(order.table)]) {
             case .success(let order): orders.append(order)
             case .failure(let exclusion):
-                leftOut[Int(order.table)].append((exclusion.reason, Int(order.row)))
+                excludedRows[Int(order.table)].append((exclusion.reason, Int(order.row)))
                 if exclusion.reason == .gone, let order = cancellation(order, index, tables[Int(order.table)]) {
                     cancellations.append(order)
                 }
@@ -62,15 +62,16 @@ struct Settlement {
         cancellations.sort { ($0.time, $0.ledgerIndex) < ($1.time, $1.ledgerIndex) }
         for (index, refund) in ledger.datedRefunds.enumerated() where settledIndexes[Int(refund.order)] >= 0 {
             add(
-                refund.units, at: refund.time, to: Int(settledIndexes[Int(refund.order)]), from: Int32(index) - .max,
+                refund.minorUnits, at: refund.time, to: Int(settledIndexes[Int(refund.order)]),
+                source: Int32(index) - .max,
                 id: "")
         }
         returnIndexes = [:]
         partlyReturned = orders.filter { ledger.orders[Int($0.ledgerIndex)].isPartlyReturned && $0.returned == 0 }
         returns.sort { ($0.time, $0.order) < ($1.time, $1.order) }
-        for table in leftOut.indices {
-            let sorted = leftOut[table].sorted { $0.row < $1.row }
-            leftOut[table] = sorted.indices.filter { $0 == 0 || sorted[$0] != sorted[$0 - 1] }.map { sorted[$0] }
+        for table in excludedRows.indices {
+            let sorted = excludedRows[table].sorted { $0.row < $1.row }
+            excludedRows[table] = sorted.indices.filter { $0 == 0 || sorted[$0] != sorted[$0 - 1] }.map { sorted[$0] }
         }
     }
 
@@ -97,11 +98,12 @@ struct Settlement {
             // If each order is normally one row with a quantity, the few repeated rows are accidental copies.
             if tables[table].columns.hasOneRowPerOrder, varying[table] == 0, uniform[table] > 0,
                 uniform[table] * 20 < tables[table].rows,
-                let quantity = tables[table].columns.quantity, tables[table].table.profiles[quantity].values.count > 1
+                let quantity = tables[table].columns.quantity,
+                tables[table].table.profiles[quantity].valueCounts.count > 1
             {
                 return false
             }
-            guard case .column(let column) = tables[table].columns.amount, tables[table].columns.key != nil else {
+            guard case .column(let column) = tables[table].columns.amount, tables[table].columns.orderKey != nil else {
                 return true
             }
             if tables[table].columns.rowsAreInstalments { return true }
@@ -132,36 +134,38 @@ struct Settlement {
         return tables.indices.map { matching[$0] > 0 && matching[$0] > 10 * others[$0] }
     }
 
-    /// Adds a dated refund to a settled order. Rows with the same `from` value are combined into one refund.
-    private mutating func add(_ units: Int64, at time: Int64?, to order: Int, from: Int32, id: String) {
-        guard let time, time >= orders[order].time, time <= now, units > 0 else { return }
+    /// Adds a dated refund to a settled order. Rows with the same `source` are combined into one refund.
+    private mutating func add(_ minorUnits: Int64, at time: Int64?, to order: Int, source: Int32, id: String) {
+        guard let time, time >= orders[order].time, time <= now, minorUnits > 0 else { return }
         orders[order].updatedAt = max(orders[order].updatedAt, time)
-        let key = Int64(order) << 32 | Int64(UInt32(bitPattern: from))
+        let key = Int64(order) << 32 | Int64(UInt32(bitPattern: source))
         if let known = returnIndexes[key] {
-            returns[known].units = min(Limits.amountMinorUnits, returns[known].units + units)
+            returns[known].minorUnits = min(Limits.amountMinorUnits, returns[known].minorUnits + minorUnits)
         } else {
             returnIndexes[key] = returns.count
             let name = id.isEmpty ? "\(ledger.orders[Int(orders[order].ledgerIndex)].id)/\(time)" : id
-            returns.append(SettledReturn(order: Int32(order), time: time, units: units, id: name))
+            returns.append(SettledReturn(order: Int32(order), time: time, minorUnits: minorUnits, id: name))
         }
     }
 
     private func settle(_ entry: Order, _ index: Int, _ parsed: ParsedTable) -> Result<SettledOrder, Exclusion> {
         var order = entry
         // No other row has the sale, so the row that reverses the refund represents the order itself.
-        if order.amount.rows == 0 && order.reversed > 0 { order.amount.add(order.reversed) }
-        order.deducted = max(0, order.deducted - order.reversed)
+        if order.amount.rows == 0 && order.reversedRefunds > 0 { order.amount.add(order.reversedRefunds) }
+        order.deducted = max(0, order.deducted - order.reversedRefunds)
         let (columns, isSummed) = (parsed.columns, parsed.isSummed)
         let isUnpaid = columns.paidAt != nil && !order.isPaid
         if order.isTest { return .failure(Exclusion(reason: .test)) }
         if order.status == .open || isUnpaid { return .failure(Exclusion(reason: .open)) }
-        if !order.hasChosenStatus && columns.chosenStatus != nil { return .failure(Exclusion(reason: .gone)) }
+        if !order.hasValueInSalesOptionColumn && columns.salesOptionColumn != nil {
+            return .failure(Exclusion(reason: .gone))
+        }
         var returned =
             isSummed && order.returned.rows > 1 || !order.returned.isUniform ? order.returned.sum : order.returned.first
         if order.status == .gone || order.isCancelled, returned + order.deducted == 0 {
             return .failure(Exclusion(reason: .gone))
         }
-        guard order.customer >= 0 else { return .failure(Exclusion(reason: .nobody)) }
+        guard order.customer >= 0 else { return .failure(Exclusion(reason: .noCustomer)) }
         guard let time = order.time, time > Limits.earliestTime else { return .failure(Exclusion(reason: .noTime)) }
         guard time <= now + CivilTime.millisecondsPerDay else { return .failure(Exclusion(reason: .future)) }
         guard order.amount.rows > 0 else { return .failure(Exclusion(reason: .noAmount)) }
@@ -210,11 +214,12 @@ struct Settlement {
     private func repeatedReturns(_ tables: [ParsedTable]) -> Set<Int> {
         let repeating = Set(
             ledger.orders.lazy.filter { $0.amount.rows > 1 && !tables[Int($0.table)].isSummed }.map(\.table))
-        let notes = Dictionary(grouping: ledger.returns.indices) { ledger.returns[$0].order }.filter { note, rows in
-            repeating.contains(ledger.orders[Int(note)].table)
+        let creditNotes = Dictionary(grouping: ledger.returns.indices) { ledger.returns[$0].order }.filter {
+            creditNote, rows in
+            repeating.contains(ledger.orders[Int(creditNote)].table)
                 && rows.allSatisfy { ledger.returns[$0].repeats(ledger.returns[rows[0]]) }
         }
-        return Set(notes.values.flatMap { $0.dropFirst() })
+        return Set(creditNotes.values.flatMap { $0.dropFirst() })
     }
 
     private mutating func applyReturns(_ tables: [ParsedTable]) {
@@ -229,14 +234,14 @@ struct Settlement {
         }
         var reversals = ledger.reversals
         for refund in ledger.returns {
-            let key = RefundReversal(order: refund.order, units: refund.units)
+            let key = RefundReversal(order: refund.order, minorUnits: refund.minorUnits)
             if let left = reversals[key], left > 0 {
                 reversals[key] = left - 1
                 continue
             }
             let (sale, order) = (settledIndexes[Int(refund.order)], ledger.orders[Int(refund.order)])
             if sale >= 0, order.isDeductionRefund {
-                add(refund.units, at: refund.time, to: Int(sale), from: refund.order, id: "")
+                add(refund.minorUnits, at: refund.time, to: Int(sale), source: refund.order, id: "")
             }
         }
         // If some return rows carry the number of their original sale, assume that the others do too.
@@ -253,17 +258,17 @@ struct Settlement {
                 if let order = cancellation(order, Int(refund.order), tables[Int(order.table)]) {
                     cancellations.append(order)
                 }
-                reason = .returnStatus
+                reason = .refundedWithoutSale
             } else if order.status == .open || order.status == .gone {
                 reason = order.status == .open ? .open : .gone
             } else if let sale = sales.sale(of: refund, by: order.customer, orders) {
-                orders[sale].returned = min(orders[sale].amount, orders[sale].returned + refund.units)
-                add(refund.units, at: refund.time, to: sale, from: refund.order, id: order.id)
+                orders[sale].returned = min(orders[sale].amount, orders[sale].returned + refund.minorUnits)
+                add(refund.minorUnits, at: refund.time, to: sale, source: refund.order, id: order.id)
                 continue
             } else {
-                reason = order.customer < 0 && refund.original.isEmpty ? .nobody : .orphan
+                reason = order.customer < 0 && refund.original.isEmpty ? .noCustomer : .orphanRefund
             }
-            leftOut[Int(order.table)].append((reason, Int(refund.row)))
+            excludedRows[Int(order.table)].append((reason, Int(refund.row)))
         }
     }
 }
@@ -280,7 +285,7 @@ private struct SaleMatcher {
 
     init(_ ledger: OrderLedger, _ settledOrders: [SettledOrder], _ settledIndexes: [Int32]) {
         (self.ledger, self.settledIndexes) = (ledger, settledIndexes)
-        lines = ledger.lines.filter { settledIndexes[Int($0.order)] >= 0 }
+        lines = ledger.soldLines.filter { settledIndexes[Int($0.order)] >= 0 }
         // The settled orders are sorted by time, so comparing their indexes compares their times.
         lines.sort {
             ($0.customer, $0.product, settledIndexes[Int($0.order)]) < (
@@ -324,8 +329,8 @@ private struct SaleMatcher {
             index -= 1
             let order = Int(orders[index])
             let left = settledOrders[order].amount - settledOrders[order].returned
-            if settledOrders[order].time > until || left < refund.units { continue }
-            if left == refund.units { return order }
+            if settledOrders[order].time > until || left < refund.minorUnits { continue }
+            if left == refund.minorUnits { return order }
             fallback = fallback ?? order
         }
         return fallback

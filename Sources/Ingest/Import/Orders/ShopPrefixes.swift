@@ -13,19 +13,19 @@ package struct ShopPrefixes: Sendable, Equatable {
     /// Takes the prefixes from the mappings of the shop's inputs.
     package init(_ sources: [SourceMapping]) {
         let sales = sources.flatMap(\.events).filter { $0.kind == .order || $0.kind == .purchase }
-        func prefix(_ field: Field, isAddress: Bool) -> String? {
-            for case .at(let paths, let reading) in sales.flatMap({ $0.fields[field] ?? [] }) {
-                let isEmailField = reading.isLowercased || paths.allSatisfy { ColumnName($0.text).has(.email) }
-                if field == .orderID || isEmailField == isAddress { return reading.prefix }
+        func prefix(_ field: Field, isEmail: Bool) -> String? {
+            for case .at(let paths, let options) in sales.flatMap({ $0.fields[field] ?? [] }) {
+                let isEmailField = options.isLowercased || paths.allSatisfy { ColumnName($0.text).has(.email) }
+                if field == .orderID || isEmailField == isEmail { return options.prefix }
             }
             return nil
         }
-        orderPrefix = prefix(.orderID, isAddress: false) ?? ""
-        numberPrefix = prefix(.customerID, isAddress: false) ?? ""
-        emailPrefix = prefix(.customerID, isAddress: true) ?? numberPrefix
+        orderPrefix = prefix(.orderID, isEmail: false) ?? ""
+        numberPrefix = prefix(.customerID, isEmail: false) ?? ""
+        emailPrefix = prefix(.customerID, isEmail: true) ?? numberPrefix
     }
 
     func order(_ id: String) -> String { orderPrefix + id }
 
-    func customer(_ id: String) -> String { (CustomerIDKind(id) == .address ? emailPrefix : numberPrefix) + id }
+    func customer(_ id: String) -> String { (CustomerIDKind(id) == .emailAddress ? emailPrefix : numberPrefix) + id }
 }

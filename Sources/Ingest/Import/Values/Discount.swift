@@ -15,21 +15,23 @@ struct Discount: Equatable {
     var form: Form
 
     /// Returns the amount after the discount, in minor units, or nil if the text is not a valid share.
-    static func remainder(of amount: Int64, less text: String, of whole: Int64, _ decimalSeparator: UInt8?) -> Int64? {
+    static func remainder(of amount: Int64, less text: String, of denominator: Int64, _ decimalSeparator: UInt8?)
+        -> Int64?
+    {
         // The share is computed with four decimal places.
         let precision: Int64 = 10_000
         guard let share = try? number(text, decimalSeparator)?.minorUnits(exponent: 4),
-            share.magnitude <= whole * precision
+            share.magnitude <= denominator * precision
         else {
             return nil
         }
-        let factor = Decimal(coefficient: whole * precision - abs(share), scale: whole == 100 ? 6 : 4)
+        let factor = Decimal(coefficient: denominator * precision - abs(share), scale: denominator == 100 ? 6 : 4)
         return try? Decimal(coefficient: amount, scale: 0).converted(rate: factor, exponent: 0)
     }
 
     fileprivate static func number(_ text: String, _ decimalSeparator: UInt8?) -> Decimal? {
-        var plain = text.replacing("%", with: "")
-        return plain.withUTF8 {
+        var withoutPercentSign = text.replacing("%", with: "")
+        return withoutPercentSign.withUTF8 {
             try? AmountText(UnsafeRawBufferPointer($0), decimalSeparator: decimalSeparator ?? 0x2E).number
         }
     }
@@ -41,7 +43,8 @@ extension ColumnFinder {
     func discounts(applyingTo amount: Columns.Amount, _ key: Int?) throws(Refusal) -> [Discount] {
         guard case .product = amount else { return [] }
         var found: [Discount] = []
-        for column in names.indices where names[column].has(.discount) && !names[column].hasAny([.part, .number]) {
+        for column in names.indices
+        where names[column].has(.discount) && !names[column].hasAny([.otherAmount, .number]) {
             if let form = try form(of: column, key) { found.append(Discount(column: column, form: form)) }
         }
         return found
@@ -51,7 +54,7 @@ extension ColumnFinder {
 
     /// Returns the form of a discount column, or nil if it holds no numbers or only zeros.
     private func form(of column: Int, _ key: Int?) throws(Refusal) -> Discount.Form? {
-        let texts = profiles[column].values.keys
+        let texts = profiles[column].valueCounts.keys
         let numbers = texts.compactMap { text in
             Discount.number(text, text.contains(",") && !text.contains(".") ? 0x2C : 0x2E)
         }
@@ -59,7 +62,7 @@ extension ColumnFinder {
         guard numbers.count * 10 >= texts.count * 9 else { return nil }
         let nonzero = numbers.filter { $0.coefficient != 0 }
         guard !nonzero.isEmpty else { return nil }
-        let areSmall = nonzero.allSatisfy(\.isBelowOne)
+        let areFractions = nonzero.allSatisfy(\.isBelowOne)
         let name = names[column]
         if choices.discounts == .money { return isPerOrder(column, key) ? .moneyPerOrder : .money }
         let isShare =
@@ -67,10 +70,12 @@ extension ColumnFinder {
             || Vocabulary.stems(ColumnFinder.percentWords.joined(separator: ",")).contains {
                 $0.occurs(in: Array(name.normalised.utf8))
             }
-        if isShare { return .share(of: areSmall && !texts.contains { $0.contains("%") } ? 1 : 100) }
+        if isShare { return .share(of: areFractions && !texts.contains { $0.contains("%") } ? 1 : 100) }
         // Values such as 5, 10 and 15 may be percentages. Money would have cents or a currency symbol somewhere.
-        let areRound = texts.allSatisfy { Int(CustomerText.number($0)).map { (0...100).contains($0) } ?? false }
-        if (areSmall || areRound) && !name.has(.amount) {
+        let areIntegersUpTo100 = texts.allSatisfy {
+            Int(CustomerText.number($0)).map { (0...100).contains($0) } ?? false
+        }
+        if (areFractions || areIntegersUpTo100) && !name.has(.amount) {
             throw Refusal(
                 "\(table.name): '\(name.text)' may be money or a share, such as '\(texts.max() ?? "")'. Say which: --discounts money or "
                     + "--discounts percent")

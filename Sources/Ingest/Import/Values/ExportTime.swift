@@ -30,10 +30,12 @@ enum ExportTime {
         let date = day * CivilTime.millisecondsPerDay
         var next = reader
         next.skipSeparators()
-        guard next.date() == nil, let hour = reader.part(0...23), let minute = reader.part(0...59) else {
+        guard next.date() == nil, let hour = reader.numberInRange(0...23), let minute = reader.numberInRange(0...59)
+        else {
             return zone.timestamp(ofLocal: date + CivilTime.millisecondsPerDay) - 1
         }
-        return zone.timestamp(ofLocal: date + ((hour * 60 + minute) * 60 + (reader.part(0...59) ?? 59)) * 1_000)
+        return zone.timestamp(
+            ofLocal: date + ((hour * 60 + minute) * 60 + (reader.numberInRange(0...59) ?? 59)) * 1_000)
     }
 
     private struct Reader {
@@ -50,7 +52,8 @@ enum ExportTime {
 
         /// Parses dates such as 20251002, 2025-10-02, 2025年10月2日 and 2025-Nov-02.
         private mutating func yearFirst() -> Int64? {
-            guard let year = year(), let month = part(1...12) ?? month(), let day = part(1...31) else { return nil }
+            guard let year = year(), let month = numberInRange(1...12) ?? month(), let day = numberInRange(1...31)
+            else { return nil }
             return Reader.day(year, month, day)
         }
 
@@ -58,13 +61,13 @@ enum ExportTime {
         private mutating func yearLast(_ start: ArraySlice<Character>) -> Int64? {
             rest = start
             if let month = month() {
-                guard let day = part(1...31) else { return nil }
+                guard let day = numberInRange(1...31) else { return nil }
                 return year().flatMap { Reader.day($0, month, day) }
             }
-            guard let first = part(1...31) else { return nil }
+            guard let first = numberInRange(1...31) else { return nil }
             let separator = rest.first
             if let month = month() { return year().flatMap { Reader.day($0, month, first) } }
-            guard let separator, !separator.isWholeNumber, let second = part(1...31), rest.first == separator,
+            guard let separator, !separator.isWholeNumber, let second = numberInRange(1...31), rest.first == separator,
                 let year = year()
             else {
                 return nil
@@ -102,7 +105,7 @@ enum ExportTime {
 
         /// Parses a number of one or two digits within `range`, after any separators. Consumes nothing if there is
         /// none.
-        mutating func part(_ range: ClosedRange<Int64>) -> Int64? {
+        mutating func numberInRange(_ range: ClosedRange<Int64>) -> Int64? {
             let saved = rest
             skipSeparators()
             if let value = number(1...2), range.contains(value) { return value }

@@ -34,22 +34,23 @@ final class MoneyParser {
 
     /// Returns the number of zeros that a column name implies, as in `Umsatz (TEUR)` or `金额(万元)`.
     private static func impliedZeros(of name: ColumnName) -> Int? {
-        if name.normalised.split(separator: " ").contains(where: { thousands.contains(String($0)) }) { return 3 }
+        if name.normalised.split(separator: " ").contains(where: { unitsOfThousands.contains(String($0)) }) { return 3 }
         if name.text.contains("千円") || name.text.contains("千元") { return 3 }
         // Match `Umsatz (in Tsd.)`, but not `Price (per thousand)`.
         let inside = name.text.split(separator: "(").dropFirst().first?.prefix { $0 != ")" }
         let words = ColumnName.normalised(String(inside ?? "")).split(separator: " ").filter { $0 != "in" }
-        if let first = words.first, inThousands.contains(String(first)), !words.contains(where: { $0.hasPrefix("sep") })
+        if let first = words.first, wordsForThousand.contains(String(first)),
+            !words.contains(where: { $0.hasPrefix("sep") })
         {
             return 3
         }
         return name.text.contains("万元") || name.text.contains("万円") || name.text.contains("萬元") ? 4 : nil
     }
 
-    private static let thousands: Set<String> = [
+    private static let unitsOfThousands: Set<String> = [
         "teur", "tchf", "tusd", "keur", "kusd", "kgbp", "kchf",
     ]
-    private static let inThousands: Set<String> = [
+    private static let wordsForThousand: Set<String> = [
         "tsd", "thousand", "thousands", "tausend", "milliers", "migliaia", "tys", "тыс",
     ]
 
@@ -61,7 +62,7 @@ final class MoneyParser {
         if bytes.elementsEqual(lastCode) { return lastCurrency }
         let codes = CurrencySymbols.currencies(row.text(column)) ?? []
         lastCode = Array(bytes)
-        lastCurrency = pick(codes).map(ledger.currency) ?? -1
+        lastCurrency = chooseCurrency(codes).map(ledger.currency) ?? -1
         return lastCurrency
     }
 
@@ -75,7 +76,7 @@ final class MoneyParser {
                 + "write its code there, such as EUR")
     }
 
-    private func pick(_ codes: [String]) -> String? {
+    private func chooseCurrency(_ codes: [String]) -> String? {
         // An ambiguous dollar sign means US dollars, unless the user or the configuration prefers another dollar.
         codes.first(where: preferred.contains) ?? (codes.count == 1 || codes.first == "USD" ? codes.first : nil)
     }
@@ -96,7 +97,7 @@ final class MoneyParser {
             if let known = currencyBySymbol[amount.currencies] {
                 currency = known
             } else {
-                currency = pick(amount.currencies).map(ledger.currency) ?? -1
+                currency = chooseCurrency(amount.currencies).map(ledger.currency) ?? -1
                 currencyBySymbol[amount.currencies] = currency
             }
         }
@@ -106,18 +107,19 @@ final class MoneyParser {
     private func rounded(_ number: Decimal, _ currency: Int16, _ column: Int?) -> Int64? {
         let isMinor = column.map(minorUnitColumns.contains) ?? false
         let exponent = isMinor ? 0 : currency >= 0 ? ledger.currencies[Int(currency)].exponent : 2
-        let units = try? number.converted(rate: Decimal(coefficient: 1, scale: 0), exponent: exponent)
-        return units.flatMap { $0.magnitude <= Limits.amountMinorUnits ? $0 : nil }
+        let minorUnits = try? number.converted(rate: Decimal(coefficient: 1, scale: 0), exponent: exponent)
+        return minorUnits.flatMap { $0.magnitude <= Limits.amountMinorUnits ? $0 : nil }
     }
 
-    func units(_ row: Row, _ column: Int, _ decimalSeparator: UInt8?, _ currency: inout Int16) throws(Refusal) -> Int64?
+    func minorUnits(_ row: Row, _ column: Int, _ decimalSeparator: UInt8?, _ currency: inout Int16) throws(Refusal)
+        -> Int64?
     {
         guard let number = number(row, column, decimalSeparator, &currency) else { return nil }
         if currency < 0 { currency = fallback }
         return rounded(number, currency, column)
     }
 
-    func units(_ text: String, _ decimalSeparator: UInt8?, _ currency: inout Int16) -> Int64? {
+    func minorUnits(_ text: String, _ decimalSeparator: UInt8?, _ currency: inout Int16) -> Int64? {
         var copy = text
         var found = currency
         let number: Decimal? = copy.withUTF8 { self.number(UnsafeRawBufferPointer($0), decimalSeparator, &found) }

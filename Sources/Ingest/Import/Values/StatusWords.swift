@@ -46,22 +46,22 @@ package enum StatusWords {
     }
 
     static func isInvoice(_ text: String) -> Bool {
-        let plain = ColumnName.normalised(text)
-        return invoices.contains(plain)
+        let phrase = ColumnName.normalised(text)
+        return invoiceWords.contains(phrase)
     }
 
-    static func isPayment(_ text: String) -> Bool { payments.contains(ColumnName.normalised(text)) }
+    static func isPayment(_ text: String) -> Bool { paymentTypeWords.contains(ColumnName.normalised(text)) }
 
     private static let documentTypes = stems(
         """
         =sale, =sales, =order, =payment, =charge, =purchase, =verkauf, =kauf, =zahlung, =bestellung, =auftrag, =vente, =venta, =vendita, =venda, \
         =commande, =pedido, =ordine, credit note, credit memo, gutschrift, =avoir, =abono, 売上, 销售, 銷售
         """)
-    private static let invoices: Set<String> = [
+    private static let invoiceWords: Set<String> = [
         "invoice", "sales invoice", "rechnung", "ausgangsrechnung", "facture", "factura", "fattura", "fatura",
         "faktura", "factuur",
     ]
-    private static let payments: Set<String> = [
+    private static let paymentTypeWords: Set<String> = [
         "payment", "bill payment", "receive payment", "customer payment", "zahlung", "zahlungseingang", "paiement",
         "pago",
         "pagamento", "betaling", "platba", "wplata",
@@ -69,27 +69,27 @@ package enum StatusWords {
 
     /// Returns the meaning of a status, or nil if it is unknown.
     static func meaning(_ text: String) -> OrderStatus? {
-        let whole = ColumnName.normalised(text)
-        let words = whole.split(separator: " ")
+        let normalised = ColumnName.normalised(text)
+        let words = normalised.split(separator: " ")
         if words.isEmpty { return nil }
-        if let known = exactMatches[whole] { return known }
+        if let known = exactMatches[normalised] { return known }
         // In `Paid by bank transfer` or `Bezahlt (Anzahlung)`, the words after the first only matter if they reverse
         // the payment.
-        if let first = words.first, paid.contains(String(first)), !words.dropFirst().contains(where: isReversal) {
+        if let first = words.first, paidWords.contains(String(first)), !words.dropFirst().contains(where: isReversal) {
             return .sale
         }
         let rest = words.filter { !negations.contains($0) }
-        if !rest.isEmpty && rest.count < words.count, let unnegated = meaning(plain: rest.joined(separator: " ")) {
+        if !rest.isEmpty && rest.count < words.count, let unnegated = meaning(phrase: rest.joined(separator: " ")) {
             return negated(unnegated, rest.joined(separator: " "))
         }
-        let plain = words.joined(separator: " ")
-        let bytes = Array(plain.utf8)
+        let phrase = words.joined(separator: " ")
+        let bytes = Array(phrase.utf8)
         let hasReturnWord = StatusWords.returnWords.contains { $0.occurs(in: bytes) }
         if hasReturnWord, reversedRefundWords.contains(where: { $0.occurs(in: bytes) }) { return .refundReversed }
         if hasReturnWord, partialWords.contains(where: { $0.occurs(in: bytes) }) { return .partlyReturned }
         // The order still counts if its refund was refused or the shop won the chargeback.
         if hasReturnWord, refusalWords.contains(where: { $0.occurs(in: bytes) }) { return .sale }
-        let meaning = meaning(plain: plain)
+        let meaning = meaning(phrase: phrase)
         // An order that is waiting for shipment has been paid, unless the status also mentions payment.
         let awaitsShipment =
             meaning == .open && shippingWords.contains { $0.occurs(in: bytes) }
@@ -119,7 +119,7 @@ package enum StatusWords {
         "abierta": .open, "general authorization": .open, "re authorization": .open, "archivada": .sale, "已收清": .sale,
         "已结清": .sale, "部分收款": .sale,
     ]
-    private static let paid: Set<String> = [
+    private static let paidWords: Set<String> = [
         "paid", "bezahlt", "paye", "payee", "pagado", "pagada", "pagato", "pagata", "pago", "paga", "betaald", "betald",
         "betalt",
         "zaplaceno", "oplacone", "zaplacone", "sold", "verkauft",
@@ -127,21 +127,21 @@ package enum StatusWords {
 
     /// Returns whether the text starts with a word for "paid".
     static func isPaid(_ text: String) -> Bool {
-        ColumnName.normalised(text).split(separator: " ").first.map { paid.contains(String($0)) } == true
+        ColumnName.normalised(text).split(separator: " ").first.map { paidWords.contains(String($0)) } == true
     }
 
     /// Returns whether the order is open because it is unpaid or a draft, and not only because it has not shipped.
     static func isUnpaid(_ text: String) -> Bool {
         let bytes = Array(ColumnName.normalised(text).utf8)
-        return meaning(text) == .open && (paymentWords + drafts).contains { $0.occurs(in: bytes) }
+        return meaning(text) == .open && (paymentWords + draftWords).contains { $0.occurs(in: bytes) }
     }
 
-    private static let drafts = stems("draft, entwurf, brouillon, borrador, rascunho, bozza, quot")
+    private static let draftWords = stems("draft, entwurf, brouillon, borrador, rascunho, bozza, quot")
 
     /// Returns whether the text is a word for "sent", which may refer to a parcel or to an invoice.
-    static func isSent(_ text: String) -> Bool { sent.contains(ColumnName.normalised(text)) }
+    static func isSent(_ text: String) -> Bool { sentWords.contains(ColumnName.normalised(text)) }
 
-    private static let sent: Set<String> = [
+    private static let sentWords: Set<String> = [
         "sent", "versendet", "verschickt", "versandt", "gesendet", "envoye", "envoyee", "enviada", "enviado", "inviata",
         "inviato",
         "verzonden", "verstuurd", "skickad", "sendt", "wyslana", "odeslana",
@@ -165,8 +165,8 @@ package enum StatusWords {
     private static let paymentWords = stems(
         "pay, paid, zahl, paiement, pago, pagam, betal, betaal, 付款, 支付, 入金, 결제, оплат")
 
-    private static func meaning(plain: String) -> OrderStatus? {
-        let bytes = Array(plain.utf8)
+    private static func meaning(phrase: String) -> OrderStatus? {
+        let bytes = Array(phrase.utf8)
         for (status, stems) in meanings {
             guard
                 let (stem, index) = stems.lazy.compactMap({ stem in stem.firstIndex(in: bytes).map { (stem, $0) } })
@@ -175,16 +175,16 @@ package enum StatusWords {
             // A prefix can negate the word, as in obetald, onbetaald and nezaplaceno.
             let begin = bytes[..<index].lastIndex(of: 0x20).map { $0 + 1 } ?? 0
             let isNegated =
-                !stem.isWhole && negatingPrefixes.contains(String(decoding: bytes[begin..<index], as: UTF8.self))
-            return isNegated ? negated(status, plain) : status
+                !stem.isWholeWord && negatingPrefixes.contains(String(decoding: bytes[begin..<index], as: UTF8.self))
+            return isNegated ? negated(status, phrase) : status
         }
         return nil
     }
 
     /// Returns the meaning of a negated status. "Not paid" is open, "not cancelled" counts, and "not shipped" is still
     /// paid.
-    private static func negated(_ status: OrderStatus, _ plain: String) -> OrderStatus {
-        let bytes = Array(plain.utf8)
+    private static func negated(_ status: OrderStatus, _ phrase: String) -> OrderStatus {
+        let bytes = Array(phrase.utf8)
         switch status {
         case .sale, .closed: return shippingWords.contains { $0.occurs(in: bytes) } ? .sale : .open
         case .gone, .refund, .returned, .partlyReturned: return .sale

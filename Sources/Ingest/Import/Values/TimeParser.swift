@@ -52,19 +52,19 @@ final class TimeParser {
         _ bytes: UnsafeRawBufferPointer, _ row: Row, _ column: Int, _ columns: Columns?
     ) throws(Refusal) -> ParsedTime? {
         if bytes.isEmpty { return nil }
-        guard let time = WrittenTime(bytes) ?? WrittenTime(number: bytes), let day = time.day(dateOrder) else {
+        guard let time = CellTime(bytes) ?? CellTime(number: bytes), let day = time.day(dateOrder) else {
             return nil
         }
         var timeOfDay = time.timeOfDay
-        if timeOfDay == nil, let own = columns?.timeOfDay { timeOfDay = WrittenTime.timeOfDay(row[own]) }
+        if timeOfDay == nil, let timeColumn = columns?.timeOfDay { timeOfDay = CellTime.timeOfDay(row[timeColumn]) }
         let local = day * CivilTime.millisecondsPerDay
         // Systems write 1970-01-01 or 1900-01-01 for a missing date.
         if local == 0 || day == -25_567 { return nil }
         if let utcOffset = time.offset ?? (isUTC[column] ? 0 : nil) {
             return exactTime(local + (timeOfDay ?? 0), utcOffset)
         }
-        let own = try columns?.zone.flatMap { column throws(Refusal) in try rowZone(row, column) }
-        guard let zone = own ?? zone else {
+        let zoneInRow = try columns?.zone.flatMap { column throws(Refusal) in try rowZone(row, column) }
+        guard let zone = zoneInRow ?? zone else {
             guard timeOfDay == nil else {
                 throw Refusal(
                     "\(table.name): the times in '\(table.columns[column].text)', such as '\(String(decoding: bytes, as: UTF8.self))' in row \(row.number), do not say "

@@ -80,10 +80,10 @@ private struct AvroDecoder {
         case .bytes: base64(try readLengthPrefixed())
         case .string: try string(try readLengthPrefixed())
         case .fixed: base64(try take(type.pointee.size))
-        case .enumeration: append(parts[try choice(type)].name)
+        case .enumeration: append(parts[try readChoiceIndex(type)].name)
         case .array: try items(type, depth)
         case .map: try entries(type, depth)
-        case .union: try value(parts[try choice(type)].type, depth: depth)
+        case .union: try value(parts[try readChoiceIndex(type)].type, depth: depth)
         case .record: try record(type, depth)
         case .date, .timeOfDay, .timestamp, .localTime: time(try readInteger(type), type.pointee)
         case .decimal: decimal(try readLengthPrefixed(), type.pointee.scale)
@@ -108,7 +108,7 @@ extension AvroDecoder {
     }
 
     private mutating func record(_ type: TypePointer, _ depth: Int) throws(AvroFailure) {
-        let inner = try nestedDepth(depth)
+        let innerDepth = try nestedDepth(depth)
         text.append(UInt8(ascii: "{"))
         let fields = type.pointee.parts
         for index in fields {
@@ -116,7 +116,7 @@ extension AvroDecoder {
             if index > fields.lowerBound { text.append(UInt8(ascii: ",")) }
             append(field.pointee.name)
             text.append(UInt8(ascii: ":"))
-            do throws(AvroFailure) { try value(field.pointee.type, depth: inner) } catch {
+            do throws(AvroFailure) { try value(field.pointee.type, depth: innerDepth) } catch {
                 throw error.prefixed("/" + name(field.pointee.name))
             }
         }
@@ -124,7 +124,7 @@ extension AvroDecoder {
     }
 
     private mutating func items(_ type: TypePointer, _ depth: Int) throws(AvroFailure) {
-        let inner = try nestedDepth(depth)
+        let innerDepth = try nestedDepth(depth)
         let item = parts[type.pointee.parts.lowerBound].type
         text.append(UInt8(ascii: "["))
         var isFirst = true
@@ -132,14 +132,14 @@ extension AvroDecoder {
             for _ in 0..<count {
                 if !isFirst { text.append(UInt8(ascii: ",")) }
                 isFirst = false
-                try value(item, depth: inner)
+                try value(item, depth: innerDepth)
             }
         }
         text.append(UInt8(ascii: "]"))
     }
 
     private mutating func entries(_ type: TypePointer, _ depth: Int) throws(AvroFailure) {
-        let inner = try nestedDepth(depth)
+        let innerDepth = try nestedDepth(depth)
         let item = parts[type.pointee.parts.lowerBound].type
         text.append(UInt8(ascii: "{"))
         var isFirst = true
@@ -149,7 +149,7 @@ extension AvroDecoder {
                 isFirst = false
                 try string(try readLengthPrefixed())
                 text.append(UInt8(ascii: ":"))
-                try value(item, depth: inner)
+                try value(item, depth: innerDepth)
             }
         }
         text.append(UInt8(ascii: "}"))
@@ -163,7 +163,7 @@ extension AvroDecoder {
         return count == 0 ? nil : count.magnitude
     }
 
-    private mutating func choice(_ type: TypePointer) throws(AvroFailure) -> Int {
+    private mutating func readChoiceIndex(_ type: TypePointer) throws(AvroFailure) -> Int {
         let choice = try readLong()
         let choices = type.pointee.parts
         guard choice >= 0, choice < choices.count else {
@@ -247,16 +247,16 @@ extension AvroDecoder {
     }
 
     private static func isASCII(_ text: UnsafeRawBufferPointer) -> Bool {
-        var (cursor, all) = (0, UInt64(0))
+        var (cursor, combinedBits) = (0, UInt64(0))
         while cursor + 8 <= text.count {
-            all |= text.loadUnaligned(fromByteOffset: cursor, as: UInt64.self)
+            combinedBits |= text.loadUnaligned(fromByteOffset: cursor, as: UInt64.self)
             cursor += 8
         }
         while cursor < text.count {
-            all |= UInt64(text[cursor])
+            combinedBits |= UInt64(text[cursor])
             cursor += 1
         }
-        return all & 0x8080_8080_8080_8080 == 0
+        return combinedBits & 0x8080_8080_8080_8080 == 0
     }
 
     /// Appends the shortest digits that round-trip. NaN and infinity are written as strings, because JSON has no

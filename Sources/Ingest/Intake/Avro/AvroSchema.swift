@@ -66,35 +66,35 @@ struct AvroSchema {
         for text in schema.references + [schema.text] {
             let source = ByteBuffer(capacity: text.utf8.count)
             source.append(text: text)
-            guard let tree = document.read(source.bytes) else { throw AvroFailure("the schema is not valid JSON") }
-            root = try type(tree, "")
+            guard let node = document.read(source.bytes) else { throw AvroFailure("the schema is not valid JSON") }
+            root = try type(node, "")
             withExtendedLifetime(source) {}
         }
     }
 
-    /// Parses the type that `tree` describes and returns its index. `namespace` is the enclosing namespace.
-    private mutating func type(_ tree: Node, _ namespace: String) throws(AvroFailure) -> Int {
-        if let name = tree.text { return try named(name, tree, namespace) }
-        if tree.isArray { return try union(tree, namespace) }
-        guard tree.isObject else { throw AvroFailure("a type of the schema is neither a name, an object nor a list") }
-        guard let inner = tree.member("type") else { throw AvroFailure("a type of the schema has no 'type'") }
-        switch inner.text {
-        case nil: return try type(inner, namespace)
-        case "record"?, "error"?: return try record(tree, namespace)
-        case "enum"?: return try enumeration(tree, namespace)
-        case "fixed"?: return try fixed(tree, namespace)
-        case "array"?: return try collection(.array, tree.member("items"), namespace)
-        case "map"?: return try collection(.map, tree.member("values"), namespace)
-        case let name?: return try named(name, tree, namespace)
+    /// Parses the type that `node` describes and returns its index. `namespace` is the enclosing namespace.
+    private mutating func type(_ node: Node, _ namespace: String) throws(AvroFailure) -> Int {
+        if let name = node.text { return try resolveTypeName(name, node, namespace) }
+        if node.isArray { return try union(node, namespace) }
+        guard node.isObject else { throw AvroFailure("a type of the schema is neither a name, an object nor a list") }
+        guard let typeNode = node.member("type") else { throw AvroFailure("a type of the schema has no 'type'") }
+        switch typeNode.text {
+        case nil: return try type(typeNode, namespace)
+        case "record"?, "error"?: return try record(node, namespace)
+        case "enum"?: return try enumeration(node, namespace)
+        case "fixed"?: return try fixed(node, namespace)
+        case "array"?: return try collection(.array, node.member("items"), namespace)
+        case "map"?: return try collection(.map, node.member("values"), namespace)
+        case let name?: return try resolveTypeName(name, node, namespace)
         }
     }
 
-    private mutating func union(_ tree: Node, _ namespace: String) throws(AvroFailure) -> Int {
+    private mutating func union(_ node: Node, _ namespace: String) throws(AvroFailure) -> Int {
         var branches: [Part] = []
-        for branch in tree.children {
-            let number = try type(branch, namespace)
-            if types[number].form == .union { throw AvroFailure("the schema has a union in a union") }
-            branches.append(Part(type: number))
+        for branch in node.children {
+            let typeIndex = try type(branch, namespace)
+            if types[typeIndex].form == .union { throw AvroFailure("the schema has a union in a union") }
+            branches.append(Part(type: typeIndex))
         }
         return add(AvroType(form: .union, parts: store(branches)))
     }
@@ -121,14 +121,15 @@ struct AvroSchema {
         "bytes": .bytes, "string": .string,
     ]
 
-    private mutating func named(_ name: String, _ tree: Node, _ namespace: String) throws(AvroFailure) -> Int {
+    private mutating func resolveTypeName(_ name: String, _ node: Node, _ namespace: String) throws(AvroFailure) -> Int
+    {
         if let form = AvroSchema.primitives[name] {
-            return add(AvroSchema.applyingLogicalType(to: AvroType(form: form, isLong: form == .long), tree))
+            return add(AvroSchema.applyingLogicalType(to: AvroType(form: form, isLong: form == .long), node))
         }
-        guard let number = namedTypes[AvroSchema.fullName(name, namespace)] ?? namedTypes[name] else {
+        guard let typeIndex = namedTypes[AvroSchema.fullName(name, namespace)] ?? namedTypes[name] else {
             throw AvroFailure("the schema uses the undefined type '\(name)'")
         }
-        return number
+        return typeIndex
     }
 
     private static func fullName(_ name: String, _ namespace: String) -> String {
@@ -138,63 +139,63 @@ struct AvroSchema {
     /// Registers a named type before its contents are parsed, because they may refer to it. Returns its index and the
     /// namespace for its contents.
     private mutating func define(
-        _ type: AvroType, _ tree: Node, _ namespace: String
-    ) throws(AvroFailure) -> (number: Int, namespace: String) {
-        guard let name = tree.member("name")?.text else { throw AvroFailure("a type of the schema has no 'name'") }
-        let full = AvroSchema.fullName(name, tree.member("namespace")?.text ?? namespace)
-        let number = add(type)
-        namedTypes[full] = number
-        return (number, full.lastIndex(of: ".").map { String(full[..<$0]) } ?? "")
+        _ type: AvroType, _ node: Node, _ namespace: String
+    ) throws(AvroFailure) -> (typeIndex: Int, namespace: String) {
+        guard let name = node.member("name")?.text else { throw AvroFailure("a type of the schema has no 'name'") }
+        let full = AvroSchema.fullName(name, node.member("namespace")?.text ?? namespace)
+        let typeIndex = add(type)
+        namedTypes[full] = typeIndex
+        return (typeIndex, full.lastIndex(of: ".").map { String(full[..<$0]) } ?? "")
     }
 
-    private mutating func record(_ tree: Node, _ namespace: String) throws(AvroFailure) -> Int {
-        let (number, inner) = try define(AvroType(form: .record), tree, namespace)
+    private mutating func record(_ node: Node, _ namespace: String) throws(AvroFailure) -> Int {
+        let (typeIndex, innerNamespace) = try define(AvroType(form: .record), node, namespace)
         var fields: [Part] = []
-        for field in tree.elements("fields") {
+        for field in node.elements("fields") {
             guard let name = field.member("name")?.text, let type = field.member("type") else {
                 throw AvroFailure("a field of the schema lacks 'name' or 'type'")
             }
-            fields.append(Part(type: try self.type(type, inner), name: store(name)))
+            fields.append(Part(type: try self.type(type, innerNamespace), name: store(name)))
         }
-        types[number].parts = store(fields)
+        types[typeIndex].parts = store(fields)
         let hasScaleAndValue = fields.map { types[$0.type].form } == [.int, .bytes]
-        if hasScaleAndValue && namedTypes["io.debezium.data.VariableScaleDecimal"] == number {
-            types[number].form = .variableDecimal
+        if hasScaleAndValue && namedTypes["io.debezium.data.VariableScaleDecimal"] == typeIndex {
+            types[typeIndex].form = .variableDecimal
         }
-        return number
+        return typeIndex
     }
 
-    private mutating func enumeration(_ tree: Node, _ namespace: String) throws(AvroFailure) -> Int {
-        let (number, _) = try define(AvroType(form: .enumeration), tree, namespace)
+    private mutating func enumeration(_ node: Node, _ namespace: String) throws(AvroFailure) -> Int {
+        let (typeIndex, _) = try define(AvroType(form: .enumeration), node, namespace)
         var symbols: [Part] = []
-        for symbol in tree.elements("symbols") {
+        for symbol in node.elements("symbols") {
             guard let name = symbol.text else { throw AvroFailure("an enum symbol in the schema is not a string") }
             symbols.append(Part(name: store(name)))
         }
-        types[number].parts = store(symbols)
-        return number
+        types[typeIndex].parts = store(symbols)
+        return typeIndex
     }
 
-    private mutating func fixed(_ tree: Node, _ namespace: String) throws(AvroFailure) -> Int {
-        guard let size = tree.member("size")?.integer, size >= 0 else {
+    private mutating func fixed(_ node: Node, _ namespace: String) throws(AvroFailure) -> Int {
+        guard let size = node.member("size")?.integer, size >= 0 else {
             throw AvroFailure("a fixed type of the schema has no 'size'")
         }
-        return try define(AvroSchema.applyingLogicalType(to: AvroType(form: .fixed, size: size), tree), tree, namespace)
-            .number
+        return try define(AvroSchema.applyingLogicalType(to: AvroType(form: .fixed, size: size), node), node, namespace)
+            .typeIndex
     }
 
     private mutating func collection(
         _ form: Form, _ item: Node?, _ namespace: String
     ) throws(AvroFailure) -> Int {
         guard let item else { throw AvroFailure("an array or map in the schema has no 'items' or 'values'") }
-        let number = try type(item, namespace)
-        return add(AvroType(form: form, parts: store([Part(type: number)])))
+        let typeIndex = try type(item, namespace)
+        return add(AvroType(form: form, parts: store([Part(type: typeIndex)])))
     }
 
     /// Applies `logicalType`, or Kafka Connect's `connect.name` for the Debezium types that Avro lacks. An annotation
     /// that does not fit the type is ignored, as the Avro specification requires.
-    private static func applyingLogicalType(to type: AvroType, _ tree: Node) -> AvroType {
-        guard let name = tree.member("logicalType")?.text ?? tree.member("connect.name")?.text else { return type }
+    private static func applyingLogicalType(to type: AvroType, _ node: Node) -> AvroType {
+        guard let name = node.member("logicalType")?.text ?? node.member("connect.name")?.text else { return type }
         var type = type
         switch (type.form, name) {
         case (.int, "date"), (.int, "io.debezium.time.Date"): type.form = .date
@@ -210,7 +211,7 @@ struct AvroSchema {
         case (.long, "local-timestamp-nanos"), (.long, "io.debezium.time.NanoTimestamp"):
             (type.form, type.unitsPerSecond) = (.localTime, 1_000_000_000)
         case (.bytes, "decimal"), (.fixed, "decimal"):
-            let scale = tree.member("scale")?.integer ?? 0
+            let scale = node.member("scale")?.integer ?? 0
             guard (0...maxScale).contains(scale) else { return type }
             (type.form, type.scale) = (type.form == .bytes ? .decimal : .fixedDecimal, scale)
         case (.bytes, "big-decimal"): type.form = .bigDecimal

@@ -104,8 +104,8 @@ final class WireFormatDecoder {
 extension SourceMapping {
     /// True if some path refers to the record's key, so that the key has to be decoded too.
     var readsKeys: Bool {
-        let conditions = (tests + backfills + events.flatMap(\.when)).joined()
+        let conditions = (testConditions + backfillConditions + events.flatMap(\.when)).joined()
         let sources = events.flatMap { $0.fields.values.joined() }
-        return (each + conditions.flatMap(\.allPaths) + sources.flatMap(\.paths)).contains { $0.root == .key }
+        return (eventPaths + conditions.flatMap(\.allPaths) + sources.flatMap(\.paths)).contains { $0.root == .key }
     }
 }

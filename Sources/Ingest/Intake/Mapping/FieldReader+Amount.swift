@@ -49,10 +49,10 @@ extension FieldReader {
             switch source {
             case .at(let path, let options):
                 guard let scalar = scalar(path), scalar.kind != .boolean else { continue }
-                amount = try number(scalar, options, rule, field, &currency)
+                amount = try majorUnits(scalar, options, rule, field, &currency)
             case .constant(let text): amount = try? Decimal(text)
-            case .sum(let paths, let times, let options):
-                amount = try sum(paths, times, options, rule, field, &currency)
+            case .sum(let paths, let quantityMember, let options):
+                amount = try sum(paths, quantityMember, options, rule, field, &currency)
             default: continue
             }
             if let amount { return try append(amount, rule, field, currency) }
@@ -82,7 +82,7 @@ extension FieldReader {
     }
 
     /// Returns the amount in major units of the currency.
-    private func number(
+    private func majorUnits(
         _ scalar: Scalar, _ options: SourceMapping.ReadOptions, _ rule: MappingRule, _ field: Field,
         _ currency: inout Currency
     ) throws(Rejection) -> Decimal {
@@ -95,24 +95,26 @@ extension FieldReader {
             guard let binaryDecimal = binaryDecimal.value else { throw Rejection(.amountOutOfRange, field: field.name) }
             return binaryDecimal
         } else {
-            amount = try written(scalar.bytes, options, rule, field, &currency)
+            amount = try parseAmountText(scalar.bytes, options, rule, field, &currency)
         }
         amount = amount.withoutFloatNoise
-        if options.isMinor {
+        if options.isInMinorUnits {
             let code = currency.code ?? money.currency
-            amount.scale += options.digits[code] ?? currency.exponent(money) ?? 0
+            amount.scale += options.currencyExponents[code] ?? currency.exponent(money) ?? 0
         }
         return amount
     }
 
-    private func written(
+    private func parseAmountText(
         _ bytes: UnsafeRawBufferPointer, _ options: SourceMapping.ReadOptions, _ rule: MappingRule, _ field: Field,
         _ currency: inout Currency
     ) throws(Rejection) -> Decimal {
         let text: AmountText
         let declaredCurrency = currency
         do throws(AmountText.Problem) {
-            text = try AmountText(bytes, decimalSeparator: options.decimalSeparator) { digits(declaredCurrency, $0) }
+            text = try AmountText(bytes, decimalSeparator: options.decimalSeparator) {
+                currencyExponent(declaredCurrency, $0)
+            }
         } catch {
             let excerpt = String(decoding: bytes.prefix(32), as: UTF8.self)
             switch error {
@@ -144,7 +146,7 @@ extension FieldReader {
 
     /// Returns the currency's number of decimal places. `candidates` are the currencies that the amount's string may
     /// refer to.
-    private func digits(_ currency: Currency, _ candidates: [String]) -> Int? {
+    private func currencyExponent(_ currency: Currency, _ candidates: [String]) -> Int? {
         if currency.code != nil || candidates.isEmpty || candidates.contains(money.currency) {
             return currency.exponent(money)
         }
@@ -155,7 +157,7 @@ extension FieldReader {
     /// inner value is nil if the number is too large.
     func binaryDecimal(_ scalar: Scalar, _ options: SourceMapping.ReadOptions) -> (value: Decimal?, Void)? {
         var scale = options.decimalScale
-        if case .decimal(let written) = scalar.logicalType { scale = written }
+        if case .decimal(let schemaScale) = scalar.logicalType { scale = schemaScale }
         guard let scale, let bytes = EmbeddedDocument.bytes(ofBase64: scalar.bytes) else { return nil }
         if bytes.isEmpty { return (Decimal(coefficient: 0, scale: 0), ()) }
         let digits = ByteBuffer()
@@ -165,18 +167,18 @@ extension FieldReader {
 
     /// Returns the sum over all paths, or nil if none of them has anything to add.
     private func sum(
-        _ paths: [RecordPath], _ times: MemberName?, _ options: SourceMapping.ReadOptions, _ rule: MappingRule,
+        _ paths: [RecordPath], _ quantityMember: MemberName?, _ options: SourceMapping.ReadOptions, _ rule: MappingRule,
         _ field: Field,
         _ currency: inout Currency
     ) throws(Rejection) -> Decimal? {
         var sum: Decimal?
         for path in paths {
             let part: Decimal?
-            if path.isSingle && times == nil {
+            if path.isSingleValued && quantityMember == nil {
                 guard let scalar = scalar(path), scalar.kind != .boolean else { continue }
-                part = try number(scalar, options, rule, field, &currency)
+                part = try majorUnits(scalar, options, rule, field, &currency)
             } else {
-                part = try self.sum(path, times, options, rule, field, &currency)
+                part = try self.sum(path, quantityMember, options, rule, field, &currency)
             }
             guard let part else { continue }
             guard let total = (sum ?? Decimal(coefficient: 0, scale: 0)).adding(part) else {
@@ -190,7 +192,7 @@ extension FieldReader {
     /// Returns the sum over one path. The result is nil if there are no elements, and 0 if no element matches the
     /// path's filters.
     private func sum(
-        _ path: RecordPath, _ times: MemberName?, _ options: SourceMapping.ReadOptions, _ rule: MappingRule,
+        _ path: RecordPath, _ quantityMember: MemberName?, _ options: SourceMapping.ReadOptions, _ rule: MappingRule,
         _ field: Field,
         _ currency: inout Currency
     ) throws(Rejection) -> Decimal? {
@@ -198,7 +200,7 @@ extension FieldReader {
         guard let (parents, name) = path.parent else {
             for found in view.all(path, in: item) {
                 guard let scalar = view.scalar(found) else { throw invalid(rule, field, "a number in every element") }
-                let part = try number(scalar, options, rule, field, &currency)
+                let part = try majorUnits(scalar, options, rule, field, &currency)
                 guard let total = sum.adding(part) else { throw Rejection(.amountOutOfRange, field: field.name) }
                 sum = total
             }
@@ -214,8 +216,8 @@ extension FieldReader {
                 if value.node.isNull { continue }
                 throw invalid(rule, field, "a number in every element")
             }
-            var part = try number(scalar, options, rule, field, &currency)
-            if let times, let count = view.member(times, of: parent).flatMap(view.scalar) {
+            var part = try majorUnits(scalar, options, rule, field, &currency)
+            if let quantityMember, let count = view.member(quantityMember, of: parent).flatMap(view.scalar) {
                 guard let count = try? Decimal(count.bytes) else {
                     throw invalid(rule, field, "a numeric quantity in every element")
                 }
@@ -228,6 +230,6 @@ extension FieldReader {
             sum = total
         }
         // Round to the minor unit. A quarter of a metre may cost a fraction of a cent, but nobody pays that.
-        return times == nil ? sum : sum.rounded(to: currency.exponent(money) ?? 0)
+        return quantityMember == nil ? sum : sum.rounded(to: currency.exponent(money) ?? 0)
     }
 }

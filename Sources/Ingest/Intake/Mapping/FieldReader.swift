@@ -26,7 +26,7 @@ final class FieldReader {
 
     let view: RecordView
     let money: MoneyRules
-    let calendar: ZoneTable
+    let dateZone: ZoneTable
     /// Holds the ids and amounts of the record's events.
     let buffer = ByteBuffer()
     /// The part of the record that contains the current event.
@@ -34,7 +34,7 @@ final class FieldReader {
 
     init(_ mapping: SourceMapping, _ view: RecordView) {
         (self.view, item) = (view, view.nullValue)
-        (money, calendar) = (mapping.money, mapping.calendar)
+        (money, dateZone) = (mapping.money, mapping.dateZone)
     }
 
     func bytes(_ range: Range<Int>) -> UnsafeRawBufferPointer { UnsafeRawBufferPointer(rebasing: buffer.bytes[range]) }
@@ -48,7 +48,7 @@ final class FieldReader {
     }
 
     func scalar(_ path: RecordPath) -> Scalar? {
-        if path.isSingle { return view.first(path, in: item).flatMap(nonBlankScalar) }
+        if path.isSingleValued { return view.first(path, in: item).flatMap(nonBlankScalar) }
         for found in view.all(path, in: item) { if let scalar = nonBlankScalar(found) { return scalar } }
         return nil
     }
@@ -61,14 +61,14 @@ final class FieldReader {
     // MARK: Conditions
 
     func isMet(_ condition: SourceMapping.Condition) -> Bool {
-        if !condition.unlike.isEmpty {
-            guard let own = scalar(condition.paths).map({ Array($0.bytes.trimmed) }),
-                let other = scalar(condition.unlike)
+        if !condition.differentFrom.isEmpty {
+            guard let value = scalar(condition.paths).map({ Array($0.bytes.trimmed) }),
+                let otherValue = scalar(condition.differentFrom)
             else { return false }
-            return !own.elementsEqual(other.bytes.trimmed)
+            return !value.elementsEqual(otherValue.bytes.trimmed)
         }
         for path in condition.paths {
-            let values = path.isSingle ? view.first(path, in: item).map { [$0] } ?? [] : view.all(path, in: item)
+            let values = path.isSingleValued ? view.first(path, in: item).map { [$0] } ?? [] : view.all(path, in: item)
             let nonEmptyValues = values.filter(view.hasContent)
             if nonEmptyValues.isEmpty { continue }
             return condition.patterns.contains { pattern in nonEmptyValues.contains { view.matches($0, pattern) } }
@@ -86,7 +86,8 @@ final class FieldReader {
         var defaultStatus: String?
         // The status value that no list has matched so far, and its path.
         var unmatched: (text: UnsafeRawBufferPointer, path: RecordPath)?
-        var deferred: (text: UnsafeRawBufferPointer, path: RecordPath)?
+        // The first value that a source with `else: next` passed on. It is reported if no source yields a status.
+        var firstFallThroughValue: (text: UnsafeRawBufferPointer, path: RecordPath)?
         for source in sources {
             switch source {
             case .constant(let name): if unmatched == nil { return (name, nil) }
@@ -97,24 +98,27 @@ final class FieldReader {
                 for name in SourceMapping.Statuses.precedence {
                     if let index = statusNames.firstIndex(of: name) { return (name, present[index].path) }
                 }
-                deferred = deferred ?? present.first
+                firstFallThroughValue = firstFallThroughValue ?? present.first
             case .at(let paths, let options):
                 guard let (scalar, path) = first(paths) else {
                     defaultStatus = defaultStatus ?? options.statuses.name(of: \.matchesAbsent)
                     continue
                 }
                 // With several payments, one may have failed before another succeeded.
-                if !path.isSingle, let name = highestPrecedenceStatus(path, options.statuses) { return (name, path) }
+                if !path.isSingleValued, let name = highestPrecedenceStatus(path, options.statuses) {
+                    return (name, path)
+                }
                 let text = scalar.bytes.withoutZeroFraction
-                // After an unmatched value, a later source is consulted only if it finds the same value. That case is
-                // allowed because an input can list some statuses and leave the rest to its format.
+                // After an unmatched value, a later source is consulted only if it finds the same value. This lets an
+                // input's own mapping classify some statuses, while the built-in mapping that it extends (`format`)
+                // classifies the others.
                 if let unmatched, !unmatched.text.elementsEqual(text) { continue }
                 if let name = options.statuses.name(of: text) { return (name, path) }
                 unmatched = (text, path)
-            case .sum, .join, .owner, .anonymous: continue
+            case .sum, .join, .customerOfOrder, .anonymous: continue
             }
         }
-        if defaultStatus == nil { unmatched = unmatched ?? deferred }
+        if defaultStatus == nil { unmatched = unmatched ?? firstFallThroughValue }
         if let unmatched {
             let excerpt = String(decoding: unmatched.text.prefix(64), as: UTF8.self)
             throw Rejection(
@@ -152,17 +156,17 @@ final class FieldReader {
                 var isComplete = true
                 for (index, path) in paths.enumerated() {
                     if index > 0 { buffer.append(UInt8(ascii: "-")) }
-                    let part = buffer.count
+                    let partStart = buffer.count
                     isComplete = try append(path, .init(), rule, field) && isComplete
                     // Joining a shop's name to a placeholder does not make a customer id. In other ids a part may be 0,
                     // such as the id of the first shop.
-                    if field == .customerID && bytes(part..<buffer.count).isPlaceholderID { isComplete = false }
+                    if field == .customerID && bytes(partStart..<buffer.count).isPlaceholderID { isComplete = false }
                 }
                 if !isComplete {
                     buffer.truncate(to: start)
                     continue
                 }
-            case .sum, .owner, .anonymous: continue
+            case .sum, .customerOfOrder, .anonymous: continue
             }
             let range = start..<buffer.count
             if !bytes(range).isPlaceholderID { return range }
@@ -177,9 +181,9 @@ final class FieldReader {
         for path in paths {
             let start = buffer.count
             buffer.append(text: options.prefix)
-            let id = buffer.count
-            if try append(path, options, rule, field), !bytes(id..<buffer.count).isPlaceholderID,
-                field != .customerID || !isMasked(bytes(id..<buffer.count))
+            let idStart = buffer.count
+            if try append(path, options, rule, field), !bytes(idStart..<buffer.count).isPlaceholderID,
+                field != .customerID || !isMasked(bytes(idStart..<buffer.count))
             {
                 return start..<buffer.count
             }
@@ -233,41 +237,43 @@ final class FieldReader {
     /// path that has a time on the same date.
     func time(_ rule: MappingRule, _ field: Field) throws(Rejection) -> Int64? {
         // The date-only value found so far, with its zone and the milliseconds still to be subtracted from it.
-        var day: (instant: Int64, zone: ZoneTable, earlier: Int64)?
+        var dateOnly: (milliseconds: Int64, zone: ZoneTable, subtractedMilliseconds: Int64)?
         for source in rule.sources(field) {
             switch source {
-            case .constant(let text) where day == nil:
-                let written = Array(text.utf8).withUnsafeBytes { TimeText($0) }
-                if let written { return try inRange(instant(written, .init(), rule, field), field) }
+            case .constant(let text) where dateOnly == nil:
+                let parsed = Array(text.utf8).withUnsafeBytes { TimeText($0) }
+                if let parsed { return try inRange(timestamp(parsed, .init(), rule, field), field) }
             case .at(let paths, let options):
                 for path in paths {
                     // Some sources write false for a missing time.
                     guard let scalar = scalar(path), scalar.kind != .boolean else { continue }
-                    if let day {
-                        let later = try? time(scalar, options, rule, field)
-                        if let later, day.zone.day(of: later) == day.zone.day(of: day.instant) {
-                            return later - options.subtractedMilliseconds
+                    if let dateOnly {
+                        let timeAtLaterPath = try? time(scalar, options, rule, field)
+                        if let timeAtLaterPath,
+                            dateOnly.zone.day(of: timeAtLaterPath) == dateOnly.zone.day(of: dateOnly.milliseconds)
+                        {
+                            return timeAtLaterPath - options.subtractedMilliseconds
                         }
-                    } else if let instant = try time(scalar, options, rule, field) {
-                        let zone = options.zone ?? calendar
-                        _ = try inRange(instant, field)
-                        if zone.local(instant) % CivilTime.millisecondsPerDay != 0 {
-                            return instant - options.subtractedMilliseconds
+                    } else if let milliseconds = try time(scalar, options, rule, field) {
+                        let zone = options.zone ?? dateZone
+                        _ = try inRange(milliseconds, field)
+                        if zone.local(milliseconds) % CivilTime.millisecondsPerDay != 0 {
+                            return milliseconds - options.subtractedMilliseconds
                         }
-                        day = (instant, zone, options.subtractedMilliseconds)
+                        dateOnly = (milliseconds, zone, options.subtractedMilliseconds)
                     }
                 }
             default: continue
             }
         }
-        return day.map { $0.instant - $0.earlier }
+        return dateOnly.map { $0.milliseconds - $0.subtractedMilliseconds }
     }
 
-    private func inRange(_ instant: Int64, _ field: Field) throws(Rejection) -> Int64 {
-        guard instant >= Limits.earliestTime, instant < Limits.latestTime else {
+    private func inRange(_ milliseconds: Int64, _ field: Field) throws(Rejection) -> Int64 {
+        guard milliseconds >= Limits.earliestTime, milliseconds < Limits.latestTime else {
             throw Rejection(.timeOutOfRange, field: field.name)
         }
-        return instant
+        return milliseconds
     }
 
     private static let yearOne = CivilTime.day(year: 1, month: 1, day: 1) * CivilTime.millisecondsPerDay
@@ -278,52 +284,53 @@ final class FieldReader {
     ) throws(Rejection) -> Int64? {
         let text = scalar.bytes.trimmed
         if text.allSatisfy({ $0 == 0x30 || $0 == 0x2D || $0 == 0x3A || $0 == 0x2E || $0 == 0x20 }) { return nil }
-        var (scale, isLocal) = (options.scale, options.isLocal)
-        if options.infersScale { scale = TimeScale.inferred(fromDigitsOf: text) }
+        var (unit, isLocal) = (options.timeUnit, options.isLocal)
+        if options.infersTimeUnit { unit = TimeScale.inferred(fromDigitsOf: text) }
         // 20250901 is a date, even if it is written as a number.
-        if options.infersScale, text.count == 8, text[0] == 0x32, text[1] == 0x30, let day = TimeText(text) {
-            return try instant(day, options, rule, field)
+        if options.infersTimeUnit, text.count == 8, text[0] == 0x32, text[1] == 0x30, let day = TimeText(text) {
+            return try timestamp(day, options, rule, field)
         }
-        if case .timestamp(let written, let isWithoutZone) = scalar.logicalType {
-            (scale, isLocal) = (written, isWithoutZone && (options.isLocal || options.zone != nil))
+        if case .timestamp(let schemaUnit, let isWithoutZone) = scalar.logicalType {
+            (unit, isLocal) = (schemaUnit, isWithoutZone && (options.isLocal || options.zone != nil))
         }
-        if scalar.kind != .text && scale == nil {
+        if scalar.kind != .text && unit == nil {
             throw invalid(rule, field, "a time as a string; for a number, set its unit: { at: …, unit: ms }")
         }
         let day = CivilTime.millisecondsPerDay
-        if options.isLocalUnlessTyped, scalar.logicalType == .plain, !view.hasTypes, scale != .seconds {
+        if options.isLocalIfSchemaless, scalar.logicalType == .plain, !view.hasRegistryOrConnectSchema, unit != .seconds
+        {
             isLocal = true
         }
-        if let scale, let instant = scale.timestamp(text) {
-            if instant.magnitude <= UInt64(day) { return nil }
-            if instant >= 0 && instant < 31 * day {
+        if let unit, let milliseconds = unit.timestamp(text) {
+            if milliseconds.magnitude <= UInt64(day) { return nil }
+            if milliseconds >= 0 && milliseconds < 31 * day {
                 throw invalid(
-                    rule, field, "a time in '\(scale.rawValue)', but this would be in January 1970: is its unit right?")
+                    rule, field, "a time in '\(unit.rawValue)', but this would be in January 1970: is its unit right?")
             }
-            guard isLocal, let zone = options.zone, instant.magnitude < UInt64(Limits.latestTime) else {
-                return instant
+            guard isLocal, let zone = options.zone, milliseconds.magnitude < UInt64(Limits.latestTime) else {
+                return milliseconds
             }
-            return zone.timestamp(ofLocal: instant)
+            return zone.timestamp(ofLocal: milliseconds)
         }
-        guard scalar.kind == .text, let written = TimeText(text) ?? TimeText(dotted: text) else {
+        guard scalar.kind == .text, let parsed = TimeText(text) ?? TimeText(dotted: text) else {
             let isNumber = text.allSatisfy { $0 &- 0x30 < 10 }
             throw invalid(
                 rule, field,
                 "a time such as 2026-11-23T10:00:00Z"
-                    + (isNumber ? "; if this is a number since 1970, set its unit: { at: …, unit: s }" : ""))
+                    + (isNumber ? "; if this is a Unix timestamp, set its unit: { at: …, unit: s }" : ""))
         }
-        let instant = try instant(written, options, rule, field)
+        let milliseconds = try timestamp(parsed, options, rule, field)
         // The zero values are 1970, 1900, and the year 1 that Go and .NET use.
         let zeros = [0, Limits.earliestTime, FieldReader.yearOne]
-        return zeros.contains { (instant - $0).magnitude <= UInt64(day) } ? nil : instant
+        return zeros.contains { (milliseconds - $0).magnitude <= UInt64(day) } ? nil : milliseconds
     }
 
-    private func instant(
+    private func timestamp(
         _ time: TimeText, _ options: SourceMapping.ReadOptions, _ rule: MappingRule, _ field: Field
     ) throws(Rejection) -> Int64 {
         switch time {
-        case .timestamp(let instant): return instant
-        case .date(let day): return (options.zone ?? calendar).timestamp(ofLocal: day)
+        case .timestamp(let milliseconds): return milliseconds
+        case .date(let day): return (options.zone ?? dateZone).timestamp(ofLocal: day)
         case .local(let local):
             // Debezium uses this form for columns without a time zone, and treats them as UTC.
             guard let zone = options.zone ?? (view.hasSchema ? .utc : nil) else {
@@ -347,7 +354,7 @@ final class FieldReader {
     /// Lists a field's paths for an error message, as in ` (at /total or /amount)`.
     private static func pathList(_ rule: MappingRule, _ field: Field) -> String {
         var pathList: [String] = []
-        // An input may repeat a path that its format also has.
+        // An input's own mapping may repeat a path of the built-in mapping that it extends (`format`).
         for path in rule.sources(field).flatMap(\.paths).map(\.text) where !pathList.contains(path) {
             pathList.append(path)
         }

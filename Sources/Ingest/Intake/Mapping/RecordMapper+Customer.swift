@@ -40,11 +40,11 @@ extension RecordMapper {
         guard let customer = try fields.identifier(rule, .customerID) else {
             if owner != nil { return nil }
             let sources = rule.sources(.customerID)
-            let needsOwner =
-                sources.contains(where: \.isOwner)
+            let needsOrderLookup =
+                sources.contains(where: \.isCustomerOfOrder)
                 && (rule.modifiesOrder || !sources.contains(where: \.readsCustomerID))
-            if order == nil && needsOwner { throw fields.missing(rule, .orderID) }
-            if let order, needsOwner {
+            if order == nil && needsOrderLookup { throw fields.missing(rule, .orderID) }
+            if let order, needsOrderLookup {
                 let name = String(decoding: fields.bytes(order).prefix(64), as: UTF8.self)
                 throw Rejection(
                     .missingField, field: Field.customerID.name,

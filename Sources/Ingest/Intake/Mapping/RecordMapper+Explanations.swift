@@ -15,7 +15,7 @@ extension RecordMapper {
         /// Nil if no event of the mapping matched.
         package var kind: SourceMapping.Kind?
         /// The values that determined the kind. If no event matched, these are all the values that were tested.
-        package var deciding: [PathValue]
+        package var decidingValues: [PathValue]
         /// The path from which each field was read.
         package var paths: [Field: String]
         /// The value that determined the order's status.
@@ -46,15 +46,16 @@ extension RecordMapper {
             let matched = rule.when.first { $0.allSatisfy(fields.isMet) }
             if matched == nil && !rule.when.isEmpty { continue }
             var explanation = Explanation(
-                kind: rule.kind, deciding: (matched ?? []).map(pathValue), paths: paths(rule), status: status(rule))
+                kind: rule.kind, decidingValues: (matched ?? []).map(pathValue), paths: paths(rule),
+                status: status(rule))
             if rule.kind == .order && explanation.status == nil { explanation.ignoredStatus = ignoredStatus(rule) }
             return explanation
         }
-        var deciding: [PathValue] = []
-        for pathValue in rules.flatMap(\.when).joined().map(pathValue) where !deciding.contains(pathValue) {
-            deciding.append(pathValue)
+        var decidingValues: [PathValue] = []
+        for pathValue in rules.flatMap(\.when).joined().map(pathValue) where !decidingValues.contains(pathValue) {
+            decidingValues.append(pathValue)
         }
-        return Explanation(kind: nil, deciding: deciding, paths: [:])
+        return Explanation(kind: nil, decidingValues: decidingValues, paths: [:])
     }
 
     /// Returns a possible status value that the mapping ignores, for an order that counts only by default.
@@ -64,10 +65,10 @@ extension RecordMapper {
         let statusPaths = rule.sources(.status).flatMap { source -> [RecordPath] in
             if case .at(let paths, let options) = source, !options.statuses.fallsThrough { paths } else { [] }
         }
-        let known = statusPaths.compactMap { $0.parent?.name }
+        let usedByMapping = statusPaths.compactMap { $0.parent?.name }
         for part in ["status", "state"] {
-            guard let member = view.value(named: part, of: fields.item),
-                !known.contains(where: { $0.matchesLoosely(MemberName(member.name.utf8)) })
+            guard let member = view.firstScalar(nameContaining: part, of: fields.item),
+                !usedByMapping.contains(where: { $0.matchesLoosely(MemberName(member.name.utf8)) })
             else { continue }
             return PathValue(path: "/\(member.name)", value: member.value)
         }
@@ -77,10 +78,10 @@ extension RecordMapper {
     /// Returns the names of the item's scalars that the mapping does not use. Names are compared loosely, like column
     /// names in databases.
     private func unusedMembers(of item: TypedNode) -> [String] {
-        let conditions = (mapping.tests + mapping.backfills + rules.flatMap(\.when)).joined()
+        let conditions = (mapping.testConditions + mapping.backfillConditions + rules.flatMap(\.when)).joined()
         let sources = rules.flatMap { Field.allCases.flatMap($0.sources) }
-        let known = conditions.flatMap(\.allPaths) + sources.flatMap(\.paths)
-        let names = known.filter { $0.root == .item }.compactMap(\.firstName)
+        let usedByMapping = conditions.flatMap(\.allPaths) + sources.flatMap(\.paths)
+        let names = usedByMapping.filter { $0.root == .item }.compactMap(\.firstName)
         return view.names(in: item).filter { name in !names.contains { $0.matchesLoosely(MemberName(name.utf8)) } }
     }
 
@@ -115,22 +116,22 @@ extension RecordMapper {
         switch source {
         case .at(let paths, _): paths.first { hasValue($0, field) }?.text
         case .constant: "the mapping"
-        case .sum(let paths, let times, _): describeSum(paths, times)
+        case .sum(let paths, let quantityMember, _): describeSum(paths, quantityMember)
         case .join(let paths):
             paths.allSatisfy { hasValue($0, field) } ? paths.map(\.text).joined(separator: " and ") : nil
-        case .owner, .anonymous: nil
+        case .customerOfOrder, .anonymous: nil
         }
     }
 
-    private func describeSum(_ paths: [RecordPath], _ times: MemberName?) -> String? {
-        let parts = paths.filter { $0.isSingle ? hasValue($0, .amount) : view.hasElements($0, in: fields.item) }
-            .map { path in "\(path.text)\(times.map { quantityNote(of: path, $0) } ?? "")" }
+    private func describeSum(_ paths: [RecordPath], _ quantityMember: MemberName?) -> String? {
+        let parts = paths.filter { $0.isSingleValued ? hasValue($0, .amount) : view.hasElements($0, in: fields.item) }
+            .map { path in "\(path.text)\(quantityMember.map { quantityNote(of: path, $0) } ?? "")" }
         return parts.isEmpty ? nil : "sum of \(parts.joined(separator: " and "))"
     }
 
-    private func quantityNote(of path: RecordPath, _ times: MemberName) -> String {
+    private func quantityNote(of path: RecordPath, _ quantityMember: MemberName) -> String {
         let parents = path.parent.map { view.all($0.path, in: fields.item) } ?? []
-        let isPresent = parents.contains { view.member(times, of: $0) != nil }
+        let isPresent = parents.contains { view.member(quantityMember, of: $0) != nil }
         return isPresent
             ? ", each times its quantity" : ", each counted once: no element has the member named in 'times'"
     }
@@ -146,7 +147,7 @@ extension RecordMapper {
 
 /// Finds which of several JSON pointers has a value, in a record that is read without the intake.
 package final class PointerFinder {
-    private let view = RecordView(isLoose: false)
+    private let view = RecordView(matchesNamesLoosely: false)
 
     package init() {}
 

@@ -20,19 +20,19 @@ package final class RecordMapper {
         package var index: Int
     }
 
-    package enum SkipReason: String, CaseIterable, Sendable {
+    package enum SkipReason: Sendable {
         /// The record has no value.
         case tombstone
         /// The record matches no event of the mapping.
-        case unnamed
+        case noMatchingRule
         /// The record matches a `skip` rule.
-        case asked
+        case skipRule
         /// The record is a test order.
         case test
         /// The order is not paid yet and lacks a required field.
         case pending
         /// The customer is anonymous.
-        case nobody
+        case anonymousCustomer
     }
 
     package enum Outcome {
@@ -82,7 +82,7 @@ package final class RecordMapper {
         valueDecoder = WireFormatDecoder(schemas)
         keyDecoder = mapping.readsKeys ? WireFormatDecoder(schemas) : nil
         rules = mapping.events.map(MappingRule.init)
-        view = RecordView(isLoose: mapping.namesAreLoose)
+        view = RecordView(matchesNamesLoosely: mapping.namesAreLoose)
         fields = FieldReader(mapping, view)
         tracksOwners = mapping.tracksOwners
     }
@@ -133,7 +133,7 @@ package final class RecordMapper {
                 owners.remember(
                     owner: fields.bytes(order.customer), of: fields.bytes(order.order), source: mapping.shop)
             }
-            if pendingEvents.isEmpty { return .skipped(reason ?? .unnamed) }
+            if pendingEvents.isEmpty { return .skipped(reason ?? .noMatchingRule) }
         } catch {
             return .rejected(error)
         }
@@ -171,17 +171,17 @@ package final class RecordMapper {
         return nil
     }
 
-    /// Returns the parts of the record that contain events, from the first path in `each` that matches anything.
+    /// Returns the parts of the record that contain events, from the first path in `eventPaths` that matches anything.
     func items(of root: TypedNode) -> [TypedNode] {
-        if mapping.each.isEmpty { return [root] }
-        for path in mapping.each {
+        if mapping.eventPaths.isEmpty { return [root] }
+        for path in mapping.eventPaths {
             let items = view.all(path, in: root)
             if !items.isEmpty { return items }
         }
         return []
     }
 
-    private var isBackfill: Bool { hasHeader("rfm-backfill") || matches(anyOf: mapping.backfills) }
+    private var isBackfill: Bool { hasHeader("rfm-backfill") || matches(anyOf: mapping.backfillConditions) }
 
     private func hasHeader(_ name: String) -> Bool {
         view.record.headers.contains { $0.name.elementsEqual(name.utf8) }
@@ -195,9 +195,11 @@ package final class RecordMapper {
 
     /// Maps the current item. Returns the reason if it was skipped, or nil if it produced an event.
     private func readEvent(_ index: Int, of count: Int) throws(Rejection) -> SkipReason? {
-        guard let rule = rules.first(where: { $0.when.isEmpty || matches(anyOf: $0.when) }) else { return .unnamed }
-        if rule.kind == .skip { return .asked }
-        if matches(anyOf: mapping.tests) { return .test }
+        guard let rule = rules.first(where: { $0.when.isEmpty || matches(anyOf: $0.when) }) else {
+            return .noMatchingRule
+        }
+        if rule.kind == .skip { return .skipRule }
+        if matches(anyOf: mapping.testConditions) { return .test }
         let status = rule.kind == .order ? try fields.status(rule) : nil
         do throws(Rejection) { return try write(rule, status, index, of: count) } catch {
             // An unpaid basket may lack any field.
@@ -211,10 +213,10 @@ package final class RecordMapper {
     {
         let order = rule.kind == .click ? nil : try fields.identifier(rule, .orderID)
         if order == nil && (rule.kind == .refund || rule.kind == .order) { throw fields.missing(rule, .orderID) }
-        if let order { _ = try checked(order, .orderID) }
+        if let order { _ = try lengthChecked(order, .orderID) }
         guard let customer = try customer(rule, order) else {
             if let order, tracksOwners, rule.kind != .refund { pendingOwners.append((order, anonymousOwner())) }
-            return .nobody
+            return .anonymousCustomer
         }
         if recordsExplanations, let order, try isCustomerOverridden(by: order, rule, customer) {
             overriddenCustomers.insert(index)
@@ -230,7 +232,7 @@ package final class RecordMapper {
         json.appendJSON(fields.bytes(customer))
         if let order {
             json.append(contentsOf: ",\"order_id\":")
-            json.appendJSON(try checked(order, .orderID))
+            json.appendJSON(try lengthChecked(order, .orderID))
         }
         json.append(contentsOf: ",\"occurred_at\":")
         json.appendTimestamp(occurredAt)
@@ -254,7 +256,7 @@ package final class RecordMapper {
         return nil
     }
 
-    private func checked(
+    private func lengthChecked(
         _ id: Range<Int>, _ field: Field
     ) throws(Rejection) -> UnsafeRawBufferPointer {
         guard id.count <= Limits.eventIDBytes else { throw Rejection(.eventIDLength, field: field.name) }
@@ -266,7 +268,7 @@ package final class RecordMapper {
     private func writeEventID(
         _ rule: MappingRule, _ order: Range<Int>?, _ updatedAt: Int64?, _ index: Int, of count: Int
     ) throws(Rejection) {
-        if let id = try fields.identifier(rule, .eventID) { return json.appendJSON(try checked(id, .eventID)) }
+        if let id = try fields.identifier(rule, .eventID) { return json.appendJSON(try lengthChecked(id, .eventID)) }
         let start = fields.buffer.count
         if let order, !rule.modifiesOrder {
             fields.buffer.appendCopy(order)
@@ -278,7 +280,7 @@ package final class RecordMapper {
             fields.buffer.append(text: "\(view.record.topic)-\(view.record.partition)-\(view.record.offset)")
             if count > 1 { fields.buffer.append(text: "-\(index)") }
         }
-        json.appendJSON(try checked(start..<fields.buffer.count, .eventID))
+        json.appendJSON(try lengthChecked(start..<fields.buffer.count, .eventID))
     }
 
     private func writeMoney(_ rule: MappingRule, _ status: String?) throws(Rejection) {

@@ -12,31 +12,31 @@ package struct SourceMapping: Sendable {
         package var paths: [RecordPath]
         /// The value must match one of these patterns.
         package var patterns: [TextPattern]
-        /// An alternative to `patterns`. The condition is met if `paths` and these paths both have a value and the
-        /// values differ.
-        package var unlike: [RecordPath]
+        /// An alternative to `patterns`, configured with `unlike`. The condition is met if `paths` and these paths
+        /// both have a value and the values differ.
+        package var differentFrom: [RecordPath]
 
-        package init(paths: [RecordPath], patterns: [TextPattern], unlike: [RecordPath] = []) {
-            (self.paths, self.patterns, self.unlike) = (paths, patterns, unlike)
+        package init(paths: [RecordPath], patterns: [TextPattern], differentFrom: [RecordPath] = []) {
+            (self.paths, self.patterns, self.differentFrom) = (paths, patterns, differentFrom)
         }
 
         /// Every path that the condition reads.
-        var allPaths: [RecordPath] { paths + unlike }
+        var allPaths: [RecordPath] { paths + differentFrom }
     }
 
     /// The options for parsing a value.
     package struct ReadOptions: Sendable {
         /// The unit of a numeric time. Nil means that the time is a string.
-        package var scale: TimeScale?
+        package var timeUnit: TimeScale?
         /// True if the unit is inferred from the number of digits.
-        package var infersScale = false
+        package var infersTimeUnit = false
         /// The time zone for times that have none.
         package var zone: ZoneTable?
         /// True if numeric times are also local times in `zone`.
         package var isLocal = false
         /// Like `isLocal`, but only if no schema gives the value's type. Times in seconds are exempt, because programs
         /// that write those mean Unix time.
-        package var isLocalUnlessTyped = false
+        package var isLocalIfSchemaless = false
         /// The number of milliseconds to subtract from a time.
         package var subtractedMilliseconds: Int64 = 0
         /// The number of decimal places of a binary decimal.
@@ -44,9 +44,9 @@ package struct SourceMapping: Sendable {
         /// The decimal separator, if one is configured.
         package var decimalSeparator: UInt8?
         /// True if the amount is in the currency's minor unit.
-        package var isMinor = false
+        package var isInMinorUnits = false
         /// The number of decimal places of each currency for which the source deviates from ISO 4217.
-        package var digits: [String: Int] = [:]
+        package var currencyExponents: [String: Int] = [:]
         package var isLowercased = false
         /// If set, the id is the part after the last occurrence of this byte.
         package var idSeparator: UInt8?
@@ -62,29 +62,29 @@ package struct SourceMapping: Sendable {
         /// The value at the first path that has one.
         case at([RecordPath], ReadOptions)
         case constant(String)
-        /// The sum of all amounts at these paths, each multiplied by its sibling member `times`.
-        case sum([RecordPath], times: MemberName?, ReadOptions)
+        /// The sum of all amounts at these paths, each multiplied by its sibling member `quantityMember`.
+        case sum([RecordPath], quantityMember: MemberName?, ReadOptions)
         case join([RecordPath])
         /// The customer who placed the order in `order_id`.
-        case owner
+        case customerOfOrder
         /// If no earlier source yields a customer, the event is anonymous. It is skipped, and so are refunds of its
         /// order.
         case anonymous
 
-        var isOwner: Bool { if case .owner = self { true } else { false } }
+        var isCustomerOfOrder: Bool { if case .customerOfOrder = self { true } else { false } }
 
         /// The paths that the source reads.
         var paths: [RecordPath] {
             switch self {
             case .at(let paths, _), .sum(let paths, _, _), .join(let paths): paths
-            case .constant, .owner, .anonymous: []
+            case .constant, .customerOfOrder, .anonymous: []
             }
         }
 
         var readsCustomerID: Bool {
             switch self {
             case .at, .constant, .join: true
-            case .sum, .owner, .anonymous: false
+            case .sum, .customerOfOrder, .anonymous: false
             }
         }
     }
@@ -139,18 +139,18 @@ package struct SourceMapping: Sendable {
     package var topic: String
     /// The shop that the orders belong to. Topics of the same shop share the lookup of customers by order id.
     package var shop: String
-    /// The paths to the events within a record. If there are none, the record is a single event.
-    package var each: [RecordPath] = []
+    /// The paths to the events within a record (`each`). If there are none, the record is a single event.
+    package var eventPaths: [RecordPath] = []
     /// True if member names match regardless of case, `_` and `-`.
     package var namesAreLoose = false
     /// A record is a test if all conditions of any one group are met.
-    package var tests: [[Condition]] = []
-    /// Like `tests`, but for backfill, which updates state without emitting events.
-    package var backfills: [[Condition]] = []
+    package var testConditions: [[Condition]] = []
+    /// Like `testConditions`, but for backfill, which updates state without emitting events.
+    package var backfillConditions: [[Condition]] = []
     /// The rules in order of precedence. The first one that matches determines the kind of event.
     package var events: [Event]
     /// The time zone in which a date without a time of day is interpreted.
-    package var calendar = ZoneTable.utc
+    package var dateZone = ZoneTable.utc
     package var money: MoneyRules
 
     package init(topic: String, shop: String? = nil, events: [Event], money: MoneyRules) {
@@ -161,7 +161,7 @@ package struct SourceMapping: Sendable {
     }
 
     /// True if a record may be an array with one event per element.
-    package var readsArrays: Bool { each.contains(where: \.beginsWithElements) }
+    package var readsArrays: Bool { eventPaths.contains(where: \.beginsWithElements) }
 
     /// True if another topic of the same shop looks up customers by order, and so may need the orders in this topic.
     package var providesOwners = false
@@ -171,7 +171,7 @@ package struct SourceMapping: Sendable {
     package var findsCustomersByOrder: Bool {
         events.contains { event in
             (event.kind == .refund || event.addsToOrder)
-                && event.fields[.customerID]?.contains(where: \.isOwner) == true
+                && event.fields[.customerID]?.contains(where: \.isCustomerOfOrder) == true
         }
     }
 
@@ -179,7 +179,7 @@ package struct SourceMapping: Sendable {
     package var tracksOwners: Bool {
         providesOwners
             || events.contains { event in
-                event.fields.values.contains { $0.contains(where: \.isOwner) }
+                event.fields.values.contains { $0.contains(where: \.isCustomerOfOrder) }
             }
     }
 }

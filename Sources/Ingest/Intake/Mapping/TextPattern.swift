@@ -13,10 +13,11 @@ package struct TextPattern: Sendable, Equatable {
 
     package init(_ text: String) {
         isASCII = text.utf8.allSatisfy { $0 < 0x80 }
-        let plain = UnsafeRawBufferPointer.trimmed(Array(text.lowercased().utf8))
-        parts = plain.split(separator: UInt8(ascii: "*"), omittingEmptySubsequences: false).map { Array($0) }
+        let normalised = UnsafeRawBufferPointer.trimmed(Array(text.lowercased().utf8))
+        parts = normalised.split(separator: UInt8(ascii: "*"), omittingEmptySubsequences: false).map { Array($0) }
         matchesAbsent = false
-        booleanDigit = plain.elementsEqual("true".utf8) ? 0x31 : plain.elementsEqual("false".utf8) ? 0x30 : nil
+        booleanDigit =
+            normalised.elementsEqual("true".utf8) ? 0x31 : normalised.elementsEqual("false".utf8) ? 0x30 : nil
     }
 
     private init() { (parts, isASCII, booleanDigit, matchesAbsent) = ([], true, nil, true) }
@@ -30,12 +31,13 @@ package struct TextPattern: Sendable, Equatable {
     func matches(_ text: UnsafeRawBufferPointer) -> Bool {
         if matchesAbsent { return false }
         if let booleanDigit, text.trimmed.elementsEqual([booleanDigit]) { return true }
-        if isASCII || parts.count > 1 && matchesAny { return matchesPlain(text.trimmed) }
+        if isASCII || parts.count > 1 && matchesAny { return matchesIgnoringASCIICase(text.trimmed) }
         // A non-ASCII pattern needs Unicode case conversion.
-        return Array(String(decoding: text.trimmed, as: UTF8.self).lowercased().utf8).withUnsafeBytes(matchesPlain)
+        return Array(String(decoding: text.trimmed, as: UTF8.self).lowercased().utf8).withUnsafeBytes(
+            matchesIgnoringASCIICase)
     }
 
-    private func matchesPlain(_ text: UnsafeRawBufferPointer) -> Bool {
+    private func matchesIgnoringASCIICase(_ text: UnsafeRawBufferPointer) -> Bool {
         if parts.count == 1 { return text.count == parts[0].count && TextPattern.occurs(parts[0], in: text, at: 0) }
         guard let first = parts.first, let last = parts.last, text.count >= first.count + last.count,
             TextPattern.occurs(first, in: text, at: 0), TextPattern.occurs(last, in: text, at: text.count - last.count)

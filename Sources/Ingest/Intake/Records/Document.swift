@@ -58,11 +58,13 @@ package struct Node: BitwiseCopyable {
     }
 
     /// Returns a member of an object. If the name occurs twice, the last one wins.
-    func member(_ name: MemberName, isLoose: Bool) -> Node? {
+    func member(_ name: MemberName, matchesNamesLoosely: Bool) -> Node? {
         guard isObject else { return nil }
         var found: Node?
         for child in children where name.isSame(as: child.key) { found = child }
-        if found == nil && isLoose { for child in children where name.matchesLoosely(child.key) { found = child } }
+        if found == nil && matchesNamesLoosely {
+            for child in children where name.matchesLoosely(child.key) { found = child }
+        }
         return found
     }
 

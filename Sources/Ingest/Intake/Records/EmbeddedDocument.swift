@@ -14,8 +14,8 @@ enum EmbeddedDocument {
         let text = text.trimmed
         guard let first = text.first, text.count >= 2 else { return nil }
         if first == UInt8(ascii: "%") {
-            let plain = percentDecoded(text[...], isForm: isForm(text))
-            return plain.withUnsafeBytes({ isJSON($0.trimmed) }) ? plain : nil
+            let decodedBytes = percentDecoded(text[...], isForm: isForm(text))
+            return decodedBytes.withUnsafeBytes({ isJSON($0.trimmed) }) ? decodedBytes : nil
         }
         return base64(text) ?? form(text)
     }
@@ -30,8 +30,8 @@ enum EmbeddedDocument {
     /// line break follows the bracket.
     private static func base64(_ text: UnsafeRawBufferPointer) -> [UInt8]? {
         guard text.count >= 4, text[0] == UInt8(ascii: "e") || text[0] == UInt8(ascii: "W") else { return nil }
-        guard let plain = bytes(ofBase64: text) else { return nil }
-        return plain.first == UInt8(ascii: "{") || plain.first == UInt8(ascii: "[") ? plain : nil
+        guard let decodedBytes = bytes(ofBase64: text) else { return nil }
+        return decodedBytes.first == UInt8(ascii: "{") || decodedBytes.first == UInt8(ascii: "[") ? decodedBytes : nil
     }
 
     /// Decodes base64 in either the standard or the URL-safe alphabet.
@@ -59,21 +59,21 @@ enum EmbeddedDocument {
     }
 
     private static func percentDecoded(_ text: UnsafeRawBufferPointer.SubSequence, isForm: Bool) -> [UInt8] {
-        var plain: [UInt8] = []
-        plain.reserveCapacity(text.count)
+        var decodedBytes: [UInt8] = []
+        decodedBytes.reserveCapacity(text.count)
         var cursor = text.startIndex
         while cursor < text.endIndex {
             if text[cursor] == UInt8(ascii: "%"), cursor + 2 < text.endIndex, let high = hexDigit(text[cursor + 1]),
                 let low = hexDigit(text[cursor + 2])
             {
-                plain.append(high << 4 | low)
+                decodedBytes.append(high << 4 | low)
                 cursor += 3
             } else {
-                plain.append(isForm && text[cursor] == UInt8(ascii: "+") ? 0x20 : text[cursor])
+                decodedBytes.append(isForm && text[cursor] == UInt8(ascii: "+") ? 0x20 : text[cursor])
                 cursor += 1
             }
         }
-        return plain
+        return decodedBytes
     }
 
     private static func hexDigit(_ byte: UInt8) -> UInt8? {

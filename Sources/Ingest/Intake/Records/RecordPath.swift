@@ -35,14 +35,14 @@ package struct RecordPath: Sendable, Equatable {
     let root: Root
     let steps: [Step]
     /// True if the path selects at most one value.
-    let isSingle: Bool
+    let isSingleValued: Bool
 
     package init(_ text: String) throws(Problem) {
         self.text = text
         var reader = Reader(text)
         root = try reader.root()
         steps = try reader.steps()
-        isSingle = steps.allSatisfy { if case .name = $0 { true } else { false } }
+        isSingleValued = steps.allSatisfy { if case .name = $0 { true } else { false } }
     }
 
     /// The path of the containing value and the final member name, or nil if the path does not end in a name.
@@ -67,7 +67,7 @@ package struct RecordPath: Sendable, Equatable {
 
     private init(_ text: String, _ root: Root, _ steps: [Step]) {
         (self.text, self.root, self.steps) = (text, root, steps)
-        isSingle = steps.allSatisfy { if case .name = $0 { true } else { false } }
+        isSingleValued = steps.allSatisfy { if case .name = $0 { true } else { false } }
     }
 }
 

@@ -14,7 +14,7 @@ struct Scalar: BitwiseCopyable {
 
 /// Evaluates paths against the current record. Everything that it returns is valid until the next record is opened.
 final class RecordView {
-    private let isLoose: Bool
+    private let matchesNamesLoosely: Bool
     private(set) var record: SourceRecord
     /// True if the value was in the schema registry wire format.
     private(set) var hasSchema = false
@@ -23,7 +23,7 @@ final class RecordView {
     /// The payload, if the value is a Kafka Connect envelope.
     private var payload: TypedNode?
     /// True if a schema gives the types of the record's values.
-    var hasTypes: Bool { hasSchema || payload?.schema != nil }
+    var hasRegistryOrConnectSchema: Bool { hasSchema || payload?.schema != nil }
     private var documents: [Document] = []
     private var documentsUsed = 0
     /// The strings that have already been parsed, identified by address, with the document that each contains.
@@ -41,8 +41,8 @@ final class RecordView {
     /// The limit on strings nested in strings. No real source nests them more deeply.
     private static let maxStringDepth = 4
 
-    init(isLoose: Bool) {
-        self.isLoose = isLoose
+    init(matchesNamesLoosely: Bool) {
+        self.matchesNamesLoosely = matchesNamesLoosely
         record = SourceRecord(topic: "", partition: 0, offset: 0, timestamp: 0, key: nil, value: nil)
         scratchNodes = .allocate(capacity: 1 + RecordView.scratchCapacity)
         scratchNodes.initialize(repeating: csj_node(), count: 1 + RecordView.scratchCapacity)
@@ -82,7 +82,7 @@ final class RecordView {
     /// Returns the first non-null value at a path.
     func first(_ path: RecordPath, in item: TypedNode) -> TypedNode? {
         guard let start = start(of: path, in: item) else { return nil }
-        if !path.isSingle { return all(path, in: item).first }
+        if !path.isSingleValued { return all(path, in: item).first }
         var found = start
         for step in path.steps {
             guard case .name(let name) = step, let next = member(name, of: found) else { return nil }
@@ -159,11 +159,13 @@ final class RecordView {
             // A path into a Kafka Connect envelope may start with `payload` or omit it.
             return name == RecordView.payloadName ? payload : member(name, of: payload)
         }
-        return found.node.member(name, isLoose: isLoose).map { TypedNode(node: $0, schema: found.schema(of: $0.key)) }
+        return found.node.member(name, matchesNamesLoosely: matchesNamesLoosely).map {
+            TypedNode(node: $0, schema: found.schema(of: $0.key))
+        }
     }
 
     /// Returns the first scalar member whose name contains `part`, ignoring case.
-    func value(named part: String, of found: TypedNode) -> (name: String, value: String)? {
+    func firstScalar(nameContaining part: String, of found: TypedNode) -> (name: String, value: String)? {
         for child in resolvingEmbedded(found).node.children {
             let name = String(decoding: child.key, as: UTF8.self)
             guard name.lowercased().contains(part), let scalar = scalar(TypedNode(node: child, schema: nil)) else {

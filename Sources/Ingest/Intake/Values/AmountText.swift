@@ -21,12 +21,12 @@ package struct AmountText: Equatable {
         digits: (_ currencies: [String]) -> Int? = { _ in nil }
     ) throws(Problem) {
         let text = text.trimmed
-        if decimalSeparator != UInt8(ascii: ","), let number = try AmountText.plain(text) {
+        if decimalSeparator != UInt8(ascii: ","), let number = try AmountText.jsonNumber(text) {
             self.init(number: number)
             return
         }
         guard text.count <= AmountText.maxBytes else { throw .noAmount }
-        try self.init(written: Array(String(decoding: text, as: UTF8.self).unicodeScalars), decimalSeparator, digits)
+        try self.init(formatted: Array(String(decoding: text, as: UTF8.self).unicodeScalars), decimalSeparator, digits)
     }
 
     private static let maxBytes = 64
@@ -34,7 +34,7 @@ package struct AmountText: Equatable {
     private init(number: Decimal) { self.number = number }
 
     /// Parses a number in JSON syntax. Returns nil for any other format.
-    private static func plain(_ text: UnsafeRawBufferPointer) throws(Problem) -> Decimal? {
+    private static func jsonNumber(_ text: UnsafeRawBufferPointer) throws(Problem) -> Decimal? {
         do throws(Decimal.Failure) { return try Decimal(text) } catch {
             if error == .tooLarge { throw .tooLarge }
             return nil
@@ -42,33 +42,34 @@ package struct AmountText: Equatable {
     }
 
     private init(
-        written text: [Unicode.Scalar], _ decimalSeparator: UInt8?, _ decimalPlaces: ([String]) -> Int?
+        formatted text: [Unicode.Scalar], _ decimalSeparator: UInt8?, _ decimalPlaces: ([String]) -> Int?
     ) throws(Problem) {
         guard let first = text.firstIndex(where: AmountText.isDigit),
             let last = text.lastIndex(where: AmountText.isDigit)
         else { throw .noAmount }
         var isNegative = false
-        var words = ""
+        var currencyText = ""
         for scalar in text[..<first] + text[(last + 1)...] {
             switch scalar {
             case "-", "\u{2212}": isNegative = true
             case "(": isNegative = text.last == ")"
             case "+", ")", " ", "\u{A0}", "\u{202F}", "\t": break
-            default: words.unicodeScalars.append(scalar)
+            default: currencyText.unicodeScalars.append(scalar)
             }
         }
         // `59,-` means 59. The dash stands for zero cents and is not a minus sign.
         let hasDash = text[(last + 1)...].first.map { $0 == "," || $0 == "." } ?? false
         if hasDash {
             isNegative = text[..<first].contains { $0 == "-" || $0 == "\u{2212}" }
-            words.removeAll { ",.\u{2013}\u{2014}".contains($0) }
+            currencyText.removeAll { ",.\u{2013}\u{2014}".contains($0) }
         }
-        if !words.isEmpty {
-            guard let candidates = CurrencySymbols.currencies(words) else { throw .noAmount }
+        if !currencyText.isEmpty {
+            guard let candidates = CurrencySymbols.currencies(currencyText) else { throw .noAmount }
             currencies = candidates
         }
         let digits = try AmountText.removingGroupSeparators(
-            Array(text[first...last]), decimalSeparator, decimalPlaces(currencies), isHumanFormatted: !words.isEmpty)
+            Array(text[first...last]), decimalSeparator, decimalPlaces(currencies),
+            isHumanFormatted: !currencyText.isEmpty)
         do throws(Decimal.Failure) { number = try Decimal(digits) } catch {
             throw error == .tooLarge ? .tooLarge : .noAmount
         }
@@ -82,14 +83,14 @@ package struct AmountText: Equatable {
     private static func removingGroupSeparators(
         _ text: [Unicode.Scalar], _ decimalSeparator: UInt8?, _ decimalPlaces: Int?, isHumanFormatted: Bool
     ) throws(Problem) -> String {
-        let marks = text.indices.filter { !isDigit(text[$0]) }
-        var point = marks.last { text[$0] == "," || text[$0] == "." }
+        let separatorIndexes = text.indices.filter { !isDigit(text[$0]) }
+        var point = separatorIndexes.last { text[$0] == "," || text[$0] == "." }
         if let decimalSeparator {
-            point = marks.last { text[$0].value == UInt32(decimalSeparator) }
-        } else if let last = point, marks.filter({ text[$0] == text[last] }).count > 1 {
+            point = separatorIndexes.last { text[$0].value == UInt32(decimalSeparator) }
+        } else if let last = point, separatorIndexes.filter({ text[$0] == text[last] }).count > 1 {
             // A repeated separator, as in 1.234.567, groups thousands.
             point = nil
-        } else if let last = point, marks.count == 1, text.count - last == 4, last <= 3, text[0] != "0" {
+        } else if let last = point, separatorIndexes.count == 1, text.count - last == 4, last <= 3, text[0] != "0" {
             if decimalPlaces == 0 {
                 point = nil
             } else if text[last] == "," || isHumanFormatted && decimalPlaces ?? 2 < 3 {

@@ -129,8 +129,8 @@ package enum TimeText {
             guard let minute = number(2...2) else { return nil }
             var second: Int64 = 0
             if hasColons ? take(":") : cursor < bytes.count && bytes[cursor] &- 0x30 < 10 {
-                guard let written = number(2...2) else { return nil }
-                second = written
+                guard let parsedSecond = number(2...2) else { return nil }
+                second = parsedSecond
             }
             var milliseconds: Int64 = 0
             if take(".,") {

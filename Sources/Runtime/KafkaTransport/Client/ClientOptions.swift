@@ -94,11 +94,11 @@ package struct ClientOptions: Sendable {
         return min(max(configured, maxRecordBytes + ClientOptions.responseMargin), Int(Int32.max))
     }
 
-    /// Returns the producer's `queue.buffering.max.kbytes`. The queue must hold the `largest` message (in bytes), or
+    /// Returns the producer's `queue.buffering.max.kbytes`. The queue must hold the largest message, or
     /// that message could never be enqueued.
-    func producerKilobytes(largest: Int) -> Int {
+    func producerQueueKilobytes(largestMessageBytes: Int) -> Int {
         let configured = properties.last { $0.name == "queue.buffering.max.kbytes" }.flatMap { Int($0.value) }
-        return max(configured ?? Limits.unconfirmedKilobytes, largest / 1_024 + 1)
+        return max(configured ?? Limits.unconfirmedKilobytes, largestMessageBytes / 1_024 + 1)
     }
 
     /// The producer's initial `batch.size`.

@@ -3,11 +3,11 @@ import CRDKafka
 import Worker
 
 extension TransportFailure {
-    private static let fencing: Set<Int32> = [
+    private static let fencingCodes: Set<Int32> = [
         RD_KAFKA_RESP_ERR__FENCED.rawValue, RD_KAFKA_RESP_ERR_PRODUCER_FENCED.rawValue,
         RD_KAFKA_RESP_ERR_FENCED_INSTANCE_ID.rawValue,
     ]
-    private static let transient: Set<Int32> = [
+    private static let transientCodes: Set<Int32> = [
         RD_KAFKA_RESP_ERR__TIMED_OUT.rawValue, RD_KAFKA_RESP_ERR__TRANSPORT.rawValue,
         RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN.rawValue,
         RD_KAFKA_RESP_ERR__RESOLVE.rawValue, RD_KAFKA_RESP_ERR__WAIT_COORD.rawValue,
@@ -24,12 +24,12 @@ extension TransportFailure {
     /// broker that has since been removed from the client's list of brokers.
     private static let brokerDestroyed: Int32 = -137
 
-    private static let missing: Set<Int32> = [
+    private static let missingCodes: Set<Int32> = [
         RD_KAFKA_RESP_ERR__UNKNOWN_PARTITION.rawValue, RD_KAFKA_RESP_ERR__UNKNOWN_TOPIC.rawValue,
         RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART.rawValue,
     ]
 
-    private static let forbidden: Set<Int32> = [
+    private static let authorizationCodes: Set<Int32> = [
         RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED.rawValue, RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED.rawValue,
         RD_KAFKA_RESP_ERR_CLUSTER_AUTHORIZATION_FAILED.rawValue,
         RD_KAFKA_RESP_ERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED.rawValue,
@@ -37,17 +37,17 @@ extension TransportFailure {
 
     /// Returns advice to append to the error message, or an empty string.
     private static func hint(_ code: rd_kafka_resp_err_t) -> String {
-        forbidden.contains(code.rawValue) ? ". See docs/tasks/secure.md for the ACLs that rfmd needs" : ""
+        authorizationCodes.contains(code.rawValue) ? ". See docs/tasks/secure.md for the ACLs that rfmd needs" : ""
     }
 
     /// Classifies an error code. `operation` describes the call that failed.
     init(_ code: rd_kafka_resp_err_t, _ operation: String) {
         let text = "\(operation): \(String(cString: rd_kafka_err2str(code)))\(TransportFailure.hint(code))"
-        if TransportFailure.fencing.contains(code.rawValue) {
+        if TransportFailure.fencingCodes.contains(code.rawValue) {
             self = .fenced(text)
-        } else if TransportFailure.transient.contains(code.rawValue) {
+        } else if TransportFailure.transientCodes.contains(code.rawValue) {
             self = .retriable(text)
-        } else if TransportFailure.missing.contains(code.rawValue) {
+        } else if TransportFailure.missingCodes.contains(code.rawValue) {
             self = .missing(text)
         } else {
             self = .fatal(text)
@@ -60,7 +60,7 @@ extension TransportFailure {
         defer { rd_kafka_error_destroy(error) }
         let code = rd_kafka_error_code(error)
         let text = "\(operation): \(String(cString: rd_kafka_error_string(error)))\(TransportFailure.hint(code))"
-        if TransportFailure.fencing.contains(code.rawValue) || code == RD_KAFKA_RESP_ERR_INVALID_PRODUCER_EPOCH {
+        if TransportFailure.fencingCodes.contains(code.rawValue) || code == RD_KAFKA_RESP_ERR_INVALID_PRODUCER_EPOCH {
             self = .fenced(text)
         } else if rd_kafka_error_is_fatal(error) == 1 {
             self = .fatal(text)

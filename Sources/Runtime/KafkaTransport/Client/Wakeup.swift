@@ -23,8 +23,8 @@ final class Wakeup: Sendable {
 
     /// Wakes the waiting thread. A write to a full pipe fails, which is harmless because the pipe is already readable.
     func signal() {
-        var one: UInt8 = 1
-        _ = write(writeDescriptor, &one, 1)
+        var wakeupByte: UInt8 = 1
+        _ = write(writeDescriptor, &wakeupByte, 1)
     }
 
     /// Waits at most `timeout` ms for a signal. Returns at once if one has arrived since the last wait.

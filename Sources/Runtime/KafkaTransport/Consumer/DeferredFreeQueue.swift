@@ -33,9 +33,9 @@ final class DeferredFreeQueue: Sendable {
     private let maxBytes: Int
     private let onNewCalled = Atomic(false)
 
-    init(records: Int = Limits.returnedRecords, kilobytes: Int = Limits.returnedKilobytes) {
-        maxRecords = records
-        maxBytes = kilobytes << 10
+    init(maxRecords: Int = Limits.returnedRecords, maxKilobytes: Int = Limits.returnedKilobytes) {
+        self.maxRecords = maxRecords
+        maxBytes = maxKilobytes << 10
     }
 
     /// Whether librdkafka has called the `on_new` interceptor. Creating the client may still have failed afterwards.
@@ -51,22 +51,22 @@ final class DeferredFreeQueue: Sendable {
     /// outlive the client.
     func attach(to conf: OpaquePointer) {
         rd_kafka_conf_interceptor_add_on_new(
-            conf, DeferredFreeQueue.name, DeferredFreeQueue.onNew, Unmanaged.passUnretained(self).toOpaque())
+            conf, DeferredFreeQueue.interceptorName, DeferredFreeQueue.onNew, Unmanaged.passUnretained(self).toOpaque())
     }
 
-    private static let name = "returned-records"
+    private static let interceptorName = "returned-records"
 
     /// Queues the records of one partition. They normally come from one broker. If the leader changed in between, the
     /// first record's broker thread frees them all.
     func add(_ records: ArraySlice<RawRecord>) {
         guard let first = records.first(where: { $0.message != nil })?.message else { return }
-        add(records, of: rd_kafka_message_broker_id(UnsafePointer<rd_kafka_message_t>(first)))
+        add(records, fetchedFrom: rd_kafka_message_broker_id(UnsafePointer<rd_kafka_message_t>(first)))
     }
 
     /// Queues records for `broker`. If the queue is full, the records of other brokers are freed first, on the calling
     /// thread. One of those brokers may no longer lead any partition, and would then never send the fetch response that
     /// frees its records.
-    func add(_ records: ArraySlice<RawRecord>, of broker: Int32) {
+    func add(_ records: ArraySlice<RawRecord>, fetchedFrom broker: Int32) {
         let bytes = records.reduce(0) { $0 + ($1.key?.count ?? 0) + ($1.value?.count ?? 0) }
         let (isQueued, evicted) = state.withLock { state -> (Bool, [Bucket]) in
             var evicted: [Bucket] = []
@@ -87,9 +87,9 @@ final class DeferredFreeQueue: Sendable {
         }
     }
 
-    /// Returns whether `records` and `bytes` fit within the limits in addition to `buckets`.
-    private func fits(_ records: Int, _ bytes: Int, _ buckets: [Bucket]) -> Bool {
-        buckets.reduce(records) { $0 + $1.messages.count } <= maxRecords
+    /// Returns whether `recordCount` and `bytes` fit within the limits in addition to `buckets`.
+    private func fits(_ recordCount: Int, _ bytes: Int, _ buckets: [Bucket]) -> Bool {
+        buckets.reduce(recordCount) { $0 + $1.messages.count } <= maxRecords
             && buckets.reduce(bytes) { $0 + $1.bytes } <= maxBytes
     }
 
@@ -102,7 +102,7 @@ final class DeferredFreeQueue: Sendable {
         for bucket in all.values { DeferredFreeQueue.free(bucket) }
     }
 
-    private func freeMessages(of broker: Int32) {
+    private func freeMessages(fetchedFrom broker: Int32) {
         let bucket = state.withLock { state in
             let bucket = state.buckets.removeValue(forKey: broker)
             state.freedByBrokerThreads += bucket?.messages.count ?? 0
@@ -121,7 +121,7 @@ final class DeferredFreeQueue: Sendable {
         ) -> rd_kafka_resp_err_t = { client, _, opaque, _, _ in
             Unmanaged<DeferredFreeQueue>.fromOpaque(opaque!).takeUnretainedValue().onNewCalled.store(
                 true, ordering: .releasing)
-            return rd_kafka_interceptor_add_on_response_received(client, name, onResponseReceived, opaque)
+            return rd_kafka_interceptor_add_on_response_received(client, interceptorName, onResponseReceived, opaque)
         }
 
     /// The `on_response_received` interceptor. It runs on the thread of the broker that responded or whose request
@@ -132,7 +132,7 @@ final class DeferredFreeQueue: Sendable {
             UnsafeMutableRawPointer?
         ) -> rd_kafka_resp_err_t = { _, _, _, broker, apiKey, _, _, _, _, _, opaque in
             if apiKey == fetchAPIKey {
-                Unmanaged<DeferredFreeQueue>.fromOpaque(opaque!).takeUnretainedValue().freeMessages(of: broker)
+                Unmanaged<DeferredFreeQueue>.fromOpaque(opaque!).takeUnretainedValue().freeMessages(fetchedFrom: broker)
             }
             return RD_KAFKA_RESP_ERR_NO_ERROR
         }

@@ -63,8 +63,8 @@ package final class GroupConsumer: RecordSource {
         wakeup = Wakeup()
         groupQueue = rd_kafka_queue_get_consumer(client.pointer)
         prober = EndOffsetProber(client.pointer, intake: intake, now: now)
-        var one: UInt8 = 1
-        rd_kafka_queue_io_event_enable(groupQueue, wakeup.writeDescriptor, &one, 1)
+        var wakeupByte: UInt8 = 1
+        rd_kafka_queue_io_event_enable(groupQueue, wakeup.writeDescriptor, &wakeupByte, 1)
         client.callbacks.onRebalance = { [unowned self] error, client, partitions in
             handleRebalance(error, client, partitions)
         }
@@ -138,22 +138,22 @@ package final class GroupConsumer: RecordSource {
         return events.isEmpty ? nil : events.removeFirst()
     }
 
-    package func assign(_ positions: [TopicPartition: Int64]) throws(TransportFailure) {
-        var one: UInt8 = 1
-        for (partition, offset) in positions {
+    package func assign(_ startOffsets: [TopicPartition: Int64]) throws(TransportFailure) {
+        var wakeupByte: UInt8 = 1
+        for (partition, offset) in startOffsets {
             guard let queue = rd_kafka_queue_get_partition(client.pointer, partition.topic, partition.partition) else {
                 throw .fatal("\(partition) has no queue")
             }
             // Stop forwarding before the assignment. Otherwise the first records would go to the main consumer queue,
             // where they would be discarded.
             rd_kafka_queue_forward(queue, nil)
-            rd_kafka_queue_io_event_enable(queue, wakeup.writeDescriptor, &one, 1)
+            rd_kafka_queue_io_event_enable(queue, wakeup.writeDescriptor, &wakeupByte, 1)
             queues[partition] = Queue(pointer: queue, next: offset)
         }
-        let list = PartitionList(positions.map { ($0.key, $0.value) })
+        let list = PartitionList(startOffsets.map { ($0.key, $0.value) })
         let error = rd_kafka_assign(client.pointer, list.pointer)
         if error != RD_KAFKA_RESP_ERR_NO_ERROR { throw TransportFailure(error, "assign") }
-        prober.watch(Array(positions.keys))
+        prober.watch(Array(startOffsets.keys))
     }
 
     /// Returns the `group.instance.id`. It includes a digest of the subscribed topics, because a static member that

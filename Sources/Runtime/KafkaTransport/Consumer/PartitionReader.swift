@@ -96,19 +96,19 @@ package final class PartitionReader: LogReader {
         let error = rd_kafka_assign(client.pointer, list.pointer)
         if error != RD_KAFKA_RESP_ERR_NO_ERROR { throw TransportFailure(error, "read \(partition)") }
         defer { rd_kafka_assign(client.pointer, nil) }
-        var idle = 0
+        var idlePolls = 0
         while position < end {
             try progress()
             guard let message = rd_kafka_consumer_poll(client.pointer, 1_000) else {
-                idle += 1
-                if idle > PartitionReader.maxIdlePolls {
+                idlePolls += 1
+                if idlePolls > PartitionReader.maxIdlePolls {
                     throw .retriable("timed out reading \(partition) at offset \(position)")
                 }
                 continue
             }
             defer { rd_kafka_message_destroy(message) }
             // Errors count as idle polls and do not reset the count, because librdkafka may repeat an error forever.
-            idle = message.pointee.err == RD_KAFKA_RESP_ERR_NO_ERROR ? 0 : idle + 1
+            idlePolls = message.pointee.err == RD_KAFKA_RESP_ERR_NO_ERROR ? 0 : idlePolls + 1
             position = try handle(message, partition, position, end, body)
         }
     }

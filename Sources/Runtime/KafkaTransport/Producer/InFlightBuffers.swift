@@ -1,9 +1,10 @@
 // The memory that holds produced messages until their delivery reports arrive.
 import Model
 
-/// Each run of messages is copied once into a block, and librdkafka reads the messages from there. This avoids a malloc
-/// and a free for every payload. A block is reused once all its messages have delivery reports. While one partition is
-/// unavailable, every block with a message for it therefore stays in use, up to the size of one transaction.
+/// Each `MessageRun`, a group of consecutive messages, is copied once into a block, and librdkafka reads the messages
+/// from there. This avoids a malloc and a free for every payload. A block is reused once all its messages have delivery
+/// reports. While one partition is unavailable, every block with a message for it therefore stays in use, up to the
+/// size of one transaction.
 ///
 /// Only the producing thread uses this object, and that thread also serves the delivery reports. It must outlive its
 /// client.
@@ -14,7 +15,7 @@ final class InFlightBuffers {
     private struct Block {
         var memory = UnsafeMutableRawBufferPointer(start: nil, count: 0)
         /// The number of messages that have no delivery report yet.
-        var messages = 0
+        var unreportedMessages = 0
     }
 
     private var blocks: [Block] = []
@@ -42,15 +43,15 @@ final class InFlightBuffers {
                 byteCount: max(run.count, InFlightBuffers.defaultBlockBytes), alignment: 64)
         }
         blocks[index].memory.copyMemory(from: run)
-        blocks[index].messages = messages
+        blocks[index].unreportedMessages = messages
         return (index, UnsafeRawBufferPointer(rebasing: blocks[index].memory[..<run.count]))
     }
 
     /// Releases one message of a block, after its delivery report has arrived or librdkafka has rejected it.
     func release(_ index: Int) {
-        precondition(blocks[index].messages > 0, "each message is reported once")
-        blocks[index].messages -= 1
-        if blocks[index].messages > 0 { return }
+        precondition(blocks[index].unreportedMessages > 0, "each message is reported once")
+        blocks[index].unreportedMessages -= 1
+        if blocks[index].unreportedMessages > 0 { return }
         if freeBytes + blocks[index].memory.count <= Limits.unconfirmedKilobytes << 10 {
             freeBytes += blocks[index].memory.count
             freeBlocks.append(index)

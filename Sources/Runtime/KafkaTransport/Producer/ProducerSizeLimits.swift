@@ -14,7 +14,7 @@ struct ProducerSizeLimits {
         var index: Int
         var bytes: Int
         /// True if librdkafka rejected the message locally, and false if a broker rejected its batch.
-        var byClient = false
+        var wasRejectedLocally = false
     }
 
     /// Allows for the per-message overhead that librdkafka adds, in bytes.
@@ -29,14 +29,14 @@ struct ProducerSizeLimits {
     /// under other limits, it raises `messageBytes` or lowers `batchBytes` and returns none, and the caller resends
     /// everything.
     mutating func adjust(after rejected: [RejectedMessage]) -> [Int] {
-        let largest = rejected.filter(\.byClient).map { $0.bytes + ProducerSizeLimits.margin }.max() ?? 0
+        let largest = rejected.filter(\.wasRejectedLocally).map { $0.bytes + ProducerSizeLimits.margin }.max() ?? 0
         if largest > messageBytes && largest <= ClientOptions.maxMessageBytes {
             messageBytes = largest
             return []
         }
         // These messages were alone in their batch, or would be too large even then.
         let oversized =
-            rejected.count == 1 ? rejected : rejected.filter { $0.byClient || max(1, $0.bytes) >= batchBytes }
+            rejected.count == 1 ? rejected : rejected.filter { $0.wasRejectedLocally || max(1, $0.bytes) >= batchBytes }
         if oversized.isEmpty { batchBytes = max(1, min(batchBytes, rejected.map(\.bytes).reduce(0, +)) / 4) }
         return oversized.map(\.index)
     }

@@ -50,7 +50,10 @@ package final class TransactionalProducer: TransactionSink {
                 extra: [
                     ("message.max.bytes", String(sizeLimits.messageBytes)),
                     ("batch.size", String(sizeLimits.batchBytes)),
-                    ("queue.buffering.max.kbytes", String(options.producerKilobytes(largest: sizeLimits.messageBytes))),
+                    (
+                        "queue.buffering.max.kbytes",
+                        String(options.producerQueueKilobytes(largestMessageBytes: sizeLimits.messageBytes))
+                    ),
                 ])
         }
         sizeLimits = ProducerSizeLimits(messageBytes: messageBytes, batchBytes: options.batchBytes)
@@ -320,7 +323,7 @@ package final class TransactionalProducer: TransactionSink {
             case RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE:
                 let bytes =
                     (message.key?.count ?? 0) + (message.value?.count ?? 0) + TransactionalProducer.bytes(of: headers)
-                transaction?.tooLarge.append(.init(index: opaque.index, bytes: bytes, byClient: true))
+                transaction?.tooLarge.append(.init(index: opaque.index, bytes: bytes, wasRejectedLocally: true))
                 client.callbacks.inFlight.release(opaque.block)
                 return
             case RD_KAFKA_RESP_ERR__STATE, RD_KAFKA_RESP_ERR__FATAL:

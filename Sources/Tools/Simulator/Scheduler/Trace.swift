@@ -8,19 +8,19 @@ final class Trace {
     /// The start time of the run. Printed times are relative to it.
     var origin: Int64 = 0
     private let buffer = ByteBuffer(capacity: 1_024)
-    private let show: ((String) -> Void)?
+    private let printTraceLine: ((String) -> Void)?
 
-    init(show: ((String) -> Void)?) { self.show = show }
+    init(printTraceLine: ((String) -> Void)?) { self.printTraceLine = printTraceLine }
 
-    func record(_ now: Int64, _ text: @autoclosure () -> String) {
+    func record(_ timestamp: Int64, _ text: @autoclosure () -> String) {
         let line = text()
         count += 1
         buffer.append(digest)
-        buffer.append(now)
+        buffer.append(timestamp)
         buffer.append(text: line)
         // Hash in blocks, because one digest of many lines is cheaper than one digest per line.
         if buffer.count > 4_096 { updateDigest() }
-        show?("\(Trace.pad(now - origin)) \(line)")
+        printTraceLine?("\(Trace.rightAligned(timestamp - origin)) \(line)")
     }
 
     func updateDigest() {
@@ -29,8 +29,8 @@ final class Trace {
         buffer.append(digest)
     }
 
-    private static func pad(_ now: Int64) -> String {
-        let text = String(now)
+    private static func rightAligned(_ elapsed: Int64) -> String {
+        let text = String(elapsed)
         return String(repeating: " ", count: max(0, 8 - text.count)) + text
     }
 }

@@ -60,12 +60,12 @@ final class World: @unchecked Sendable {
     var onEnd: (SimulatedProcess, [WorkerEnding]) -> Void = { _, _ in }
     var onDeath: (SimulatedProcess) -> Void = { _ in }
 
-    init(_ options: Options, mutation: Mutation?, show: ((String) -> Void)?) {
+    init(_ options: Options, mutation: Mutation?, printTraceLine: ((String) -> Void)?) {
         self.options = options
         sourceOptions = SourceOptions(options)
         self.mutation = mutation
         versions = (0...2).map { SimulatedRules.version($0, options) }
-        trace = Trace(show: show)
+        trace = Trace(printTraceLine: printTraceLine)
         random = SeededRandom(options.seed, 2)
         scheduler = Scheduler(from: World.startTime, random: SeededRandom(options.seed, 3), trace: trace)
         cluster = SimulatedCluster(scheduler, random: SeededRandom(options.seed, 4))

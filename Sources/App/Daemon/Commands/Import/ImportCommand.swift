@@ -57,7 +57,7 @@ enum ImportCommand {
         var choices = ImportChoices()
         for role in ImportChoices.Role.allCases { choices.columns[role] = invocation.value(role.rawValue) }
         choices.sheet = invocation.value("sheet")
-        choices.isNamedOnce = invocation.flags.contains("named-once")
+        choices.inheritsCustomerFromAbove = invocation.flags.contains("named-once")
         choices.zone = invocation.value("zone")
         choices.currency = invocation.value("currency")?.uppercased()
         choices.saleStatuses = invocation.value("sales")?.split(separator: ",").map(String.init) ?? []

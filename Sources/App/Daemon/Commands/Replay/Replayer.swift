@@ -93,7 +93,7 @@ final class Replayer {
                 process(disposition, record)
             }
         case .skipped(let reason):
-            if reason == .unnamed { recordUnmappedKind(mapper.mapper) }
+            if reason == .noMatchingRule { recordUnmappedKind(mapper.mapper) }
             process(.skipped, record)
         case .rejected(let rejection): process(.rejected(rejection), record)
         case .waiting(let reason): throw CommandFailure(message: "cannot read \(record.location) yet: \(reason)")
@@ -135,7 +135,7 @@ final class Replayer {
     /// Remembers the event type of a record that matches no event in the intake's mapping.
     private func recordUnmappedKind(_ mapper: RecordMapper) {
         remainingKindSamples -= 1
-        let values = mapper.explanations.first?.deciding.compactMap(\.value) ?? []
+        let values = mapper.explanations.first?.decidingValues.compactMap(\.value) ?? []
         // Choose the value that looks like a type name. In `success: true, eventCode: EXPIRE` that is the second one.
         let kind = values.first { $0.contains(where: \.isLetter) && !["true", "false"].contains($0.lowercased()) }
         guard remainingKindSamples > 0, let kind else { return }

@@ -124,7 +124,7 @@ final class RecordInspector {
         }
         for name in finding.unusedMembers where !unmappedFields.contains(name) { unmappedFields.append(name) }
         var report = fields { finding.paths[$0] ?? "" }
-        let evidence = finding.deciding.map(RecordInspector.text).joined(separator: ", ")
+        let evidence = finding.decidingValues.map(RecordInspector.text).joined(separator: ", ")
         report.lines.insert(.init(name: "event", value: decoder.event.pointee.kind.name, path: evidence), at: 0)
         return report
     }
@@ -142,15 +142,17 @@ final class RecordInspector {
     }
 
     private func skipped(_ reason: RecordMapper.SkipReason, _ findings: [RecordMapper.Explanation]) -> RecordReport {
-        let evidence = (findings.first?.deciding ?? []).prefix(3).map(RecordInspector.text).joined(separator: ", ")
+        let evidence = (findings.first?.decidingValues ?? []).prefix(3).map(RecordInspector.text).joined(
+            separator: ", ")
         let explanation =
             switch reason {
             case .tombstone: "it has no value"
-            case .unnamed: findings.isEmpty ? "it contains no event" : "it matches no event in the mapping: \(evidence)"
-            case .asked: "the mapping skips it: \(evidence)"
+            case .noMatchingRule:
+                findings.isEmpty ? "it contains no event" : "it matches no event in the mapping: \(evidence)"
+            case .skipRule: "the mapping skips it: \(evidence)"
             case .test: "a test order"
             case .pending: "an order that is not paid yet"
-            case .nobody: "the customer is anonymous"
+            case .anonymousCustomer: "the customer is anonymous"
             }
         return RecordReport(outcome: .skipped(explanation))
     }

@@ -2,7 +2,7 @@
 import Intake
 import Model
 
-enum WrittenAmount {
+enum CellAmount {
     /// The properties of an amount that do not depend on knowing its decimal separator.
     struct Shape: Equatable {
         var isNonzero: Bool
@@ -83,7 +83,7 @@ struct DecimalSeparatorEvidence {
 
     mutating func add(_ row: Row, _ column: Int) {
         if row.isNumber(column) { return }
-        guard let shape = WrittenAmount.shape(row[column]) else { return }
+        guard let shape = CellAmount.shape(row[column]) else { return }
         if shape.decimalSeparator == 0x2E { points += 1 }
         if shape.decimalSeparator == 0x2C { commas += 1 }
         if shape.isAmbiguous && ambiguous == nil { ambiguous = (row.text(column), row.number) }

@@ -8,7 +8,7 @@ package enum DateOrder: String, Sendable {
     case monthFirst = "mdy"
 }
 
-struct WrittenTime: Equatable {
+struct CellTime: Equatable {
     /// The date in days since 1970 when read with the day first, and when read with the month first. Each is nil if
     /// that reading is invalid.
     var dayFirst: Int64?
@@ -35,7 +35,7 @@ struct WrittenTime: Equatable {
             let milliseconds: Int64
             switch parsed {
             case .timestamp(let timestamp):
-                let utcOffset = WrittenTime.offset(atEndOf: text)
+                let utcOffset = CellTime.offset(atEndOf: text)
                 (milliseconds, offset) = (timestamp + utcOffset, utcOffset)
             case .local(let local): milliseconds = local
             case .date(let day): milliseconds = day
@@ -82,8 +82,8 @@ struct WrittenTime: Equatable {
     /// Parses a numeric time: a spreadsheet's days since 1899-12-30, or seconds or ms since 1970.
     init?(number text: UnsafeRawBufferPointer) {
         // Spreadsheets in some locales write a decimal comma, as in 45914,425.
-        let plain = text.contains(0x2C) ? text.map { $0 == 0x2C ? 0x2E : $0 } : []
-        let read = plain.isEmpty ? try? Decimal(text) : plain.withUnsafeBytes { try? Decimal($0) }
+        let withDecimalPoint = text.contains(0x2C) ? text.map { $0 == 0x2C ? 0x2E : $0 } : []
+        let read = withDecimalPoint.isEmpty ? try? Decimal(text) : withDecimalPoint.withUnsafeBytes { try? Decimal($0) }
         guard let number = read, number.coefficient > 0 else { return nil }
         var milliseconds: Int64
         if let seconds = try? number.converted(rate: Decimal(coefficient: 1, scale: 0), exponent: 0),
@@ -137,10 +137,10 @@ private struct TimeScanner {
             }
             if !isRead { return false }
         }
-        if let isAfternoon, let written = timeOfDay {
-            let hour = written / 3_600_000
+        if let isAfternoon, let twelveHourTime = timeOfDay {
+            let hour = twelveHourTime / 3_600_000
             guard hour <= 12 else { return isAfternoon }
-            timeOfDay = written + (isAfternoon ? (hour == 12 ? 0 : 12) : hour == 12 ? -12 : 0) * 3_600_000
+            timeOfDay = twelveHourTime + (isAfternoon ? (hour == 12 ? 0 : 12) : hour == 12 ? -12 : 0) * 3_600_000
         }
         return true
     }
