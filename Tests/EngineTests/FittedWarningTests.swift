@@ -75,6 +75,42 @@ import Testing
         #expect(try engine.advance(to: 400) == [])
     }
 
+    @Test func aSilentFallbackThatTheFirstFitClosesDoesNotCount() throws {
+        func rules(_ fit: Fit?) throws -> Ruleset {
+            try Ruleset(
+                warnings: ["risky": "churn_risk >= 0.5 && orders_total >= 5 || !fitted && recency >= 60"], fit: fit)
+        }
+        let engine = Engine(rules: try rules(nil), hashKey: 1, emitFrom: time(ofDay: 70))
+        for day in [-200, -150, -100, -50, 0] as [Int64] { try engine.buy(40, on: day) }
+        #expect(try engine.install(rules(.reference()), on: 75) == [])
+        #expect(try engine.advance(to: 400) == ["day 82, deadline: raised risky low"])
+    }
+
+    @Test func theFirstFitStaysSilentWhenItsGracePeriodEnds() throws {
+        func rules(_ fit: Fit?) throws -> Ruleset {
+            try Ruleset(
+                [LadderSource("tier", ["gold": "!fitted", "basic": nil], grace: 30)],
+                warnings: ["dropped": #"tier == "basic""#, "quiet": "fitted && recency >= 50"], fit: fit)
+        }
+        let (engine, fitted) = (try engine(rules(nil)), try rules(.reference()))
+        #expect(try engine.install(fitted, on: 10) == ["day 10, version: pending tier gold -> basic"])
+        let restored = try engine.restored(rules: fitted)
+        #expect(
+            try restored.advance(to: 60) == [
+                "day 40, version: tier gold -> basic", "day 50, deadline: raised quiet low",
+            ])
+        #expect(CustomerReader(restored).withCustomer(0) { $0.warnings } == ["dropped", "quiet"])
+    }
+
+    @Test func theFirstValueOfAStatisticRaisesWarningsWithoutEvents() throws {
+        var early = Fit.reference()
+        early.statistics.updateValue(nil, forKey: "mean(spend_total)")
+        let warnings: KeyValuePairs = ["large": "spend_total > mean(spend_total)"]
+        let engine = try engine(Ruleset(warnings: warnings, fit: early))
+        #expect(try engine.install(Ruleset(warnings: warnings, fit: .reference()), on: 10) == [])
+        #expect(CustomerReader(engine).withCustomer(0) { $0.warnings } == ["large"])
+    }
+
     @Test func aRaiseFromBeforeTheRuleReadTheFitCountsToo() throws {
         let engine = try engine(Ruleset(warnings: ["risky": "recency >= 60"], fit: .reference()))
         #expect(

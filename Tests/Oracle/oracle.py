@@ -207,7 +207,9 @@ class Oracle:
                     self._emit_warning(customer, facts, cause, warning, "raised", episode)
             elif is_open and not holds:
                 episode.open = False
-                if not (muted or episode.muted):
+                if muted and episode.muted:
+                    del customer.episodes[warning.name]
+                elif not (muted or episode.muted):
                     self._emit_warning(customer, facts, cause, warning, "resolved", episode)
         customer.now = t
         customer.instants = [] if cause["kind"] == "event" else [i for i in customer.instants if i > t]

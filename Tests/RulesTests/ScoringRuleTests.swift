@@ -106,7 +106,7 @@ import Testing
                 "'mean' needs a number, an amount or a duration other than a score, as in mean(orders(365d))")
         }
         let percent = "'percentile' needs a number from 0 to 100, as in percentile(spend(365d), 80)"
-        for rest in ["§)", ", §101)", ", §-1)", ", §recency)"] {
+        for rest in ["§)", ", §101)", ", §-1)", ", §recency)", ", §0.0000001)", ", §05)"] {
             expectProblem("percentile(recency\(rest) > 1", percent)
         }
         expectProblem("mean(§orders(401d)) > 1", "orders are kept for 400 days: use a window of at most 400d")

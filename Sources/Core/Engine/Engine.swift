@@ -73,7 +73,7 @@ package final class Engine {
     var dayScratch = DaySet()
     /// A copy of the ruleset's scorer, if it has one.
     var scorer: UnsafeMutablePointer<Scorer>?
-    /// True while a customer is decided for the first time with a fit.
+    /// True while a customer is decided for the first time with a fit, or a grace period ends that this started.
     var isApplyingFirstFit = false
 
     var snapshot: SnapshotCursor?
@@ -97,6 +97,7 @@ package final class Engine {
         var clock: Int64
         var oldRules: Ruleset
         var oldNames: RuleNames
+        var bringsFirstFit: Bool
     }
 
     /// Creates an empty engine. `rules` and `limits` come from a rules version. `hashKey`, `emitFrom` and `rebuiltUpTo`
@@ -209,6 +210,7 @@ package final class Engine {
         let savedBlock = store.open(row)
         defer { store.close(row, savedBlock) }
         decide(ordinal, row, at: due, cause: .deadline, mute: mute(ofDeadline: due), event: nil)
+        isApplyingFirstFit = false
         precondition(row.pointee.due > due, "a deadline must advance when it fires")
     }
 

@@ -149,6 +149,13 @@ package final class Ruleset: Sendable {
         statistics.map(\.name).filter { fit.statistics[$0] == nil }
     }
 
+    /// Returns true if `new` has a model, or a statistic of these rules, for which `old` had too little data.
+    package func gainsValue(from old: Fit?, to new: Fit) -> Bool {
+        guard let old else { return true }
+        return old.model == nil && new.model != nil
+            || statistics.contains { old.statistics[$0.name] == .some(nil) && new.statistics[$0.name] != .some(nil) }
+    }
+
     /// Names that cannot name a ladder. The list never grows, because that would break existing configurations. A
     /// ladder with the name of any other feature hides that feature from the rules after it.
     package static let reservedNames: Set<String> = [

@@ -17,6 +17,10 @@ package struct Moves: Sendable, Equatable {
     package var counts: [Move: Int] = [:]
     /// The number of warnings that a first fit would raise without an event.
     package var silentWarnings = 0
+    /// The number of customers for whom a warning would be raised or resolved with an event.
+    package var warned = 0
+    /// The number of customers without an order.
+    package var visitors = 0
 
     package init() {}
 
@@ -29,6 +33,8 @@ package struct Moves: Sendable, Equatable {
             moved += part.moved
             counts.merge(part.counts, uniquingKeysWith: +)
             silentWarnings += part.silentWarnings
+            warned += part.warned
+            visitors += part.visitors
         }
     }
 
@@ -38,6 +44,8 @@ package struct Moves: Sendable, Equatable {
         for ordinal in 0..<customers {
             let change = reader.change(of: ordinal)
             silentWarnings += change.silentWarnings
+            if change.warnings > 0 { warned += 1 }
+            if !change.hasOrder { visitors += 1 }
             var hasMoved = false
             for (index, rungs) in change.rungs.enumerated() where rungs.before != rungs.after {
                 let from = rungs.before < 0 ? reader.rung(of: ordinal, on: index) : rules.texts[Int(rungs.before)]
@@ -63,6 +71,9 @@ package struct Moves: Sendable, Equatable {
             .map { ($0.key, $0.value, Double($0.value) / Double(customers)) }
     }
 
-    /// The largest share of customers that would move on any one ladder, from 0 to 1.
-    package var largestShare: Double { ladders.map(\.share).max() ?? 0 }
+    /// The largest share of the customers with an order that would move on any one ladder or get a warning event, from 0
+    /// to 1. Visitors are left out, because no fit affects them and they can outnumber buyers many times.
+    package var largestShare: Double {
+        min(1, Double(max(warned, ladders.map(\.moved).max() ?? 0)) / Double(max(1, customers - visitors)))
+    }
 }

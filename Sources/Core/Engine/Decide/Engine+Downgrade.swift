@@ -53,6 +53,7 @@ extension Engine {
             if pending == nil {
                 var flags: Entry.Flags = decision.cause == .version ? .causedByVersion : []
                 if decision.mute == .backfill { flags.insert(.muted) }
+                if isApplyingFirstFit { flags.insert(.causedByFirstFit) }
                 append(Entry(.downgrade, key: code.key, time: endsAt, value: 0, flags: flags), row)
                 if decision.mute == .none {
                     let prevention = code.rule(preventingMoveFrom: current, to: placement.rung)
@@ -76,6 +77,8 @@ extension Engine {
         var original = decision
         if pending.flags.contains(.causedByVersion) { original.cause = .version }
         if pending.flags.contains(.muted) { original.mute = .backfill }
+        // Only a timer ends a grace period, and `fireDeadline` resets this afterwards.
+        if pending.flags.contains(.causedByFirstFit) && decision.cause != .event { isApplyingFirstFit = true }
         return original
     }
 

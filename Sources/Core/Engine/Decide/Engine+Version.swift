@@ -43,7 +43,8 @@ extension Engine {
         resetDayCache()
         headcount.resetRungs()
         guard let clock, table.count > 0 else { return }
-        sweep = Sweep(cursor: 0, clock: clock, oldRules: old.0, oldNames: old.1)
+        sweep = Sweep(
+            cursor: 0, clock: clock, oldRules: old.0, oldNames: old.1, bringsFirstFit: new.hasFirstFit(after: old.0))
     }
 
     /// The time until which the longest window may lack orders, or nil if it is complete. A limit on the state can roll
@@ -90,7 +91,7 @@ extension Engine {
         let mute = mute(ofDeadline: sweep.clock)
         resolveRemovedWarnings(ordinal, row, sweep, mute)
         dropObsoleteDowngrades(row)
-        isApplyingFirstFit = rules.hasFirstFit(after: sweep.oldRules)
+        isApplyingFirstFit = sweep.bringsFirstFit
         defer { isApplyingFirstFit = false }
         decide(ordinal, row, at: sweep.clock, cause: .version, mute: mute, event: nil)
     }

@@ -16,8 +16,11 @@ extension Engine {
             if holds { return next }
             entry.pointee.flags.remove(.open)
             if entry.pointee.flags.contains(.muted) {
-                // The raise was never emitted, so it starts no cooldown. It still counts as the raise of this silence.
-                if !warning.readsFit { remove(entry - store.first(of: row), row) }
+                // The raise was never emitted, so it starts no cooldown. It still counts as the raise of this silence,
+                // unless more history or the first fit shows that it was premature.
+                if !warning.readsFit || decision.mute == .backfill || isApplyingFirstFit {
+                    remove(entry - store.first(of: row), row)
+                }
                 cooldownEnd = .min
             } else if decision.mute == .none {
                 emitWarning(index, .warningResolved, decision, raisedAt: entry.pointee.time)
@@ -69,8 +72,8 @@ extension Entry {
 }
 
 extension Ruleset {
-    /// Returns true if these rules are the first to have a fit, or the first to have a churn model.
+    /// Returns true if these rules are the first to have a fit, a churn model, or a value for one of their statistics.
     func hasFirstFit(after previous: Ruleset) -> Bool {
-        fit != nil && previous.fit == nil || fit?.model != nil && previous.fit?.model == nil
+        fit.map { gainsValue(from: previous.fit, to: $0) } ?? false
     }
 }

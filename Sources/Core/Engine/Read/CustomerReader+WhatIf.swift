@@ -12,6 +12,7 @@ extension CustomerReader {
         package var rungs: [(before: Int32, after: Int32)]
         /// The number of warnings that would be raised or resolved.
         package var warnings: Int
+        package var hasOrder = false
         /// The number of warnings that a first fit would raise without an event.
         package var silentWarnings = 0
     }
@@ -46,6 +47,7 @@ extension CustomerReader {
             features.rungStringIDs[index] = after
             change.rungs.append((before, after))
         }
+        change.hasOrder = features.ordersTotal > 0
         var raises = [Entry?](repeating: nil, count: rules.warnings.count)
         var openRemovedWarnings = 0
         engine.store.forEach(of: engine.table.row(ordinal)) { entry in

@@ -217,7 +217,9 @@ extension Engine {
                 guard let oldRules else {
                     throw DamagedState(reason: "the previous rules version is needed but not known")
                 }
-                sweep = Sweep(cursor: sweepCursor, clock: sweepClock, oldRules: oldRules, oldNames: RuleNames(oldRules))
+                sweep = Sweep(
+                    cursor: sweepCursor, clock: sweepClock, oldRules: oldRules, oldNames: RuleNames(oldRules),
+                    bringsFirstFit: rules.hasFirstFit(after: oldRules))
             }
         } catch let error as DamagedState { throw error } catch {
             throw DamagedState(reason: "the header of the state is cut off")

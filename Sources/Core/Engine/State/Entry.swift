@@ -59,6 +59,8 @@ struct Entry: BitwiseCopyable {
         static let muted = Flags(rawValue: 2 << firstWarningFlag)
         /// Set on a downgrade that a new rules version started.
         static let causedByVersion = Flags(rawValue: 1 << firstWarningFlag)
+        /// Set on a downgrade that the first fit started. The warnings that follow from it are raised without events.
+        static let causedByFirstFit = Flags(rawValue: 4 << firstWarningFlag)
     }
 
     // The bit positions in `timeAndFlags`.
@@ -104,7 +106,7 @@ struct Entry: BitwiseCopyable {
             case .orderState: [.latest, .hasReturned]
             case .click, .paid: []
             case .warning: Entry.warningFlags
-            case .downgrade: [.causedByVersion, .muted]
+            case .downgrade: [.causedByVersion, .muted, .causedByFirstFit]
             }
         return (kind == .order ? flags.intersection(Entry.orderFlags) : flags).isSubset(of: allowed)
     }

@@ -156,8 +156,9 @@ struct OrderSummary {
         let latestDay = header.pointee.sums.count == 0 ? .min : Int64(header.pointee.sums.lastDay)
         guard header.pointee.sums.add(order, net: net) else { return }
         let (day, today) = (order.day, Int64(header.pointee.day))
-        // Whether an earlier day is new is not known without a scan.
-        if let days = purchaseDays, day != latestDay { purchaseDays = day > latestDay ? days + 1 : nil }
+        // Whether an earlier day is new is not known without a scan. Nor is it for the next day, because clocks may
+        // have been set back across midnight.
+        if let days = purchaseDays, day != latestDay { purchaseDays = day > latestDay + 1 ? days + 1 : nil }
         for window in lengths.indices where day > today - Int64(lengths[window]) {
             windows[window].orders += 1
             windows[window].spend += net

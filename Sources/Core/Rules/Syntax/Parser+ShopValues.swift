@@ -57,7 +57,8 @@ extension Parser {
         let expression = lexer.text(start..<previousTokenEnd).filter { !$0.isWhitespace }
         var percent: String?
         if name == "percentile" {
-            guard try consume(","), case .number(let digits) = token.kind, let value = Double(digits), value <= 100
+            guard try consume(","), case .number(let digits) = token.kind, let exact = try? Decimal(digits),
+                Fit.statisticScales.contains(abs(exact.scale)), let value = Double(digits), value <= 100
             else {
                 throw RuleProblem(
                     offset: token.offset, message: "'percentile' needs a number from 0 to 100, as in \(usage)")

@@ -66,7 +66,15 @@ package struct ShopHistory: Sendable {
         self.events = events.filter { buyers.contains($0.customer) }.sorted { $0.knownAt < $1.knownAt }
         (self.version, sampledShare, statePopulation) = (version, share, population)
         plainRules = version.ruleset(with: nil).withoutRules(fit: nil)
-        lastDay = lastOrderAt.map { min(version.zone.day(of: $0), version.zone.day(of: now) - 1) }
+        let end = ShopHistory.endBeforeStrayOrders(self.events.filter(\.isOrder).map(\.occurredAt)) ?? lastOrderAt
+        lastDay = end.map { min(version.zone.day(of: $0), version.zone.day(of: now) - 1) }
+    }
+
+    /// A mistyped year must not move the end of the data. Returns the time of the last order before a year without any,
+    /// if at most one order in a hundred follows. Returns nil if there is no such gap.
+    private static func endBeforeStrayOrders(_ times: [Int64]) -> Int64? {
+        let last = times.sorted().suffix(times.count / 100 + 1)
+        return zip(last, last.dropFirst()).first { $1 - $0 > 365 * CivilTime.millisecondsPerDay }?.0
     }
 
     private static func rebuild(_ reader: CustomerReader, _ sample: Sample) -> (events: [StoredEvent], losses: Losses) {

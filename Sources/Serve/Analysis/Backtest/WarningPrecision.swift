@@ -1,4 +1,4 @@
-// Measures how often each warning was right: no order followed within the horizon after the day of its raise.
+// Measures how often each warning was right: no order followed its raise, up to the end of the horizon.
 import Codec
 import Engine
 import Model
@@ -40,22 +40,26 @@ package struct WarningPrecision: Sendable, Equatable {
 
         let playback = Playback(history, rules: rules, until: start)
         let reader = playback.reader()
-        var raises: [(warning: Int, ordinal: Int, day: Int64)] = []
+        var raises: [(warning: Int, ordinal: Int, at: Int64)] = []
         playback.onEffect = { effect in
             // A customer who has never ordered cannot churn.
             guard effect.kind == .warningRaised, effect.recency != nil,
                 let warning = rules.warnings.firstIndex(where: { $0.source.name.utf8.elementsEqual(effect.name) }),
                 let ordinal = reader.ordinal(of: effect.customer)
             else { return }
-            raises.append((warning, ordinal, rules.zone.day(of: effect.decidedAt)))
+            raises.append((warning, ordinal, effect.decidedAt))
         }
         playback.advance(to: days.upperBound)
         playback.onEffect = nil
         playback.advance(to: days.upperBound + split.horizon)
         for raise in raises {
             warnings[raise.warning].raised += 1
-            let outcome = Playback.outcome(of: raise.ordinal, reader, after: raise.day, days: split.horizon)
-            if outcome.orders == 0 { warnings[raise.warning].right += 1 }
+            // A timer raises a warning at midnight, so an order later on that day already proves it wrong.
+            let end = rules.zone.end(of: rules.zone.day(of: raise.at) + split.horizon)
+            let hasReturned = reader.orders(of: raise.ordinal).contains {
+                !$0.isRefunded && $0.at > raise.at && $0.at <= end
+            }
+            if !hasReturned { warnings[raise.warning].right += 1 }
         }
     }
 

@@ -132,7 +132,7 @@ struct FitPublishing {
             printOut(
                 report.text
                     + "\nThis refit is held back, because it would move more than \(configuration.settings.fit.maxMoved) % "
-                    + "of the customers on a ladder (fit.max_moved).\nTo put it into force, run 'rfmd fit --restore \(report.fit.id)'.\n"
+                    + "of the buyers, on a ladder or in their warnings (fit.max_moved).\nTo put it into force, run 'rfmd fit --restore \(report.fit.id)'.\n"
             )
         }
     }
