@@ -76,13 +76,13 @@ extension BrokerTests {
 
             let withLongerWindow = try fixture.startDaemon {
                 $0.extraYAML =
-                    RulesChanges.rulesWithGoldTier + "\nwarnings:\n  - { name: rare, when: \"orders(200d) < 2\" }"
+                    RulesChanges.rulesWithGoldTier + "\nwarnings:\n  - { name: rare, when: \"orders(500d) < 2\" }"
                 $0.inputYAML = bothInputs
             }
             #expect(try withLongerWindow.waitForExit() == 78)
             #expect(!withLongerWindow.log.contains("code=ready"))
             #expect(
-                withLongerWindow.log.contains("rare") && withLongerWindow.log.contains("90 days of history"),
+                withLongerWindow.log.contains("rare") && withLongerWindow.log.contains("400 days of history"),
                 "\(withLongerWindow.log)")
 
             let withOtherCurrency = try fixture.startDaemon {
