@@ -54,8 +54,9 @@ enum Backlog {
         _ partition: TopicPartition, _ offsets: Range<Int64>, _ reader: PartitionReader
     ) throws(TransportFailure) -> Bool {
         var isFound = false
+        let noProgress: () throws(TransportFailure) -> Void = {}
         do throws(TransportFailure) {
-            try reader.read(partition, from: offsets.lowerBound, end: offsets.upperBound, progress: {}) {
+            try reader.read(partition, from: offsets.lowerBound, end: offsets.upperBound, progress: noProgress) {
                 (_: RawRecord) throws(TransportFailure) in
                 isFound = true
                 throw .abort("one record is enough")
