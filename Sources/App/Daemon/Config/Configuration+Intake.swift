@@ -14,14 +14,14 @@ extension Configuration {
     }
 
     /// Groups the sources into shops. Orders and refunds may arrive in separate topics, so the sources of one shop
-    /// share the index of which customer placed which order.
+    /// share the index of which customer placed which order. That customer is the order's owner.
     static func connectShops(_ sources: [SourceMapping], _ settings: Settings, _ problems: Problems) -> [SourceMapping]
     {
         let shopsTrackingOwners = Set(sources.filter(\.tracksOwners).map(\.shop))
         let shopsFindingCustomersByOrder = Set(sources.filter(\.findsCustomersByOrder).map(\.shop))
         var unnamedShops: Set<String> = []
-        // Several inputs may share a format that uses the index only to keep an order's first customer. Each of them
-        // becomes a separate shop, because their order ids may overlap.
+        // Several inputs may share a format that uses the index only so that an order stays with the customer it
+        // was first seen with. Each of them becomes a separate shop, because their order ids may overlap.
         var standaloneTopics: Set<String> = []
         for (index, input) in settings.inputs.enumerated() {
             guard let intake = input.intake, (intake.inlineMapping.shop ?? intake.format?.shop) == nil,

@@ -26,8 +26,8 @@ struct ProducerSizeLimits {
     }
 
     /// Returns the indexes of the messages that are too large by themselves. If the broker might accept all of them
-    /// under other limits, it raises `messageBytes` or lowers `batchBytes` and returns none, and the caller resends
-    /// everything.
+    /// under other limits, this method raises `messageBytes` or lowers `batchBytes` and returns none, and the caller
+    /// resends everything.
     mutating func adjust(after rejected: [RejectedMessage]) -> [Int] {
         let largest = rejected.filter(\.wasRejectedLocally).map { $0.bytes + ProducerSizeLimits.margin }.max() ?? 0
         if largest > messageBytes && largest <= ClientOptions.maxMessageBytes {

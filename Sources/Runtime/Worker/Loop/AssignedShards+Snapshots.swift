@@ -3,7 +3,7 @@
 extension AssignedShards {
     var isWritingSnapshots: Bool { shards.contains { $0.snapshot != nil } }
 
-    /// Starts a snapshot. The shard must have just been sealed, with nothing applied since.
+    /// Starts a snapshot. The shard's batch must have just been closed for its commit, with nothing applied since.
     func beginSnapshot(_ active: ActiveShard) {
         active.scheduleNextSnapshot()
         do throws(SnapshotFailure) {
