@@ -33,6 +33,28 @@ import Testing
         warnings: [{ name: away, when: 'visits == "other"' }]
         """
 
+    @Test func importedOrdersCountFromTheDayTheyWerePlaced() throws {
+        let rows = orders.enumerated().map { index, order in
+            "e\(index),\(order.customer),\(CivilTime.text(order.time)),\(order.cents / 100).\(order.cents / 10 % 10)\(order.cents % 10)\n"
+        }
+        let export = try runs.folder.write("order_id,customer_id,created_at,total\n" + rows.joined(), to: "orders.csv")
+        let imported = try runs.write(
+            runs.rfmd(["import", export, "--zone", "UTC", "--currency", "USD", "-o", "-"]).outputText)
+        let results = try [events, imported].map { try runs.result("backtest", $0, "-c", adaptive, "--horizon", "60d") }
+        #expect(results[0] == results[1] && results[1].riskAUC != nil)
+        let fits = try [events, imported].map {
+            try runs.rfmd(["fit", $0, "-c", adaptive, "--until", "2024-08-31", "-o", "-"]).outputText
+        }
+        #expect(fits[0] == fits[1] && fits[1].contains("history_days: 243"))
+    }
+
+    @Test func aCutLongBeforeTheOrdersAndAStateGivenAsEventsAreExplained() throws {
+        let early = try runs.rfmd(["backtest", events, "-c", adaptive, "--cut", "1998-01-01"], status: 1)
+        #expect(early.errorText.contains("the cut 1998-01-01 is long before the first order"))
+        let state = try runs.rfmd(["backtest", runs.state(events, adaptive), "-c", adaptive], status: 1)
+        #expect(state.errorText.contains("is a state file, not events"))
+    }
+
     @Test func laterEventsChangeNoPrediction() throws {
         let rules = try runs.configuration(Self.clickRules)
         let early = orders.filter { $0.day <= SampleOrder.start + 243 }

@@ -14,7 +14,7 @@ package final class RecordDecoder {
     let writablePaid: UnsafeMutablePointer<Paid>
     /// The state of the order, if `event` is an order update.
     package let orderState: UnsafePointer<OrderState>
-    private let writableOrderState: UnsafeMutablePointer<OrderState>
+    let writableOrderState: UnsafeMutablePointer<OrderState>
     let money: MoneyRules
     private let plan: OpaquePointer
     private let parser: OpaquePointer

@@ -124,6 +124,9 @@ package final class RecordApplier {
         case .rejected(let rejection): return .rejected(rejection)
         case .event:
             let event = decoder.event
+            if collector != nil || cutoff.map({ isUpdated(decoder, after: $0) }) == true {
+                decoder.rewindImportedOrder()
+            }
             if let cutoff, event.pointee.occurredAt > cutoff || isUpdated(decoder, after: cutoff) { return .skipped }
             if isKeyed, context.key?.isSame(as: event.pointee.customer) != true {
                 return .rejected(Rejection(.keyMismatch, field: Field.customerID.name))

@@ -20,6 +20,13 @@ package struct TimeSplit: Sendable, Equatable {
     package init(_ history: ShopHistory, cut given: Int64?, horizon: Int64?) throws(Refusal) {
         guard let lastDay = history.lastDay else { throw Refusal(message: "there is no order to learn from") }
         let all = history.population(on: lastDay)
+        // Events long after the cut are not kept, so the day of the first order is not known here.
+        if let given, all.customerCount == 0, given < lastDay {
+            throw Refusal(
+                message:
+                    "the cut \(CivilTime.text(day: given)) is long before the first order: choose a later one, or omit --cut. The orders end on \(CivilTime.text(day: lastDay))"
+            )
+        }
         (firstDay, self.lastDay) = (all.firstDay, lastDay)
         var latest: Int64 { lastDay - (horizon ?? TimeSplit.derivedHorizon(history, all)) }
         let cut = given ?? latest

@@ -22,7 +22,7 @@ extension CustomerDetails {
         }
         if let gap = metrics.typicalGap {
             lines.append(
-                "usually \(JSONWriter.decimal(Int128(gap * 10 / CivilTime.millisecondsPerDay), digits: 1)) days between orders; expected spend in 90 days: \(money(metrics.valueAtRisk ?? 0))"
+                "usually \(JSONWriter.decimal(Int128(gap * 10 / CivilTime.millisecondsPerDay), digits: 1)) days between orders; spend in 90 days at that pace: \(money(metrics.valueAtRisk ?? 0))"
             )
         }
         lines += scoreLines() + caveats.sentences

@@ -118,6 +118,10 @@ final class LineReader {
     /// line.
     private func checkFormat(_ first: UnsafeRawBufferPointer) throws(CommandFailure) {
         if allowsArrays, first.first == UInt8(ascii: "["), first.last == UInt8(ascii: "]") { return }
+        if first.starts(with: "RFMDSNAP".utf8) {
+            throw CommandFailure(
+                message: "'\(path)' is a state file, not events. Commands that read a state take it as --state FILE")
+        }
         guard let other = WrongFileFormat(first) else { return }
         let converter = path == "-" ? other.converter : other.converter.replacing("FILE", with: ShellText.word(path))
         throw CommandFailure(
