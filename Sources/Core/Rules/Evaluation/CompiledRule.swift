@@ -121,7 +121,7 @@ package struct RuleCode: BitwiseCopyable, @unchecked Sendable {
     }
 
     /// Returns the sign of the left side minus the right side of an exact comparison, or nil if a side is absent.
-    func order(_ node: UnsafePointer<Node>, _ features: Features) -> Int? {
+    private func order(_ node: UnsafePointer<Node>, _ features: Features) -> Int? {
         if node.pointee.wideLimbs > 0 { return wideOrder(node, features) }
         let left = exact(Int(node.pointee.left), features)
         let right = exact(Int(node.pointee.right), features)

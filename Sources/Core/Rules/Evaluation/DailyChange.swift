@@ -6,32 +6,45 @@ extension RuleCode {
     /// threshold. One evaluation shows that it will not cross until then, and the search is put off.
     private static let recentDays: Int64 = 14
 
-    /// Returns a lower bound for the time at which a comparison of a `.daily` feature changes its result.
+    /// Evaluates a comparison of a `.daily` feature, and returns a lower bound for the time at which its result changes.
     ///
     /// Such a feature moves in one direction only as recency grows, and so does the difference between the two sides.
     /// Bisection therefore finds the first day on which the sign of that difference changes.
-    func dailyCrossing(_ comparison: UnsafePointer<Node>, _ features: Features, _ constants: RuleConstants) -> Int64 {
-        guard features.ordersTotal > 0, let orderNow = order(comparison, features) else { return .max }
+    @inline(never)
+    func dailyOutlook(_ comparison: UnsafePointer<Node>, _ features: Features, _ constants: RuleConstants) -> (
+        holds: Bool, until: Int64
+    ) {
+        // The feature is on the left, so the right side is the same on every day.
+        let right = comparison.pointee.wideLimbs > 0 ? nil : exact(Int(comparison.pointee.right), features)
+        func order(_ features: Features) -> Int? {
+            guard let right else { return wideOrder(comparison, features) }
+            let left = exact(Int(comparison.pointee.left), features)
+            return left.isAbsent || right.isAbsent ? nil : Exact.compare(left, right)
+        }
+        guard features.ordersTotal > 0, let orderNow = order(features) else { return (false, .max) }
         var later = features
         func hasChanged(recency: Int64) -> Bool {
             later.day = features.lastOrderDay + recency
-            return order(comparison, later) != orderNow
+            return order(later) != orderNow
         }
-        func time(ofRecency recency: Int64?) -> Int64 {
-            RuleCode.start(ofDay: recency.map { features.lastOrderDay + $0 }, features, constants)
+        func outlook(untilRecency recency: Int64?) -> (holds: Bool, until: Int64) {
+            let until = RuleCode.start(ofDay: recency.map { features.lastOrderDay + $0 }, features, constants)
+            return (comparison.pointee.comparison.holds(orderNow), until)
         }
         var (before, after) = (features.recency, ChurnModel.maxRecency)
         if before < RuleCode.recentDays {
-            guard hasChanged(recency: RuleCode.recentDays) else { return time(ofRecency: RuleCode.recentDays + 1) }
+            guard hasChanged(recency: RuleCode.recentDays) else {
+                return outlook(untilRecency: RuleCode.recentDays + 1)
+            }
             after = RuleCode.recentDays
         } else if before >= after || !hasChanged(recency: after) {
-            return time(ofRecency: nil)
+            return outlook(untilRecency: nil)
         }
         while after - before > 1 {
             let middle = (before + after) / 2
             if hasChanged(recency: middle) { after = middle } else { before = middle }
         }
-        return time(ofRecency: after)
+        return outlook(untilRecency: after)
     }
 
     /// Returns the time at which a later day begins, or Int64.max for nil. If the date is about to move backwards, that

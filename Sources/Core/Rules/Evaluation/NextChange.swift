@@ -108,7 +108,13 @@ extension RuleCode {
         _ node: UnsafePointer<Node>, _ features: Features, _ constants: RuleConstants
     ) -> Outlook {
         var until = node.pointee.windows == 0 ? Int64.max : nextWindowChange(node.pointee.windows, features, constants)
-        if node.pointee.timeVaryingNode >= 0 { until = min(until, crossing(node, features, constants)) }
+        if node.pointee.timeVaryingNode >= 0 {
+            if pointer(Int(node.pointee.timeVaryingNode)).pointee.changesDaily {
+                let daily = dailyOutlook(node, features, constants)
+                return Outlook(holds: daily.holds, until: min(until, daily.until), dependsOnClicks: false)
+            }
+            until = min(until, crossing(node, features, constants))
+        }
         let holds = comparisonHolds(node, features, constants)
         return Outlook(
             holds: holds, until: until, dependsOnClicks: canClickChangeResult(node, holds, features, constants))
@@ -163,9 +169,6 @@ extension RuleCode {
         _ comparison: UnsafePointer<Node>, _ features: Features, _ constants: RuleConstants
     ) -> Int64 {
         if comparison.pointee.kind == .compareInexact { return decayCrossing(comparison, features, constants) }
-        if pointer(Int(comparison.pointee.timeVaryingNode)).pointee.changesDaily {
-            return dailyCrossing(comparison, features, constants)
-        }
         if comparison.pointee.wideLimbs > 0 { return wideCrossing(comparison, features, constants) }
         // Solve the comparison for its time-varying feature by undoing each operation, from the outermost inwards.
         // WideEvaluation.swift does the same with wide numbers, and `canSolveInInt128` in Checker.swift counts the bits

@@ -44,15 +44,16 @@ package enum Exponential {
             m /= 2
             exponent += 1
         }
-        // ln m = 2 artanh((m-1)/(m+1)), |s| <= 0.1716, so s^27/27 is below 1e-21.
+        // ln m = 2 artanh((m-1)/(m+1)), |s| <= 0.1716, so s^25/25 is below 1e-20. The terms are added in pairs (Estrin's
+        // scheme), so that the processor can work on several at once.
         let s = (m - 1) / (m + 1)
         let square = s * s
-        var sum = 0.0
-        var k = 25.0
-        while k >= 1 {
-            sum = sum * square + 1 / k
-            k -= 2
+        let (fourth, eighth) = (square * square, (square * square) * (square * square))
+        func fourTerms(from k: Double) -> Double {
+            let (low, high) = (1 / k + square * (1 / (k + 2)), 1 / (k + 4) + square * (1 / (k + 6)))
+            return low + fourth * high
         }
+        let sum = fourTerms(from: 1) + eighth * (fourTerms(from: 9) + eighth * fourTerms(from: 17))
         return exponent + 2 * s * sum / ln2
     }
 }

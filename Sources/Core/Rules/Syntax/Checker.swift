@@ -114,6 +114,9 @@ extension Parser {
 
     mutating func invert(_ operand: Int32, offset: Int) throws(RuleProblem) -> Int32 {
         try expect(.boolean, operand, of: "'!'")
+        if nodes[Int(operand)].isSettledByFit {
+            return settledByFit(nodes[Int(operand)].kind == .never, offset: offset)
+        }
         var node = Node(.not, .boolean, offset: offset)
         node.left = operand
         return append(node)
@@ -124,6 +127,11 @@ extension Parser {
     {
         try expect(.boolean, left, of: "'\(symbol)'")
         try expect(.boolean, right, of: "'\(symbol)'")
+        for (side, other) in [(left, right), (right, left)] where nodes[Int(side)].isSettledByFit {
+            let isDecisive = (nodes[Int(side)].kind == .always) == (kind == .or)
+            // The node is copied, because the root of a rule must be its last node.
+            return append(nodes[Int(isDecisive ? side : other)])
+        }
         var node = Node(kind, .boolean, offset: offset)
         (node.left, node.right) = (left, right)
         return append(node)

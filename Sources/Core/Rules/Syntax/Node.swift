@@ -110,6 +110,8 @@ package struct Node: Sendable {
     var cost: UInt8 = 0
     /// True for a number literal, which the checker may convert to money.
     var isLiteral = false
+    /// True for `always` or `never` if the fit settles the condition. Its neighbours then need not be evaluated.
+    var isSettledByFit = false
     var numeratorBits = 0
     var denominatorBits = 0
     /// The memory needed for values that may overflow Int128, in 64-bit limbs (WideInteger.swift). It is 0 if all

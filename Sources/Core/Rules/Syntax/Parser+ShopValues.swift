@@ -10,7 +10,7 @@ extension Parser {
         switch name {
         case "fitted":
             reads.model = true
-            return append(Node(scope.fit?.model == nil ? .never : .always, .boolean, offset: offset))
+            return settledByFit(scope.fit?.model != nil, offset: offset)
         case "horizon":
             reads.model = true
             return constant(scope.fit?.model.map { Exact($0.horizon) } ?? .absent, .number, offset: offset)
@@ -29,6 +29,12 @@ extension Parser {
             return constant(value ?? .absent, statistic.type, offset: offset)
         default: return nil
         }
+    }
+
+    mutating func settledByFit(_ holds: Bool, offset: Int) -> Int32 {
+        var node = Node(holds ? .always : .never, .boolean, offset: offset)
+        node.isSettledByFit = true
+        return append(node)
     }
 
     private mutating func parseStatistic(_ name: String, offset: Int) throws(RuleProblem) -> Statistic {
