@@ -95,7 +95,10 @@ package struct ChurnModel: BitwiseCopyable, Sendable, Equatable {
         var k = 1.0
         while atLeast * stays > 1e-13 && k <= ChurnModel.maxTerms {
             sum += atLeast * stays
-            exactly *= (shape(history) + k - 1) / k * success
+            let factor = (shape(history) + k - 1) / k * success
+            exactly *= factor
+            // Once the terms have died away, all that is left of `atLeast` is rounding error, which never shrinks.
+            if factor < 1 && exactly < 1e-18 { break }
             atLeast -= exactly
             stays *= (b + repeats + k) / (a + b + repeats + k)
             k += 1
