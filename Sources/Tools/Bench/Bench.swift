@@ -5,6 +5,7 @@ package struct Bench {
     package enum Part: String, CaseIterable, Sendable {
         case engine, decode, workers, snapshot, restore, deadlines, questions, fit
         case endToEnd = "end-to-end"
+        /// `asked` is the latency benchmark while a cockpit (rfmd's web UI and query API) is being queried.
         case latency, asked
 
         /// Whether the benchmark needs a Kafka broker.
@@ -18,7 +19,8 @@ package struct Bench {
     private let adaptive: Version
 
     /// If `bootstrap` is nil, benchmarks that need a broker start one from `KAFKA_HOME`. `rate` is the input rate of
-    /// the latency benchmarks, in events per second. `adaptive` has the rules of that preset, on native events.
+    /// the latency benchmarks, in events per second. `adaptive` holds the rules of the `adaptive` preset, for input in
+    /// rfmd's own event format.
     package init(customers: Int, events: Int, bootstrap: String?, rate: Int, adaptive: Version) {
         self.adaptive = adaptive
         self.bootstrap = bootstrap
@@ -53,7 +55,8 @@ package struct Bench {
         case .deadlines: return try DeadlineBench(customers: customers).measure()
         case .questions: return try QueryBench(customers: customers, events: events).measure()
         case .fit:
-            // With more than a year of orders, the fitter has as many past cuts to learn from as in an established shop.
+            // A fit estimates the parameters of the rules from the order history as of several past dates. With more
+            // than a year of history, it has as many of those dates as in an established shop.
             return try QueryBench(customers: customers, events: events, orderDays: 330).measureFit(of: adaptive)
         case .endToEnd:
             return try EndToEndBench(customers: customers, events: events, try BenchBroker(bootstrap: bootstrap))

@@ -1,5 +1,5 @@
-// Generates benchmark records as 200 bytes of native JSON. Each record depends only on its number, so it can be read
-// again.
+// Generates benchmark records of 200 bytes in rfmd's own JSON format. Each record depends only on its number, so it can
+// be generated again at any time.
 import Model
 
 /// A workload in two phases. First, every customer places their orders, spread over the first days. Then comes one day
@@ -12,6 +12,7 @@ struct Workload: Sendable {
     var orderDays: Int64 = 60
     /// The day on which the mixed events begin, counted from the start of the workload.
     var mixedDay: Int64 = 60
+    /// The number of events in the second phase, which mixes clicks and purchases.
     let mixed: Int
 
     init(customers: Int, mixed: Int) {
@@ -19,7 +20,7 @@ struct Workload: Sendable {
         self.mixed = mixed
     }
 
-    /// 2026-01-01.
+    /// The start of the workload, 2026-01-01, in ms since 1970.
     static let start: Int64 = 1_767_225_600_000
     static let recordBytes = 200
     static let idBytes = 16

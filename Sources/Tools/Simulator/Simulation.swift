@@ -1,4 +1,6 @@
-// Runs one seed: a phase with fault injection, a phase without, a graceful shutdown, and the audit.
+// Runs the deterministic simulation of rfmd for one random seed: a phase with fault injection, a phase without, a
+// graceful shutdown, and a check of the invariants. Some runs include a cockpit, the query process that replicates the
+// daemon's state by replaying its journal of committed batches.
 import CFiber
 import Codec
 import Model

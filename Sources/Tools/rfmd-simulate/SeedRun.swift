@@ -1,5 +1,5 @@
-// Runs many seeds on all cores. The seeds are split into parts, and each part runs in a child process, so that a seed
-// that traps only ends its own part.
+// Runs the simulation for many random seeds on all cores. The seeds are split into parts, and each part runs in a child
+// process, so that a seed that traps only ends its own part.
 import Glibc
 import Simulator
 import Synchronization

@@ -1,4 +1,5 @@
-// Parses the arguments of rfmd-simulate, and runs the mode that they select.
+// Parses the arguments of rfmd-simulate, the deterministic fault simulator, and runs the mode that they select. Each
+// random seed determines one run. A mutation is a deliberate bug that the simulator must detect.
 import Glibc
 import Simulator
 

@@ -1,4 +1,5 @@
-// The entry point of `make simulate`, which runs seeds and reports those that violate an invariant.
+// The entry point of `make simulate`, which simulates rfmd under faults for many random seeds and reports the seeds
+// that violate an invariant.
 import Glibc
 import Simulator
 

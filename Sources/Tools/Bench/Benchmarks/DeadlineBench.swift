@@ -1,14 +1,16 @@
-// Measures a burst of timers that are all due at the same time, while input keeps arriving.
+// Measures a burst of timers that are all due at the same time, while input keeps arriving. A customer's timer
+// (deadline) fires when the passing of time alone can move them to another segment.
 import Model
 import Worker
 
-/// Every customer orders once on the first day. At midnight 30 days later they all move to another rung, while clicks
-/// and purchases keep arriving.
+/// Runs a workload in which every customer orders once on the first day. At midnight 30 days later they all move to
+/// another segment, while clicks and purchases keep arriving.
 struct DeadlineBench {
     private let cluster: MemoryCluster
     private let stalls = StallTracker()
 
-    /// More events than the worker can apply while it works through the burst.
+    /// The number of clicks and purchases after the first orders. It is more than the worker can apply during the
+    /// burst.
     private static let mixedEventCount = 2_000_000_000
 
     init(customers: Int) {
@@ -26,7 +28,8 @@ struct DeadlineBench {
         run.start()
         let customers = cluster.workload.mixedFrom
         let loading = try seconds(run, "the customers to load") { run.committedOffset >= customers }
-        // Each customer has one timer, which changes their rung on both ladders.
+        // Each customer has one timer. It emits two events, because it changes both their tier and their lifecycle
+        // stage.
         let before = run.worker.status.totals.events
         let due = before + 2 * UInt64(customers)
         _ = stalls.takeLongest()

@@ -1,4 +1,4 @@
-// Measures how fast one core decodes native records into events.
+// Measures how fast one core decodes records in rfmd's own JSON format into events.
 import CMemory
 import Codec
 import Model

@@ -25,7 +25,8 @@ struct EndToEndBench {
             + measure("end_to_end_lz4", compression: "lz4", fit: nil)
     }
 
-    /// With a fit, it also measures the preset `adaptive`.
+    /// Measures the default preset, `four-tier`. If `fit` is given, it also measures the `adaptive` preset, whose rules
+    /// need those fitted parameters.
     private func measure(_ name: String, compression: String, fit: WorkloadFit?) throws(BenchFailure)
         -> [BenchMeasurement]
     {

@@ -1,4 +1,5 @@
-// Measures how fast one core applies decoded events, and how much memory a customer needs.
+// Measures how fast one core applies decoded events to the engine, which holds the customers' state and evaluates the
+// rules. It also measures the memory per customer.
 import CMemory
 import Codec
 import Engine
@@ -6,8 +7,8 @@ import Glibc
 import Model
 import Rules
 
-/// Runs the default rules in UTC on a workload of initial orders followed by a timed day of mixed events. Decoded
-/// events are prepared in memory, tens of thousands at a time, and preparing them is not timed.
+/// Runs the default rules in UTC on a workload of initial orders followed by a timed day of clicks and purchases.
+/// Decoded events are prepared in memory, tens of thousands at a time, and preparing them is not timed.
 struct EngineBench {
     private let workload: Workload
     private let engine: Engine
@@ -15,7 +16,7 @@ struct EngineBench {
     private var eventsInSlice = 0
     private var effects = 0
 
-    /// Matches the slice size of a worker under load.
+    /// The number of events that a worker under load applies in one step, which is called a slice.
     private static let eventsPerSlice = 10_000
     private static let eventsPerBatch = 1 << 16
 
@@ -53,8 +54,8 @@ struct EngineBench {
         ]
     }
 
-    /// Returns an engine that has applied the whole workload and then gone `silentDays` days without input. Customer
-    /// ids are numbered from `first`.
+    /// Returns an engine that has applied the whole workload and then gone `idleDays` days without input. Customer ids
+    /// are numbered from `first`.
     static func filled(_ workload: Workload, from first: Int, silentDays: Int64) -> Engine {
         var bench = EngineBench(workload)
         bench.batch.firstCustomer = first
@@ -105,7 +106,8 @@ struct EngineBench {
         while next < numbers.upperBound {
             let end = min(next + EngineBench.eventsPerBatch, numbers.upperBound)
             batch.fill(next..<end, of: workload)
-            // The daemon does this on a background executor (see `MemoryToucher`).
+            // Touch the pages that the engine will need next. The daemon does this on a background executor (see
+            // `MemoryToucher`).
             while next >= workload.mixedFrom, let ahead = engine.takePrefaultRequest() { ahead.touch() }
             let (startTime, cpuStart) = (Machine.seconds(), Machine.cpuSeconds)
             applyBatch()

@@ -11,10 +11,10 @@ struct LatencyBench {
     private let broker: BenchBroker
     /// Records per second.
     private let rate: Int
-    /// The number of warm-up records, which are sent before the `timed` records.
+    /// The number of records that are sent before the timed ones.
     private let warmUp: Int
     private let timed: Int
-    /// Whether a cockpit follows the daemon and is queried once per second.
+    /// Whether a cockpit (rfmd's web UI and query API) runs next to the daemon and is queried once per second.
     private let queriesCockpit: Bool
 
     private static let warmUpSeconds = 3

@@ -1,4 +1,4 @@
-// Measures how long the cockpit takes to answer a query over all customers.
+// Measures how long the cockpit (rfmd's web UI and query API) takes to run a query over all customers.
 import Cockpit
 import Codec
 import Engine
@@ -7,8 +7,8 @@ import HTTPServer
 import Model
 import Rules
 
-/// Uses one shard per processor, as the cockpit does. The shards hold the customers of the engine benchmark after two
-/// months without a sale, so nearly every customer is overdue and on the follow-up list.
+/// Splits the customers into one shard per processor, as the cockpit does. The shards hold the customers of the engine
+/// benchmark after two months without a sale, so nearly every customer is overdue and on the follow-up list.
 struct QueryBench {
     private let shards = FollowedShards()
     private let cockpit: Cockpit
@@ -71,7 +71,8 @@ struct QueryBench {
         ]
     }
 
-    /// Measures a fit for the ladders and warnings of `preset`, including its preview of who would move.
+    /// Measures the time to fit the parameters of `preset` to the order history, including the preview of the customers
+    /// who would change segment.
     func measureFit(of preset: Version) throws(BenchFailure) -> [BenchMeasurement] {
         var rules = WorkerRun.version
         (rules.ladders, rules.warnings) = (preset.ladders, preset.warnings)

@@ -6,15 +6,15 @@ import SnapshotStore
 import Synchronization
 import Worker
 
-/// A worker loads its customers and then keeps applying mixed events while it writes snapshots. A new worker then
-/// restores from the last snapshot.
+/// Runs a worker that loads its customers and then keeps applying clicks and purchases while it writes snapshots of its
+/// state. A new worker then restores from the last snapshot.
 struct SnapshotBench {
     private let customers: Int
     private let cluster: MemoryCluster
     private let scratch: ScratchStorage
     private let stalls = StallTracker()
 
-    /// Enough mixed events that the input never runs out.
+    /// The number of clicks and purchases after the initial orders. It is large enough that the input never runs out.
     private static let mixedEventCount = 2_000_000_000
     private static let baselineSeconds = 3.0
 
@@ -229,8 +229,8 @@ final class StallTracker: Sendable {
     private let cpu = Atomic<Int64>(0)
 
     /// Reading the CPU time costs a system call, so it is sampled only every `sampleInterval` records and after a gap
-    /// longer than `stallThreshold` ns. The CPU time of a stall can therefore include that of up to `sampleInterval`
-    /// records.
+    /// longer than `stallThresholdNanoseconds`. The CPU time of a stall can therefore include that of up to
+    /// `sampleInterval` records.
     private static let sampleInterval: Int64 = 64
     private static let stallThreshold: Int64 = 1_000_000
 

@@ -1,5 +1,5 @@
-// Measures complete workers without a broker, from records to sealed batches: first one worker, then two on separate
-// cores.
+// Measures the throughput of workers (the threads that consume and process input) without a broker, from input records
+// to output that is ready to commit. It runs one worker first, and then two on separate cores.
 import Model
 import Worker
 
@@ -28,8 +28,8 @@ struct WorkersBench {
         ]
     }
 
-    /// Returns the mixed events per second of all workers together, and the CPU time per event in ns, including the
-    /// committers.
+    /// Returns the events per second of all workers together, and the CPU time per event in ns, including the threads
+    /// that commit transactions.
     ///
     /// Each worker has its own customers. Before timing starts, the timed records are generated and the workers apply
     /// the same number of untimed events, so that their memory is already allocated.

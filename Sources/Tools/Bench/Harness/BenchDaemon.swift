@@ -10,13 +10,13 @@ final class BenchDaemon {
     private let process: ChildProcess
     private let log: String
     let configuration: String
-    /// The socket on which a cockpit with this configuration listens.
+    /// The Unix socket on which a cockpit (rfmd's web UI and query API) with this configuration listens.
     let socket: String
     private let offsets: GroupOffsets
 
     /// Starts a daemon with one worker that processes `topic` exactly once. `name` is its consumer group and the prefix
-    /// of its output topics, and defaults to the topic's name. With a fit it uses the preset `adaptive`, and
-    /// otherwise `four-tier`.
+    /// of its output topics, and defaults to the topic's name. If `fit` supplies fitted rule parameters, the daemon
+    /// uses the `adaptive` preset. Otherwise it uses `four-tier`.
     init(_ topic: String, as name: String? = nil, fit: WorkloadFit? = nil, _ broker: BenchBroker) throws(BenchFailure) {
         let name = name ?? topic
         configuration = "\(broker.folder.path)/\(name).yaml"

@@ -1,4 +1,5 @@
-// Runs a cockpit next to the daemon and queries all customers once per second, to simulate users of its page.
+// Runs a cockpit (rfmd's web UI and query API) next to the daemon and queries all customers once per second, to
+// simulate its users during a benchmark.
 import Glibc
 import HTTPClient
 import Synchronization

@@ -1,5 +1,5 @@
-// In-memory implementations of a worker's ports, with no broker. Records are generated on demand or before timing
-// starts. Only the parts of a transaction that recovery needs are stored.
+// In-memory replacements for a worker's Kafka clients, so that a benchmark needs no broker. Records are generated on
+// demand or before timing starts. Only the parts of a transaction that recovery needs are stored.
 import Glibc
 import Model
 import Synchronization
@@ -53,7 +53,8 @@ final class MemoryCluster: Sendable {
         var isTracked: Bool
     }
 
-    /// Returns the records of `run` that recovery reads, which are those for the journal and versions topics.
+    /// Returns the records of `run` that recovery reads: those for the journal topic, which describes each committed
+    /// batch, and those for the topic of rules versions.
     static func retainedRecords(_ run: MessageRun) -> [RetainedRecord] {
         run.messages.compactMap { message in
             let topic = run.topics[message.topic]
@@ -65,7 +66,7 @@ final class MemoryCluster: Sendable {
         }
     }
 
-    /// Stores the records and the input offsets, and returns the offsets of the tracked records.
+    /// Stores the records and the input offsets. Returns the offsets of the records that have `isTracked` set.
     func commit(_ records: [RetainedRecord], _ inputs: InputOffsets) -> [Int64] {
         committed.withLock { committed in
             var offsets: [Int64] = []

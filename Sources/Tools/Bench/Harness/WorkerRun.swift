@@ -1,4 +1,5 @@
-// A real worker on an in-memory cluster, which a benchmark starts, monitors and stops.
+// Starts, monitors and stops a real worker (a thread that consumes and processes input) on an in-memory cluster, for
+// use in benchmarks.
 import Codec
 import Engine
 import Model
@@ -38,7 +39,8 @@ final class WorkerRun {
     /// The time limit for one `wait`, in seconds.
     private static let timeoutSeconds = 900.0
 
-    /// A housekeeper that deletes nothing, because a benchmark's whole folder is removed at the end.
+    /// Replaces the clean-up of old snapshots and deletes nothing, because a benchmark's whole folder is removed at the
+    /// end.
     private final class NoOpHousekeeper: Housekeeper {
         func cleanUp(
             group: String, shard: Int32, genesis: Digest, keep: Int, journal: TopicPartition, offsets: [UInt64: Int64]

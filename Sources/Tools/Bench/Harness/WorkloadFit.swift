@@ -1,4 +1,5 @@
-// Makes a fit from a benchmark's own workload, and publishes it for a daemon that is yet to start.
+// Computes a fit from a benchmark's workload, and publishes it before the daemon starts. A fit is the set of statistics
+// and model parameters that adaptive rules need, estimated from the order history.
 import Analysis
 import Codec
 import Engine
@@ -32,7 +33,7 @@ struct WorkloadFit {
         record = FitRecord(fit, publishedAt: fit.asOf)
     }
 
-    /// Creates the versions topic of a consumer group, with the fit as its only record.
+    /// Creates the topic in which a consumer group stores its rules versions, with the fit as its only record.
     func publish(to topic: String, group: String, _ broker: BenchBroker) throws(BenchFailure) {
         let client = ClientOptions(bootstrap: broker.bootstrap, group: group, instance: "bench")
         let value = ByteBuffer()

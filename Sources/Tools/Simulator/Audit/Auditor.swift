@@ -1,6 +1,8 @@
-// Checks the invariants after a run. The auditor computes the expected output independently, by replaying the committed
-// journal from the brokers' logs through the engine alone. It compares the result with everything that a
-// `read_committed` consumer sees.
+// Checks the invariants after a simulated run. The auditor computes the expected output independently, by replaying the
+// committed journal through the engine alone, and compares it with everything that a `read_committed` consumer sees.
+//
+// A shard is the customer state of one partition. Its journal lists the input offsets of each committed batch, and
+// starts with a record called the genesis. The intake is an optional stage that maps and repartitions source topics.
 import Codec
 import Engine
 import Model
@@ -8,7 +10,7 @@ import Rules
 import SnapshotStore
 import Worker
 
-/// The output that the journal replay says a run must have produced.
+/// The output that a run must have produced, according to the journal replay.
 struct Expected {
     struct Message: Equatable {
         var key: [UInt8]?
@@ -34,8 +36,8 @@ struct Expected {
     var clockAdvances: [ClockAdvance] = []
     var events: [TopicPartition: [Message]] = [:]
     var deadLetters: [Int32: [DeadLetter]] = [:]
-    /// The state digest after each batch that has a snapshot or was seen by a follower, keyed by the batch's chain
-    /// digest.
+    /// The state digest after each batch that has a snapshot or was queried on a follower (a read-only replica). The
+    /// key is the batch's chain digest, a hash of the journal up to that batch.
     var states: [Digest: Digest] = [:]
     var offsets: [TopicPartition: Int64] = [:]
 }
@@ -46,11 +48,11 @@ struct Auditor {
     private let world: World
     /// True if the run consumed all input and then shut down gracefully.
     private let isComplete: Bool
-    /// The input topics of the rules version that was in force at the end of the run.
+    /// The input topics of the rules version that was active at the end of the run.
     private let inputs: [String]
     /// The true time at which the last idle period ended, in ms.
     private let idleEndedAt: Int64
-    /// The shard states that the cockpit observed on its followers.
+    /// The shard states that the simulated cockpit (the query process) observed on its read-only replicas.
     private let observations: [SimulatedCockpit.ShardObservation]
 
     init(
@@ -85,7 +87,8 @@ struct Auditor {
                 }
                 try fitAudit.check(record, writtenAt: entry.timestamp, versions)
                 if record.batch == 0 {
-                    // A shard that has no journal, committed offsets or snapshots cannot know that it ran before.
+                    // A second genesis is allowed if the journal was recreated: without a journal, committed offsets or
+                    // snapshots, a worker cannot detect that the shard ran before.
                     if shardAudit != nil && world.statistics.rebuilds == 0 && !wasJournalRecreated(index) {
                         throw Violation("shard \(index) has a second genesis")
                     }

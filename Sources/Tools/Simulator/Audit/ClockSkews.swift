@@ -1,4 +1,5 @@
-// Injects clock jumps, and tracks how far ahead of true time a clock that a worker may rightly trust can be.
+// Injects clock jumps into simulated processes. A worker accepts a jump once it has lasted long enough, so this also
+// tracks the largest forward skew that a correct worker may have accepted.
 
 final class ClockSkews {
     private let world: World
@@ -13,7 +14,7 @@ final class ClockSkews {
         periods[victim.name, default: [:]][victim.skew]?.until = now
         victim.skew += jump
         let skew = victim.skew
-        // A worker trusts a jump that lasts for `agreement` ms. If the clock returns to an earlier skew in less than
+        // A worker accepts a jump that lasts for `agreement` ms. If the clock returns to an earlier skew in less than
         // that, the worker may not have read it in between, so both periods count as one jump.
         var since = now
         if let previous = periods[victim.name]?[skew], now - previous.until < agreement { since = previous.since }

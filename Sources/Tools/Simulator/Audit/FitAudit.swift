@@ -1,4 +1,5 @@
-// Checks that a shard uses the published fits in their order, across all of its owners and geneses.
+// Checks that a shard (the customer state of one partition) uses fits in the order of their publication, even across
+// reassignments and rebuilds. A fit is a set of rule parameters that was estimated from the order history.
 import Codec
 import Engine
 import Model
@@ -6,12 +7,13 @@ import Rules
 
 struct FitAudit {
     private let published: [(fit: Fit, at: Int64)]
-    /// The earliest publication that the shard's latest fit can stem from, or nil if it has had none.
+    /// The index in `published` of the earliest entry that can be the shard's latest fit, or nil if it has had none.
     private var position: Int?
 
     init(_ published: [(fit: Fit, at: Int64)]) { self.published = published }
 
-    /// Checks the rules versions that a journal record puts into effect. `writtenAt` is its true time in ms.
+    /// Checks the rules versions that a committed batch activates. `writtenAt` is the true time of its journal record,
+    /// in ms.
     mutating func check(_ record: JournalRecord, writtenAt: Int64, _ versions: [Digest: Version]) throws(Violation) {
         let location = "shard \(record.shard), batch \(record.batch)"
         let digests = record.batch == 0 ? [record.version] : record.slices.filter(\.installsVersion).map(\.version)
@@ -30,7 +32,7 @@ struct FitAudit {
         }
     }
 
-    /// Checks that a shard that has caught up decides with the newest fit.
+    /// Checks that a shard that has caught up uses the newest fit.
     func checkFinal(_ shard: ShardAudit) throws(Violation) {
         let (rules, newest) = (shard.engine.rules, published.last?.fit)
         guard rules.needsFit, rules.fit != newest else { return }

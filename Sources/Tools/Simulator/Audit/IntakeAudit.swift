@@ -1,4 +1,5 @@
-// Checks the intake's events, dead letters and `read-until` watermarks against the contents of its source topics.
+// Checks the output of the intake, the stage that maps source records to events and repartitions them by customer. Its
+// events, dead letters and `read-until` watermarks are compared with the contents of the source topics.
 import Codec
 import Model
 import Worker
@@ -133,7 +134,7 @@ struct IntakeAudit {
         return seen
     }
 
-    /// Compares an event with its source record. Simulated sources use the same field names as native events.
+    /// Compares an event with its source record. Simulated sources use the same field names as rfmd's own event format.
     private func compare(_ event: LogEntry, with source: AuditedRecord, _ location: String) throws(Violation) {
         let texts = [event.value, source.entry.value].map {
             String(decoding: $0 ?? .init(start: nil, count: 0), as: UTF8.self)

@@ -1,4 +1,6 @@
-// Replays one shard's state, from a genesis onwards, using only the journal and the brokers' logs.
+// Recomputes the state and the output of one shard (the customers of one partition) after a simulated run, using only
+// the brokers' logs. The shard's journal starts with a genesis record, followed by one record per committed batch. A
+// batch consists of slices, each of which lists the offset ranges that were applied in one step.
 import Codec
 import Engine
 import Model
@@ -177,8 +179,8 @@ struct ShardAudit {
         }
     }
 
-    /// Checks a follower's claim that its state was current at a time after its clock. No further record may have
-    /// arrived by then.
+    /// Checks a query on a read-only replica that was evaluated for a time after the shard's clock. That is correct
+    /// only if no further record had arrived by then.
     func check(_ observation: SimulatedCockpit.ShardObservation, _ expected: inout Expected) throws(Violation) {
         guard let asOf = observation.asOf, asOf > engine.clock ?? .max else { return }
         let location = "shard \(last.shard), the follower at batch \(last.batch)"
@@ -203,7 +205,8 @@ struct ShardAudit {
         return applier.apply(entry.value, context)
     }
 
-    /// Converts the engine's effects into the events that must have been produced.
+    /// Converts the engine's effects (its encoded segment changes and warnings) into the events that must have been
+    /// produced.
     private func collectEvents(_ record: JournalRecord, _ position: inout Int, _ expected: inout Expected)
         throws(Violation)
     {

@@ -1,4 +1,5 @@
-// Wrappers that inject a mutation into the simulated Kafka clients. Mutation.swift lists the mutations.
+// Wrappers that inject a deliberate bug (a mutation) into the simulated Kafka clients, to prove that the simulator's
+// checks detect it. Mutation.swift lists the mutations.
 import Codec
 import Model
 import Worker
@@ -75,7 +76,8 @@ final class MutantSink: TransactionSink, @unchecked Sendable {
     private var lastOffsets: [TopicPartition: Int64] = [:]
     /// The messages of the open transaction. They are buffered because most mutations need to see all of them.
     private var buffered = BufferedTransaction()
-    /// The intake's offset records that were held back from the previous transaction.
+    /// The records with source offsets that were held back from the previous transaction of the intake (the stage that
+    /// maps and repartitions source topics).
     private var heldOffsetRecords: [(key: [UInt8], value: [UInt8])] = []
 
     init(_ real: SimulatedSink, _ mutation: Mutation, _ world: World) {
@@ -297,7 +299,8 @@ final class MutantReader: LogReader, @unchecked Sendable {
     func close() { real.close() }
 }
 
-/// A faulty housekeeper that trims the journal up to the newest batch that it knows.
+/// A faulty clean-up that trims the journal (the topic that describes each committed batch) up to the newest known
+/// batch.
 final class MutantHousekeeper: Housekeeper, @unchecked Sendable {
     private let real: SimulatedHousekeeper
     private let world: World
@@ -315,8 +318,7 @@ final class MutantHousekeeper: Housekeeper, @unchecked Sendable {
     }
 }
 
-/// A faulty housekeeper that trims the journal up to the newest batch that it knows, after another member has taken
-/// over the shard.
+/// A faulty clean-up that trims the journal up to the newest known batch after another member has taken over the shard.
 final class StaleHousekeeper: Housekeeper, @unchecked Sendable {
     private let real: SimulatedHousekeeper
     private let world: World

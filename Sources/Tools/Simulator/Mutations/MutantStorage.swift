@@ -1,4 +1,5 @@
-// A wrapper that injects a mutation into the snapshot storage. Mutation.swift lists the mutations.
+// A wrapper that injects a deliberate bug (a mutation) into the snapshot storage, to prove that the simulator's checks
+// detect it. Mutation.swift lists the mutations.
 import Codec
 import Model
 import Worker
@@ -24,7 +25,7 @@ final class MutantStorage: SnapshotStorage, @unchecked Sendable {
     func list(group: String, shard: Int32) -> (usable: [SnapshotIdentity], damaged: [SnapshotFailure]) {
         let (usable, damaged) = real.list(group: group, shard: shard)
         if mutation == .firedAgain { return (usable, damaged) }
-        // Pass each snapshot off as that of the committed batch with the same number, regardless of the file's header.
+        // Report each snapshot as that of the committed batch with the same number, regardless of the file's header.
         let log = world.cluster.log(TopicPartition(topic: World.outputs.journal, partition: shard))
         var committed: [UInt64: (Digest, [UInt8])] = [:]
         for (_, entry) in log.committed(from: log.start) {

@@ -1,5 +1,8 @@
-// Mutations are deliberate bugs that prove that the auditor can detect them. Each one wraps a single port, between the
-// real code and the simulation.
+// Lists the mutations: deliberate bugs that prove that the simulator's checks can detect such bugs. Each one wraps a
+// single interface, such as the producer or the snapshot storage, between the real code and the simulation.
+//
+// A shard is the customer state of one partition, and its journal is the log of its committed batches. A follower is a
+// read-only replica of shards. The intake is the stage that maps and repartitions source topics.
 import SnapshotStore
 import Worker
 
@@ -43,7 +46,7 @@ public enum Mutation: String, CaseIterable, Sendable {
     case recordLost
     /// Committed offsets are read without waiting for them to become stable.
     case unstablePositions
-    /// A worker that has lost a shard trims the shard's journal, based on its own stale knowledge.
+    /// A worker that has lost a shard trims the shard's journal, based on stale offsets.
     case trimmedByLoser
     /// Records of open or aborted transactions are consumed.
     case uncommittedRead
@@ -73,9 +76,9 @@ public enum Mutation: String, CaseIterable, Sendable {
     case uncommittedFollowed
     /// A query advances the follower's clock.
     case answerMovesClock
-    /// Recovery overlooks the newest record of a fit.
+    /// Recovery skips the newest fit (a published set of estimated rule parameters).
     case newestFitOverlooked
-    /// The watcher never sees a new fit.
+    /// A running process never detects a newly published fit.
     case fitsNotWatched
 
     /// True if runs with this mutation have fits. Runs with any other mutation have none.

@@ -1,4 +1,4 @@
-// Injects the faults of a run, repairs them later, and restarts dead processes.
+// Injects the faults of a simulated run, repairs them later, and restarts dead processes.
 import Worker
 
 /// Acts as both the fault injector and the process supervisor. No fault is injected after `heal`.
@@ -348,8 +348,8 @@ final class FaultInjector {
         }
     }
 
-    /// Deletes consumed records from the inputs and sources, as retention does. If `includingUnread` is true, it may
-    /// also delete a few unread records.
+    /// Deletes consumed records from the workers' inputs and the intake's source topics, as retention does. If
+    /// `includingUnread` is true, it may also delete a few unread records.
     private func applyRetention(includingUnread: Bool) {
         let cluster = world.cluster
         for partition in cluster.logs.keys.sorted(by: { $0.description < $1.description })

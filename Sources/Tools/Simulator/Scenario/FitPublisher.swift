@@ -1,4 +1,5 @@
-// Publishes fits at random moments of a run, as `rfmd fit` does, and remembers those that must come into force.
+// Publishes fits at random moments of a simulated run, as `rfmd fit` does, and records the ones that workers must
+// adopt. A fit is a set of rule parameters that was estimated from the order history.
 import Codec
 import Model
 import Rules
@@ -7,16 +8,16 @@ import Worker
 final class FitPublisher {
     private unowned let world: World
     private let random: SeededRandom
-    /// The statistics of all rule sets.
+    /// The statistics, such as percentiles, that any of the rule sets reads from a fit.
     private let statistics: [Statistic]
     private var fitCount: Int64 = 0
     private var isStopped = false
-    /// The fits that must come into force, in order, with the true time of their publication in ms. A restored fit
-    /// appears again.
+    /// The fits that workers must adopt, in order, with the true time of their publication in ms. A fit that is
+    /// published again appears again.
     private(set) var published: [(fit: Fit, at: Int64)] = []
 
-    /// Returns true for the third of all seeds whose rules need fits. The stream number is chosen to exclude the
-    /// regression seeds that found a bug without fits (Tests/SimulatorTests/SeedTests.swift).
+    /// Returns true for one seed in three, whose rules then need fits. The random stream number is chosen to exclude
+    /// the regression seeds that found a bug without fits (Tests/SimulatorTests/SeedTests.swift).
     static func isEnabled(_ seed: UInt64) -> Bool { SeededRandom(seed, 301).one(in: 3) }
 
     init(_ world: World) {
@@ -24,7 +25,8 @@ final class FitPublisher {
         random = SeededRandom(world.options.seed, 50)
         statistics = world.versions.flatMap { (try? $0.ruleset().statistics) ?? [] }
         guard world.options.hasFits else { return }
-        // Some groups have a fit before their genesis, as they do after a recount.
+        // In some runs a fit exists before the first worker starts, as it does after `rfmd recount` has deleted the
+        // state.
         schedule(after: random.one(in: 4) ? 0 : random.int64(0...world.options.chaosMilliseconds / 2))
     }
 

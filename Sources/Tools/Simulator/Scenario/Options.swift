@@ -1,10 +1,12 @@
-// The scenario that a seed determines before a run starts: configuration, batch bounds, timings and enabled faults.
+// The scenario that a seed determines before a simulated run starts: configuration, batch size limits, timings and
+// enabled faults. Some runs have an intake, the stage that maps source topics to events and repartitions them.
 import Model
 import Worker
 
 /// A kind of fault. Each seed enables a random subset, so that runs differ in kind and not only in detail.
 enum Fault: CaseIterable {
-    /// A process gets SIGKILL, between two steps or during a port call. It is restarted after a delay.
+    /// A process gets SIGKILL, between two scheduler steps or during a Kafka or disk call. It is restarted after a
+    /// delay.
     case kill, killAtPoint
     /// Every process dies, and the disk may lose any data that was not synced.
     case powerLoss
@@ -16,6 +18,7 @@ enum Fault: CaseIterable {
     case lostAnswers, doubtfulCommits
     /// A producer hangs before it commits, either for ever or until its worker has stopped waiting.
     case silentClient
+    /// The brokers write transaction markers up to 2 s late.
     case slowMarkers
     /// The broker completes aborts without writing their markers, which can happen with a single replica
     /// (docs/development/decisions/0010).
@@ -26,11 +29,13 @@ enum Fault: CaseIterable {
     case diskFull, diskBroken, diskUnreadable, slowDisk, bitRot
     /// A snapshot file is copied to a name that does not match its contents.
     case misnamedFile
-    /// Inputs lose consumed records; they also lose unread records; the group's committed offsets expire.
+    /// In this order: retention deletes consumed input records, it also deletes unread ones, and the group's committed
+    /// offsets expire.
     case retention, unreadLost, expiredPositions
-    /// The journal or an input is deleted and recreated.
+    /// The journal (the topic that describes each committed batch) or an input is deleted and recreated.
     case journalRenewed, inputRenewed
     case clockJump
+    /// The operator deploys the next rule set.
     case newVersion
     /// All snapshots are deleted.
     case wipe
@@ -61,6 +66,7 @@ struct Options {
     /// True if Kafka timestamps are set by the producer (CreateTime) instead of by the broker.
     var hasCreateTime: Bool
     var emitFrom: Int64?
+    /// The interval between two snapshots, in ms.
     var snapshotEvery: Int64
     var snapshotsKept: Int
     var bounds = BatchBounds()
@@ -68,11 +74,12 @@ struct Options {
     var slowness: Int64
     /// The maximum one-way latency of a request or a response, in ms.
     var latency: Int64
+    /// The time for which a clock jump must last before a worker accepts it, in ms.
     var agreement: Int64
     var sessionMilliseconds: Int64
     var transactionMilliseconds: Int64
     var messageBytes: Int
-    /// The numbers of the rule sets, in the order in which they come into force.
+    /// The numbers of the rule sets, in the order in which they are deployed.
     var rules: [Int]
     /// The state limits of each rule set.
     var limits: [StateLimits]
@@ -81,13 +88,15 @@ struct Options {
     var faults: [Fault]
     /// The mean interval between two faults, in ms.
     var faultMilliseconds: Int64
+    /// The length of the phase in which faults are injected.
     var chaosMilliseconds: Int64
     /// True if the operator restarts with `--rebuild` after a process has refused to start.
     var rebuilds: Bool
     /// True if rule set 0 reads one input fewer than the others, so that a new rules version can add or remove an
     /// input.
     var variesInputs: Bool
-    /// True if the rules have a grace period and a margin and need a fit, and fits are published.
+    /// True if the rules delay downgrades with a grace period and a margin, and need fits (parameters estimated from
+    /// the order history). Fits are then published during the run.
     var hasFits = false
 
     /// Returns the input topics of the rule set with the given number.
@@ -188,7 +197,7 @@ struct SourceOptions {
         hasRegistry = options.faults.contains(.registryAway)
     }
 
-    /// Returns true for the third of all seeds that have an intake. The stream number is chosen to exclude the
-    /// regression seeds that found a bug without an intake (Tests/SimulatorTests/SeedTests.swift).
+    /// Returns true for one seed in three, whose run then has an intake. The random stream number is chosen to exclude
+    /// the regression seeds that found a bug without an intake (Tests/SimulatorTests/SeedTests.swift).
     static func isEnabled(_ seed: UInt64) -> Bool { SeededRandom(seed, 39).one(in: 3) }
 }

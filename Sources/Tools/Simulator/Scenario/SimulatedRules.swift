@@ -1,5 +1,6 @@
-// The rule sets that runs use. Periods are in days for the event clock, and in seconds for the wall clock, so that
-// inactivity triggers decisions within a run.
+// The rule sets of simulated runs. Each has warnings and ladders. A ladder is a segmentation, and its rungs are the
+// segments. Periods are in days for the event clock and in seconds for the wall clock, so that inactivity triggers
+// events within a run.
 import Codec
 import Engine
 import Model
@@ -26,8 +27,9 @@ enum SimulatedRules {
             money: money, mappings: mappings)
     }
 
-    /// Gives rule sets 0 and 1 a grace period, a margin, and rules that read different parts of a fit. Rule set 2 has
-    /// none of them, so that new rules can also start and end the need for a fit.
+    /// Gives rule sets 0 and 1 a grace period and a margin for downgrades, and rules that read different parts of a fit
+    /// (parameters estimated from the order history). Rule set 2 has none of them, so that a change of rules can also
+    /// start and end the need for a fit.
     private static func addFittedRules(
         _ number: Int, _ options: Options, _ ladders: inout [LadderSource], _ warnings: inout [WarningSource]
     ) {

@@ -1,5 +1,6 @@
-// Generates the input of a run: purchases, refunds, clicks, order updates, duplicates, late and unusable records, and
-// idle periods.
+// Generates the input of a simulated run: purchases, refunds, clicks, order updates, duplicates, late and unusable
+// records, and idle periods. If the run has an intake (the stage that maps and repartitions records), part of the input
+// goes to the intake's source topics.
 import Model
 import Worker
 

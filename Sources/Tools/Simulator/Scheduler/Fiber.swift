@@ -1,10 +1,11 @@
-// The simulation runs each thread of the real program as a fiber, which yields only inside calls to its ports.
+// The simulation runs each thread of the real program as a fiber, which yields only inside calls to the simulated Kafka
+// clients, disk, clock and executors.
 import CFiber
 
 /// A cooperatively scheduled thread. `Scheduler` owns it, and reuses its stack for later fibers.
 final class Fiber {
     let name: String
-    /// The process that this fiber dies with, or nil if the fiber belongs to the simulation itself.
+    /// The process that owns this fiber and ends it on dying, or nil if the fiber belongs to the simulation itself.
     let process: SimulatedProcess?
     private var body: (() -> Void)?
     private let stack: FiberStack

@@ -96,7 +96,8 @@ final class Scheduler {
     /// Makes the fibers of a paused process runnable again.
     func makeRunnable(_ fibers: [Fiber]) { runnable += fibers }
 
-    /// Runs the fibers of a dead process to completion. Every port call fails for them, so they unwind on their own.
+    /// Runs the fibers of a dead process to completion. All their Kafka and disk calls fail, so they unwind on their
+    /// own.
     func unwind(_ process: SimulatedProcess) {
         runnable.removeAll { $0.process === process }
         for fiber in process.fibers where !fiber.hasEnded {

@@ -1,4 +1,4 @@
-// The only source of randomness in a run, so that the seed determines everything.
+// The only source of randomness in a simulated run, so that the seed determines everything.
 import Model
 
 /// A seeded random generator. Each purpose has its own stream, so that an extra draw in one component does not affect

@@ -1,4 +1,4 @@
-// The ordered record of everything that happens in a run. It is always hashed, and is printed on request.
+// The ordered log of everything that happens in a simulated run. It is always hashed, and is printed on request.
 import Model
 
 /// The trace of one run. Two runs are identical if their trace digests are equal.

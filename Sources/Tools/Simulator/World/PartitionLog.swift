@@ -1,4 +1,4 @@
-// A broker's log of one partition: records, transaction markers and the last stable offset.
+// A simulated broker's log of one partition: records, transaction markers and the last stable offset.
 import Model
 import Worker
 
@@ -27,8 +27,8 @@ struct LogEntry {
     var isVisible: Bool { !isMarker && outcome == .committed }
 }
 
-/// The log of one partition. It keeps all records for the auditor: those that retention deleted lie below `start`, and
-/// those from before the topic was recreated are in `previousLogs`.
+/// The log of one partition. It keeps all records for the checks after the run: those that retention deleted lie below
+/// `start`, and those from before the topic was recreated are in `previousLogs`.
 final class PartitionLog {
     let partition: TopicPartition
     private(set) var entries: [LogEntry] = []

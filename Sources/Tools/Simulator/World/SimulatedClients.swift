@@ -1,5 +1,5 @@
-// The simulated ports of a worker other than its consumer: the producer, the log reader, the housekeeper and the
-// executors.
+// The simulated dependencies of a worker other than its consumer: the network, the transactional producer, the log
+// reader, the clean-up of old snapshots, and the background executors.
 import Codec
 import Model
 import SnapshotStore
@@ -317,7 +317,8 @@ final class SimulatedReader: LogReader, @unchecked Sendable {
     func close() {}
 }
 
-/// Prunes snapshots and trims the journal on its own fiber, like the daemon's trimmer.
+/// Deletes old snapshots and trims the journal (the topic that describes each committed batch). Like the daemon, it
+/// does this in the background.
 final class SimulatedHousekeeper: Housekeeper, @unchecked Sendable {
     private let world: World
     private unowned let process: SimulatedProcess
@@ -395,8 +396,8 @@ struct SimulatedExecutorFactory: ExecutorFactory, @unchecked Sendable {
     }
 }
 
-/// Executors for the auditor, which reads snapshots while no simulated time passes. The caller that waits for the work
-/// runs it inline.
+/// Executors for the checks after a run, which read snapshots while no simulated time passes. The caller that waits for
+/// the work runs it inline.
 final class InlineExecutorFactory: ExecutorFactory, @unchecked Sendable {
     private var queue: [@Sendable () -> Void] = []
 

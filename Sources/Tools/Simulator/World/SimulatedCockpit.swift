@@ -1,5 +1,6 @@
-// The simulated cockpit: a process that follows the daemon and is queried continuously. Like the other processes, it is
-// killed, paused and cut off from the brokers.
+// Simulates the cockpit, the process behind rfmd's web UI, and queries it continuously. Its followers keep read-only
+// replicas of the shards (the customer state of each partition) by replaying the daemon's journal of committed batches.
+// Like the other processes, it is killed, paused and cut off from the brokers.
 import Codec
 import Engine
 import Model
@@ -12,7 +13,7 @@ final class SimulatedCockpit: @unchecked Sendable {
     /// The state of a followed shard at the time of a query.
     struct ShardObservation {
         var shard: Int32
-        /// The chain digest of the last batch that the follower had applied.
+        /// The hash of the journal up to the last batch that the follower had applied.
         var chain: Digest
         /// The digest of the shard's state.
         var state: Digest
@@ -27,11 +28,11 @@ final class SimulatedCockpit: @unchecked Sendable {
     private var isHealed = false
     private var hasEnded = false
     private(set) var observations: [ShardObservation] = []
-    /// The rule sets that the page may try out on all customers.
+    /// The rule sets that a what-if query may evaluate on all customers.
     private let rules: [Ruleset]
 
-    /// Returns true for the third of all seeds that have a cockpit. The stream number is chosen to exclude the
-    /// regression seeds that found a bug without a cockpit (Tests/SimulatorTests/SeedTests.swift).
+    /// Returns true for one seed in three, whose run then has a cockpit. The random stream number is chosen to exclude
+    /// the regression seeds that found a bug without a cockpit (Tests/SimulatorTests/SeedTests.swift).
     static func isEnabled(_ seed: UInt64) -> Bool { SeededRandom(seed, 48).one(in: 3) }
 
     init(_ world: World) {
@@ -128,7 +129,8 @@ final class SimulatedCockpit: @unchecked Sendable {
         }
     }
 
-    /// Runs all of the page's queries on a sample of the customers, with either the current rules or another rule set.
+    /// Runs all of the web UI's queries on a sample of the customers, with either the current rules or another rule
+    /// set.
     private func runQueries(_ shard: ShardView) {
         let asOf = shard.asOf ?? 0
         var reader = CustomerReader(shard.engine, Query(against: random.pick([shard.engine.rules] + rules)), at: asOf)

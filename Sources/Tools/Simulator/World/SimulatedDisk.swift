@@ -97,7 +97,8 @@ final class SimulatedDisk: @unchecked Sendable {
         return true
     }
 
-    /// Copies a snapshot to the name of another shard, batch or chain. Returns false if no copy was made.
+    /// Copies a snapshot to a file name with a different shard, batch number or digest. Returns false if no copy was
+    /// made.
     func copyToWrongName() -> Bool {
         let snapshots = listing.filter { $0.hasSuffix(".snapshot") }
         guard !snapshots.isEmpty else { return false }
@@ -204,7 +205,8 @@ final class SimulatedDisk: @unchecked Sendable {
         return calls
     }
 
-    /// Passes a crash point at the start of a system call. Returns false if the process is dead.
+    /// Gives the simulation a chance to kill the process at the start of a system call. Returns false if the process is
+    /// dead.
     private func enter(_ process: SimulatedProcess) -> Bool {
         process.crashPoint("file")
         return !process.isDead

@@ -1,5 +1,5 @@
-// The coordinator of a consumer group: static membership, the eager protocol, range assignment, generations and
-// sessions.
+// The simulated coordinator of a consumer group: static membership, the eager protocol, range assignment, generations
+// and sessions.
 import Worker
 
 /// The consumer group metadata of one generation.

@@ -1,4 +1,6 @@
-// The intake of a simulated process, the schema registry, and the reader of the intake's watermark.
+// Connects the intake (the stage that maps source records to events and repartitions them) to the simulated cluster.
+// This file also simulates the schema registry and the reader of the intake's watermark, which is the time up to which
+// all sources have been read.
 import Codec
 import Intake
 import Model

@@ -27,17 +27,18 @@ final class SimulatedProcess: @unchecked Sendable {
     /// The number of crash points that the process still passes before it is killed.
     var crashPointsLeft: Int?
 
-    /// The offset of the wall clock from true time, in ms. `uptime` is the same for the monotonic clock.
+    /// The offset of the wall clock from true time, in ms. `monotonicClockOffset` is the same for the monotonic clock.
     var skew: Int64
     private let uptime: Int64
     private var unwindMilliseconds: Int64 = 0
 
     private(set) var clock: TrustedClock
     private(set) var workers: [Worker] = []
-    /// The intake. It is nil in runs without sources, and so is `intakeFollower`.
+    /// The stage that maps and repartitions source topics. It is nil in runs without such topics, and so is
+    /// `intakeFollower`, which reads its watermark.
     private(set) var intake: IntakeStage?
     var intakeFollower: SimulatedIntakeFollower?
-    /// The followers of a cockpit process, which has no workers.
+    /// The read-only replicas of the workers' state. Only a cockpit (query) process has them, and it has no workers.
     var followers: [Follower] = []
     private let fits = FitCatalog()
     private var fitWatcher: FitWatcher?
@@ -192,7 +193,7 @@ final class SimulatedProcess: @unchecked Sendable {
         for follower in followers { follower.requestStop() }
     }
 
-    /// Marks a point at which the process may be killed. Every port call is such a point.
+    /// Marks a point at which the process may be killed. Every Kafka or disk call is such a point.
     func crashPoint(_ operation: @autoclosure () -> String) {
         guard let remaining = crashPointsLeft, !isDead else { return }
         if remaining > 0 {

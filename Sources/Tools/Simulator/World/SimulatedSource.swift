@@ -19,7 +19,7 @@ final class SimulatedSource: RecordSource, @unchecked Sendable {
 
     private let world: World
     private let process: SimulatedProcess
-    /// The consumer group, or nil for a follower, which assigns its partitions itself.
+    /// The consumer group, or nil for a follower (a read-only replica), which assigns its partitions itself.
     private let group: SimulatedGroup?
     let instance: String
     let topics: [String]
@@ -40,7 +40,7 @@ final class SimulatedSource: RecordSource, @unchecked Sendable {
     private var isSignalled = false
     private var waitingFiber: Fiber?
     private var isDown = false
-    /// True if a mutation makes this consumer also deliver the records of uncommitted transactions.
+    /// True if a deliberately injected bug makes this consumer also deliver the records of uncommitted transactions.
     private var seesUncommitted: Bool {
         world.mutation == (group == nil ? .uncommittedFollowed : .uncommittedRead)
     }
@@ -262,7 +262,7 @@ final class SimulatedSource: RecordSource, @unchecked Sendable {
         }
         // Skip the markers and aborted records that follow the last record.
         while next < stable && !log.entries[Int(next)].isVisible && !seesUncommitted { next += 1 }
-        // Often the consumer only sees those with the next fetch response.
+        // Often the consumer skips those markers and aborted records only with the next fetch response.
         if records.count > count, let last = records.last, world.random.one(in: 2) { next = last.offset + 1 }
         positions[partition] = next
         guard next == stable, reportedEndOffsets[partition] != next else { return nil }
@@ -288,7 +288,8 @@ final class SimulatedSource: RecordSource, @unchecked Sendable {
         let epoch = assignmentEpoch
         for partition in positions.keys.sorted(by: { $0.description < $1.description }) {
             let requestedAt = process.clock.now()
-            // Read the watermark before requesting the end offset, as the real prober does.
+            // For the topic that the intake stage writes, read the intake's watermark before requesting the end offset,
+            // as the real consumer does.
             let isEvents = partition.topic == World.outputs.events
             let readUntil = isEvents ? process.intakeFollower?.readUntil : nil
             scheduler.after(world.random.delay(20)) { [weak self] in

@@ -1,4 +1,5 @@
-// The state of one run: the brokers, the disk, the processes, and the facts that the auditor needs about them.
+// The state of one simulated run: the brokers, the disk, the processes, and the facts that are needed to check the
+// invariants afterwards. Some runs have an intake, the stage that maps and repartitions the topics called sources.
 import Codec
 import Model
 import Worker
@@ -48,7 +49,7 @@ final class World: @unchecked Sendable {
     /// response is lost on every attempt.
     var lostResponsePercent = 0
     var inDoubtCommitPercent = 0
-    /// The maximum by which a clock that a worker may rightly trust is ahead of true time, in ms.
+    /// The largest forward clock skew that a correct worker may have accepted, in ms.
     var maxTrustedSkew: Int64 = 50
 
     // The results of the run, for the auditor and for the report.
@@ -83,7 +84,8 @@ final class World: @unchecked Sendable {
             for index in 0..<options.shards { inputs.append(TopicPartition(topic: topic, partition: index)) }
         }
         for partition in inputs { watch(partition) }
-        // Followers also wait for records in the journal.
+        // Followers (read-only replicas) also wait for records in the journal, the topic that describes each committed
+        // batch.
         for index in 0..<options.shards { watch(TopicPartition(topic: World.outputs.journal, partition: index)) }
         if options.hasIntake { createSources() }
         scheduleSessionExpiry()
@@ -237,7 +239,8 @@ public struct Statistics: Sendable {
     public var refusals = 0
     public var clockJumps = 0
     public var versions = 0
-    /// The number of fits that had to come into force, and of events about pending downgrades.
+    /// The number of fits (sets of estimated rule parameters) that workers had to adopt. `downgradeEvents` counts the
+    /// events about pending downgrades.
     public var fits = 0
     public var downgradeEvents = 0
     /// How often a process became the intake, had to wait at a source record, and skipped lost source records.
