@@ -1,4 +1,5 @@
-// `rfmd cockpit`: follows the daemon's state and serves customer queries from users and programs.
+// `rfmd cockpit` runs the cockpit: a separate process that keeps a read-only copy of the daemon's customer state, and
+// serves a web page and a query API from it.
 import HTTPServer
 import Options
 import Settings

@@ -1,5 +1,5 @@
-// The cockpit's unauthenticated endpoints: its metrics, and whether all shards are available. They expose no customer
-// data.
+// The unauthenticated endpoints of the cockpit (rfmd's web UI and query server). They report its metrics, and whether
+// every shard (one partition's customer state) is available. They expose no customer data.
 import Cockpit
 import HTTPServer
 import Synchronization

@@ -1,5 +1,5 @@
-// The cockpit's listeners: a local Unix socket and the HTTP address of the page. The cockpit only listens on a
-// non-loopback address while at least one user can sign in.
+// The listeners of the cockpit (rfmd's web UI and query server): a local Unix socket and the HTTP address of the web
+// page. The cockpit only listens on a non-loopback address while at least one user can sign in.
 import Cockpit
 import HTTPServer
 import Settings

@@ -1,4 +1,6 @@
-// The cockpit's Prometheus metrics, as listed in docs/cockpit.md. The names are a public interface that alerts rely on.
+// The Prometheus metrics of the cockpit (rfmd's web UI and query server), as listed in docs/cockpit.md. The names are a
+// public interface that alerts rely on. Most values come from the followers, the threads that keep a read-only copy of
+// the daemon's state.
 import Telemetry
 import Worker
 

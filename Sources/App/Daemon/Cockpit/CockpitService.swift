@@ -1,5 +1,6 @@
-// Wires together the cockpit's followers, history, query handling and listeners. The owner calls `poll` a few times a
-// second.
+// Wires together the cockpit (rfmd's web UI and query server): its listeners, query handling, event history and
+// followers. A follower is a thread that keeps a read-only copy of part of the daemon's state. The caller must call
+// `poll` a few times a second.
 import Cockpit
 import Glibc
 import HTTPServer

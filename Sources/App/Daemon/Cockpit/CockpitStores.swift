@@ -1,4 +1,5 @@
-// Opens the cockpit's stores: the history, the follow-up marks and the users.
+// Opens the files in which the cockpit (rfmd's web UI and query server) keeps its own data: the history of emitted
+// events, the user accounts, and the follow-up marks with which users mark a customer as done.
 import Cockpit
 import Glibc
 import History

@@ -1,4 +1,5 @@
-// Polls the local daemon's metrics and readiness for the cockpit's operations view, and keeps the last hour of samples.
+// Polls the local daemon's /metrics and /readyz for the operations view of the cockpit (rfmd's web UI), and keeps the
+// last hour of samples.
 import Cockpit
 import HTTPClient
 import HTTPServer

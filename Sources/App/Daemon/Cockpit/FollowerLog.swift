@@ -1,4 +1,5 @@
-// Turns the events of the followers into log messages.
+// Logs the events that followers report. A follower is a thread that keeps a read-only copy of some of the daemon's
+// shards (one partition's customer state each) by replaying the batches that the daemon committed.
 import Telemetry
 import Worker
 

@@ -1,4 +1,6 @@
-// Creates the followers of all shards from the Kafka and snapshot settings. They read everything else from the journal.
+// Creates the followers, the threads that keep a read-only copy of the daemon's state for queries. They need only the
+// Kafka and snapshot settings, and read everything else from the journal, the topic in which the daemon records each
+// committed batch.
 import Cockpit
 import Glibc
 import KafkaTransport
@@ -21,7 +23,8 @@ struct FollowerSetup {
         let clock = TrustedClock()
         let storage = try FileSnapshotStorage(
             following: configuration.settings.snapshots.folder.value, diagnosticsFolder: reportFolder)
-        // Always follow the intake's watermark, because a daemon without an intake may get one later.
+        // Always track the watermark of the intake (the mapping and repartition stage), because a daemon without an
+        // intake may get one later.
         let intake = IntakeInput(
             topic: topics.events, progressReader: IntakeProgressReader(client, topic: topics.intake))
         let threads = min(Int32(max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN)))), count)

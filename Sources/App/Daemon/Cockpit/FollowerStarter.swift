@@ -1,4 +1,5 @@
-// Waits until the daemon's journal topic exists, and then starts the followers.
+// Starts the followers, the threads that keep a read-only copy of the daemon's state. It first waits until the daemon
+// has created the journal, the topic of committed batches that they replay.
 import Cockpit
 import KafkaTransport
 import Model

@@ -1,4 +1,5 @@
-// Starts consuming the output topics into the cockpit's history.
+// Starts consuming rfmd's output topics into the history, the database of past events that the cockpit (rfmd's web UI)
+// shows.
 import Cockpit
 import Codec
 import History
@@ -17,7 +18,8 @@ struct HistorySetup {
         func allPartitions(_ topic: String) -> [TopicPartition] {
             (0..<partitions[topic, default: 0]).map { TopicPartition(topic: topic, partition: $0) }
         }
-        // A pending downgrade changes no rung, so it is not part of the history.
+        // The topic of pending downgrades is left out, because a pending downgrade does not change the customer's
+        // segment yet.
         let topics = configuration.version.ladders.map { outputs.topic(ofLadder: $0.name) } + [outputs.warnings]
         let options = HistoryFeed.Options(
             events: topics.flatMap(allPartitions), deadLetters: allPartitions(outputs.deadLetters),

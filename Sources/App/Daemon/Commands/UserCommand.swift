@@ -1,5 +1,5 @@
-// `rfmd cockpit user` manages who can sign in. It goes through the running cockpit, so that a new password takes effect
-// at once.
+// `rfmd cockpit user` manages the user accounts of the cockpit (rfmd's web UI). It sends each change to the running
+// cockpit, so that a new password takes effect at once.
 import Codec
 import Glibc
 import HTTPServer

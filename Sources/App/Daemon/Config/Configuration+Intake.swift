@@ -1,4 +1,6 @@
-// The parts of a configuration that concern the intake and the shards that read its output.
+// The parts of a configuration that concern the intake, the stage that converts records from source topics to rfmd's
+// native events and repartitions them by customer. The shards, which each hold one partition's customer state, read its
+// output along with any inputs that need no conversion.
 import Codec
 import Intake
 import Rules

@@ -1,4 +1,5 @@
-// Converts the configured ladders, warnings and scores into the types that the engine compiles.
+// Converts the configured rules into the types that the engine compiles: scores, churn warnings and ladders. A ladder
+// is a segmentation of customers, and its rungs are the segments.
 import Codec
 import Model
 import Rules
@@ -54,7 +55,7 @@ extension ScoreSettings {
 }
 
 extension Configuration {
-    /// The preset `adaptive` on native events, with no brokers.
+    /// A built-in configuration that reads native events with the preset `adaptive`, and names no real brokers.
     static var adaptive: Configuration {
         let text = "kafka: { bootstrap: unused }\ninputs: [{ topic: events }]\npreset: adaptive\n"
         guard let configuration = try? load(text: Array(text.utf8), file: "", isForKafka: false) else {
@@ -63,6 +64,6 @@ extension Configuration {
         return configuration
     }
 
-    /// The configured horizon of the churn model in days, or nil if each fit derives it.
+    /// The configured prediction horizon of the churn model in days, or nil if `rfmd fit` derives it from the data.
     var fitHorizon: Int64? { settings.fit.horizon.map { Int64($0) } }
 }

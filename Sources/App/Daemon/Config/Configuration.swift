@@ -1,5 +1,8 @@
-// Converts settings into the types that the components use. It also runs the checks that need those components, and
-// reports each problem with its file location.
+// Converts the parsed configuration file into the types that the daemon's components use. It also runs the checks that
+// need those components, and reports each problem with its file location.
+//
+// A ladder is a segmentation of customers, and its rungs are the segments. `Version` is a rules version: the rules
+// together with the settings that affect their results.
 import Codec
 import Engine
 import Glibc
@@ -19,7 +22,8 @@ package struct Configuration {
     var settings: Settings
     package private(set) var version: Version
     var rules: Ruleset
-    /// The inputs that the intake converts to native events. Shards read the inputs in `version` directly.
+    /// The inputs that the intake (the mapping and repartition stage) converts to native events. The inputs in
+    /// `version` are read directly.
     package let sources: [SourceMapping]
     /// The time from which events are emitted, in milliseconds. It is `.min` for "earliest" and nil for "first-start".
     var emitFrom: Int64?
@@ -114,7 +118,7 @@ package struct Configuration {
 
     var compiled: VersionCompatibility.CompiledVersion { (version, rules) }
 
-    /// Makes `fit` part of the rules version.
+    /// Makes `fit`, a churn model with population statistics, part of the rules version.
     package mutating func use(_ fit: Fit) {
         version.fit = fit
         do throws(RulesetProblem) { rules = try version.ruleset() } catch {
@@ -386,8 +390,8 @@ private struct ConfigurationValidator {
         }
     }
 
-    /// Reports a ladder whose name is also a key that these rules add to `outputs.topics` or to state lines. Other rules
-    /// leave the name free, as it was in earlier releases.
+    /// Reports a ladder whose name is also a key that these rules add to `outputs.topics` or to exported customer
+    /// state. If the rules do not add that key, the name stays allowed, as it was in earlier releases.
     func ladderNames(_ settings: Settings, _ rules: Ruleset) {
         var owners: [String: String] = [:]
         if rules.scorer != nil || rules.needsFit { owners["scores"] = "the scores in a customer's state" }
@@ -411,7 +415,7 @@ private struct ConfigurationValidator {
         }
         reportDuplicates(settings.ladders.map(\.name), "ladder")
         reportDuplicates(settings.warnings.map(\.name), "warning")
-        // If the configuration adds no ladder, it names too many presets.
+        // If every ladder comes from a preset, report the problem at the `preset` key.
         if ladderCount > Limits.ladders,
             let last = settings.ladders.last.flatMap({ $0.name.location.file == 0 ? $0.name : settings.preset })
         {
@@ -450,7 +454,8 @@ private struct ConfigurationValidator {
         }
     }
 
-    /// A preset is valid on its own. If one of its rules is not, the configuration has changed something that it uses.
+    /// Reports a problem in a rule. A preset is valid on its own, so if one of its rules fails, the configuration has
+    /// changed something that the rule uses.
     private func add(_ when: Located<String>, _ problem: RuleProblem, of owner: String) {
         let advice =
             ". This rule belongs to a preset. Either provide what it uses, or replace the \(owner) with your own of "

@@ -1,5 +1,5 @@
-// The fit file: a fit as YAML that a person can read and edit (docs/risk.md). Reading what was written yields exactly
-// the same fit.
+// Reads and writes a fit (the churn model and population statistics from `rfmd fit`) as YAML that a person can edit
+// (docs/risk.md). A round trip yields exactly the same fit.
 import Analysis
 import Codec
 import Model

@@ -1,5 +1,6 @@
-// Compiles an input's written mapping into the `SourceMapping` that the intake uses, and reports each problem with its
-// file location.
+// Compiles an input's mapping, as written in the configuration, into a `SourceMapping`, and reports each problem with
+// its file location. The intake (the mapping and repartition stage) uses the result to convert that input's records to
+// rfmd's native events.
 import Codec
 import Intake
 import Model

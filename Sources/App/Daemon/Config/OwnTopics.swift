@@ -1,4 +1,6 @@
-// The topics that rfmd creates for itself, and their settings.
+// The topics that rfmd creates for itself, and their settings. Besides the output and dead-letter topics, these are the
+// journal (a record of each committed batch), the topic of rules versions, and the two topics of the intake (the
+// mapping and repartition stage).
 import KafkaTransport
 import Model
 import Rules

@@ -1,4 +1,5 @@
-// The daemon's input metrics by topic, and its output metrics by event content (docs/development/decisions/0039).
+// The daemon's Prometheus metrics for records read, labelled by topic, and for events emitted, labelled by type, tier
+// or severity (docs/development/decisions/0039).
 import Codec
 import Model
 import Rules
@@ -29,8 +30,8 @@ extension DaemonMetrics {
     private static let none = "none"
     private static let sink = "kafka"
 
-    /// Adds the input metrics. Records that the intake mapped are counted when shards read them, so that nothing is
-    /// counted twice.
+    /// Adds the input metrics. Records that pass through the intake (the mapping and repartition stage) are counted
+    /// only when a worker reads its output, so that nothing is counted twice.
     func addInputs(to metrics: inout MetricsText) {
         let lags = lags
         var topics = Dictionary(lags.map { ($0.partition.topic, TopicRecordCounts()) }) { $1 }

@@ -1,5 +1,6 @@
 // The daemon's Prometheus metrics, as listed in docs/metrics.md. The names are a public interface that dashboards and
-// alerts rely on.
+// alerts rely on. A shard is the customer state of one partition, and the intake is the stage that maps source records
+// and repartitions them by customer.
 import Codec
 import Engine
 import Model
@@ -26,7 +27,7 @@ struct DaemonMetrics {
     var intake: WorkerStatus?
     var isReady: Bool
     var settings: Settings
-    /// The status of the fits, or nil if the rules need none.
+    /// The status of the published fits (churn model and population statistics), or nil if the rules need none.
     var fits: FitStatus?
     /// The wall-clock time in milliseconds since the Unix epoch. Intervals use the monotonic time below.
     var now = TrustedClock.systemClocks().real

@@ -1,4 +1,6 @@
-// What the published fits mean for the running rules, as log messages and as metrics.
+// Logs and exports as metrics whether the running rules have the fit (churn model and population statistics) that they
+// need. The active fit is "in force". A scheduled refit is "held back", that is published but not activated, if it
+// would move too many customers to another segment.
 import Codec
 import Model
 import Rules

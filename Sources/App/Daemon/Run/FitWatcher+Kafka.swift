@@ -1,4 +1,5 @@
-// Starts a `FitWatcher` that reads from Kafka.
+// Starts a `FitWatcher`, which polls a Kafka topic for newly published fits (the churn models and population statistics
+// that `rfmd fit` computes).
 import KafkaTransport
 import Worker
 

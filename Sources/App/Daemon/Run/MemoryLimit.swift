@@ -1,4 +1,5 @@
-// Finds the memory limit of this process and compares the state budget with it.
+// Finds the memory limit of this process, and checks `limits.bytes_per_shard` against it. That setting limits the
+// memory for a shard, the customer state of one partition.
 import Glibc
 import Model
 import Settings

@@ -100,7 +100,8 @@ final class Reload {
         let (service, environment) = (target.service, target.service.environment)
         let fit = service.fitStatus?.inForce?.fit
         if !next.rules.needsFit || fit != nil && fit?.shortfall(for: next.compiled) == nil { return checkFit(next) }
-        // The fit for the new rules may have been published a moment ago. They must not run without it in between.
+        // The new rules need a fit (the result of `rfmd fit`), which may have been published a moment ago. Read the
+        // topic first, so that they never run without it.
         attempt = Attempt(
             next: next, step: .readingFits(.started(service.fits, environment.client, environment.outputs)))
     }

@@ -14,14 +14,15 @@ import Worker
 
 final class Service: Sendable {
     let workers: [Worker]
-    /// The intake, or nil if every input is read directly.
+    /// The intake (the stage that maps source records and repartitions them by customer), or nil if every input is read
+    /// directly.
     let intake: IntakeStage?
     private let intakeProgressReader: IntakeProgressReader?
     private let trimmer: JournalTrimmer
     let environment: Environment
     let fits = FitCatalog()
     private let configured: Mutex<VersionCompatibility.CompiledVersion>
-    /// The watcher, which runs only while the rules need a fit.
+    /// Polls for newly published fits (churn model and population statistics). It runs only while the rules need one.
     private let fitWatcher = Mutex<FitWatcher?>(nil)
 
     struct Environment: Sendable {

@@ -1,4 +1,5 @@
-// The daemon's one-line status while it runs, and the totals that it logs when it stops.
+// Formats the daemon's one-line status while it runs, and the totals that it logs when it stops. A shard is the
+// customer state of one partition, and the intake is the mapping and repartition stage.
 import Codec
 import Worker
 

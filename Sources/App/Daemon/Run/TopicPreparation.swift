@@ -1,4 +1,6 @@
-// Checks the input topics, and creates or checks the output topics, before any worker starts.
+// Checks the input topics, and creates or checks rfmd's own topics, before any worker starts. Workers read some inputs
+// directly. The others, called sources, first go through the intake, a stage that maps their records and repartitions
+// them by customer. The journal is the topic that records each committed batch.
 import Codec
 import Glibc
 import Intake
@@ -34,8 +36,8 @@ struct TopicPreparation: Sendable {
         var largestBatch = Int.max
         var warnings: [Warning] = []
 
-        /// Raises `largestInput` to the limit in an input topic's `configuration`, because its records may become dead
-        /// letters.
+        /// Raises `maxInputMessageBytes` to the limit in an input topic's `configuration`, because its records may
+        /// become dead letters.
         mutating func updateLargestInput(_ configuration: [String: String]) {
             let largest = Int(configuration["max.message.bytes"] ?? "") ?? 1_048_588
             largestInput = min(max(largestInput, largest), ClientOptions.maxMessageBytes - Limits.deadLetterMarginBytes)

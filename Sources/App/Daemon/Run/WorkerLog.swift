@@ -1,4 +1,6 @@
-// Turns the events of the workers and the intake into log messages.
+// Logs the events that the workers and the intake (the mapping and repartition stage) report. Each worker thread
+// processes some shards, which each hold one partition's customer state. A shard is recovered by replaying its journal
+// of committed batches, starting from memory, a snapshot or its genesis (the initial empty state).
 import Codec
 import Model
 import Telemetry

@@ -1,4 +1,5 @@
-// `rfmd backtest` and `rfmd suggest` study a shop's past, from event files, a state file or the live state.
+// `rfmd backtest` and `rfmd suggest` analyse a shop's order history, to evaluate rules and to propose them. They read
+// event files, a state file or the running daemon's state.
 import Analysis
 import Cockpit
 import Codec

@@ -1,4 +1,4 @@
-// The demo's cockpit. It shows half a year of the simulated shop until the user stops it.
+// Runs the cockpit (rfmd's web UI) for `rfmd demo`. It shows half a year of the simulated shop until the user stops it.
 import Cockpit
 import Codec
 import Glibc

@@ -1,4 +1,5 @@
-// Fits on the demo's shoppers as time passes and publishes the fits, as rfmd-fit.timer does for a real shop.
+// Periodically computes and publishes a fit (a churn model and population statistics) from the demo's simulated
+// customers, as the systemd timer rfmd-fit.timer does for a real shop.
 import Analysis
 import Codec
 import Demo

@@ -1,4 +1,5 @@
-// Checks whether the daemon has processed its inputs. A fit on a partly loaded history would describe another shop.
+// Checks whether the daemon has caught up with its input topics before a scheduled `rfmd fit`. A model that is trained
+// on a partly loaded order history would misrepresent the shop.
 import Codec
 import Glibc
 import Intake
@@ -9,12 +10,13 @@ enum Backlog {
     /// How long the daemon may take to process the records that the inputs hold when the check starts, in ms.
     private static let timeoutMilliseconds: Int64 = 10_000
 
-    /// Returns a partition with records that the intake or the shards do not process in time, or nil if there is none.
+    /// Returns a partition whose records are not processed within the timeout, or nil if there is none.
     static func partition(_ configuration: Configuration) throws(CommandFailure) -> TopicPartition? {
         let client = ClientOptions(configuration, instance: "fit")
         var intake = client
         intake.group = Service.intakeGroup(client.group)
-        // The intake comes first, because it adds to an input of the shards.
+        // Check the intake (the mapping and repartition stage) first, because its output is one of the topics checked
+        // next.
         if let source = try partition(of: configuration.sources.map(\.topic), intake) { return source }
         return try partition(of: configuration.version.mappings.map(\.topic), client)
     }
@@ -48,8 +50,8 @@ enum Backlog {
         } catch { throw LiveTopics.failure(error, client.bootstrap) }
     }
 
-    /// Returns true if a record has one of these offsets. An idle group stays behind transaction markers, and offsets may
-    /// also belong to aborted or deleted records.
+    /// Returns true if a record has one of these offsets. Lag alone does not prove that: an idle group does not commit
+    /// past transaction markers, and offsets may also belong to aborted or deleted records.
     private static func hasRecord(
         _ partition: TopicPartition, _ offsets: Range<Int64>, _ reader: PartitionReader
     ) throws(TransportFailure) -> Bool {

@@ -1,4 +1,5 @@
-// `rfmd fit` learns the churn model and the population statistics from event files, a state file or the live state.
+// `rfmd fit` computes a fit: the churn model and the population statistics that rules can refer to. It learns them from
+// event files, a state file or the running daemon's state.
 import Analysis
 import Cockpit
 import Codec
@@ -33,7 +34,8 @@ enum FitCommand {
         } catch { return error.code }
     }
 
-    /// Fits on what the command line names. It opens the output file first, so that a long run does not fail at its end.
+    /// Computes a fit from the data that the command line names. It opens the output file first, so that a long run
+    /// does not fail at its end.
     private static func fit(_ invocation: Invocation, output: String?) throws(CommandExit) -> (FitReport, AtomicFile?) {
         let state = invocation.value("state")
         let inputs =
@@ -80,11 +82,11 @@ enum FitCommand {
 }
 
 extension CustomerQueryRunner {
-    /// Fits on the state. The fit covers the statistics of both `configuration` and the running rules, and says why if it
-    /// has no model.
+    /// Computes a fit from the state. The fit has the statistics that `configuration` and the running rules need. If it
+    /// has no model, it includes the reason.
     ///
-    /// The moves are those of `configuration` with the fit. With `keepsRunningRules`, or without a configuration, they
-    /// are those of the fit alone.
+    /// The report counts the customers who would change segment if `configuration` and the fit were both applied. With
+    /// `keepsRunningRules`, or without a configuration, it counts those who would change because of the fit alone.
     func fit(
         _ configuration: Configuration?, horizon: Int64? = nil, keepsRunningRules: Bool = false
     ) throws(CommandFailure) -> FitReport {

@@ -1,4 +1,6 @@
-// The output of `rfmd fit --list`: the published fits, newest first, and what each means for the configured rules.
+// Formats the output of `rfmd fit --list`: the published fits (churn model and population statistics), newest first,
+// each with its status under the configured rules. A fit is "in force" while it is the active one. A scheduled fit is
+// "held back", that is published but not activated, if it would move too many customers to another segment.
 import Codec
 import Model
 import Rules
@@ -8,9 +10,9 @@ struct FitList {
     private enum Status: String {
         case inForce = "in_force"
         case heldBack = "held_back"
-        /// The fit could be restored.
+        /// The fit is not active, but `--restore` could activate it.
         case unused
-        /// The fit does not cover the rules.
+        /// The fit does not provide everything that the rules need.
         case unusable
     }
 

@@ -1,4 +1,5 @@
-// The options of `rfmd fit` that deal with the group's published fits: --apply, --restore, --list and --scheduled.
+// Implements --apply, --restore, --list and --scheduled of `rfmd fit`. A fit is a churn model plus population
+// statistics. It is published to a Kafka topic, from which every daemon of the consumer group loads it.
 import Analysis
 import Codec
 import Glibc
@@ -26,7 +27,7 @@ struct FitPublishing {
             printNothingToDo("there is no configuration at \(path)")
             return true
         }
-        // This reads no secrets, so that the timer needs none unless there is something to fit.
+        // This check reads no secrets, so that the systemd timer needs none unless the rules use a fit.
         if action != "list", try !Configuration.required(path, isForKafka: false).rules.needsFit {
             printNothingToDo("no rule in \(path) needs a fit")
             return true
@@ -80,7 +81,7 @@ struct FitPublishing {
 
     private static func printNothingToDo(_ reason: String) { printOut("Nothing to do: \(reason).\n") }
 
-    // MARK: By hand
+    // MARK: Manual actions
 
     private func fitLiveState(horizon: Int64?) throws(CommandFailure) -> Fit {
         let runner = CustomerQueryRunner(configuration)
@@ -107,7 +108,7 @@ struct FitPublishing {
         printOut("Published the fit \(fit.id). Every running daemon of the group takes it up within seconds.\n")
     }
 
-    // MARK: By the timer
+    // MARK: Scheduled refits
 
     private func refitIfDue() throws(CommandFailure) {
         let policy = RefitPolicy(
@@ -116,7 +117,8 @@ struct FitPublishing {
         if let partition = try Backlog.partition(configuration) {
             return FitPublishing.printNothingToDo("the daemon has not processed the backlog in \(partition) yet")
         }
-        // The file may hold rules that were never reloaded. What counts is who would move under the running ones.
+        // The configuration file may hold rules that were never reloaded, so count the customers who would move under
+        // the running rules.
         let report = try CustomerQueryRunner(configuration).fit(configuration, keepsRunningRules: true)
         if try topic.read().records != policy.fits.records {
             return FitPublishing.printNothingToDo("another fit was published in the meantime")

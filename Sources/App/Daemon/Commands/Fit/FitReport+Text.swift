@@ -1,4 +1,5 @@
-// Describes a fit and its moves in plain words, for a terminal.
+// Formats the report of `rfmd fit` for a terminal. It describes the fit (churn model and population statistics), and
+// how many customers the fit would move between the segments of each ladder (segmentation).
 import Analysis
 import Codec
 import Model

@@ -1,4 +1,5 @@
-// Reads and writes the published fits of a configuration's consumer group, for `rfmd fit`.
+// Reads and publishes fits (churn model and population statistics) for `rfmd fit`. They are stored in a compacted Kafka
+// topic, under keys that include the configuration's consumer group.
 import Codec
 import KafkaTransport
 import Model

@@ -1,4 +1,5 @@
-// The options that the commands which learn from a shop's past have in common.
+// Parses the command-line options that `rfmd fit`, `rfmd backtest` and the other commands that analyse past orders
+// share.
 import Analysis
 import Glibc
 import Model
@@ -7,8 +8,8 @@ import Rules
 import Settings
 
 extension Invocation {
-    /// Returns the configuration with which event files are read. If none is named and the default file does not exist,
-    /// they are native events under the preset `adaptive`.
+    /// Returns the configuration for reading event files. If none is named and the default file does not exist, it
+    /// returns a built-in one that reads rfmd's native event format and uses the preset `adaptive`.
     func configurationForFiles() throws(CommandExit) -> Configuration {
         let fallback = OptionTable.defaultConfig
         if let path = value("config") ?? (access(fallback, F_OK) == 0 || errno != ENOENT ? fallback : nil) {
@@ -27,8 +28,8 @@ extension Invocation {
         return plan
     }
 
-    /// Opens the file of --state, or else the live state. A state file has its own rules, so it comes with a
-    /// configuration only if --config names one.
+    /// Returns a query runner for the file given by --state, or else for the running daemon's state. A state file has
+    /// its own rules, so in that case a configuration is returned only if --config names one.
     func stateRunner() throws(CommandExit) -> (CustomerQueryRunner, Configuration?) {
         guard let state = value("state") else {
             let live = try Configuration.required(value("config") ?? OptionTable.defaultConfig)

@@ -1,4 +1,6 @@
-// Decides when `rfmd fit --scheduled` makes a fit, and what becomes of it.
+// Decides when `rfmd fit --scheduled` computes a new fit (churn model and population statistics), and whether to
+// publish it, discard it or hold it back. A held-back fit is stored but not activated, because it would move too many
+// customers to another segment. The active fit is said to be "in force".
 import Analysis
 import Codec
 import Model
@@ -18,20 +20,21 @@ struct RefitPolicy {
     /// The wall-clock time in ms.
     let now: Int64
 
-    /// How long a held-back refit is not replaced, in ms. The timers of other machines fire within this time.
+    /// How long to wait after a refit was held back before making another, in ms. The systemd timers of other machines
+    /// fire within this time.
     private static let heldBackMilliseconds: Int64 = 12 * 3_600_000
 
     private var inForce: FitRecord? { fits.inForce(for: configuration.compiled) }
 
     private var isFresh: Bool { inForce.map { now - $0.publishedAt < configuration.settings.fit.interval } ?? false }
 
-    /// Returns the names of what the rules read and `fit` has no value for.
+    /// Returns the names of the values that the rules read but `fit` lacks.
     private func gaps(in fit: Fit) -> Set<String> {
         let statistics = configuration.rules.statistics.map(\.name).filter { fit.statistics[$0] == .some(nil) }
         return Set(statistics + (configuration.rules.needsModel && fit.model == nil ? ["the model"] : []))
     }
 
-    /// Why no fit has to be made now, or nil if one is due.
+    /// The reason why no new fit is needed now, or nil if one is due.
     var reasonToWait: String? {
         if let held = fits.heldBack, now - held.publishedAt < RefitPolicy.heldBackMilliseconds {
             return "the refit \(held.fit.id) was held back a short while ago"
@@ -41,7 +44,8 @@ struct RefitPolicy {
         return "the fit \(inForce.fit.id) stays in force until \(CivilTime.text(dueAt))"
     }
 
-    /// Decides about a new fit that would move at most `movedShare` of the customers on any ladder.
+    /// Decides what to do with a new fit that would move at most `movedShare` (0 to 1) of the customers in any one
+    /// segmentation.
     func decision(for fit: Fit, movedShare: Double) -> Decision {
         if let reason = fit.uselessness(for: configuration.rules) { return .discard(reason: reason) }
         // If no fit covers the configuration, the daemon may still be running earlier rules with the newest one.
@@ -49,7 +53,8 @@ struct RefitPolicy {
             let previous = inForce
                 ?? fits.records.first(where: { $0.heldBackShare == nil && $0.fit.currency == fit.currency })
         else { return .publish }
-        // A value that was absent moves many customers when it appears, as it does with the first fit.
+        // Do not hold back a fit that supplies a previously missing value. Like the first fit, it is expected to move
+        // many customers.
         if !gaps(in: previous.fit).isSubset(of: gaps(in: fit)) { return .publish }
         if isFresh {
             return .discard(reason: "a new fit has no more values than \(previous.fit.id), which is not due yet")
@@ -59,7 +64,7 @@ struct RefitPolicy {
 }
 
 extension Fit {
-    /// Returns why this fit is not worth putting into force for `rules`, or nil if it is.
+    /// Returns why this fit is of no use to `rules`, or nil if it is worth activating.
     func uselessness(for rules: Ruleset) -> String? {
         if rules.needsModel {
             return missingModelReason.map { "the rules need a model, and there is none because \($0)" }

@@ -1,5 +1,6 @@
-// Sends imported orders to the native events topic of a running rfmd. They are keyed by customer id and marked as
-// backfill, so they emit no events.
+// Produces imported orders to a topic that a running rfmd reads in its native event format. The records are keyed by
+// customer id and marked as backfill, so they update state without emitting events. If the configuration has an intake
+// (the mapping and repartition stage), they go to the intake's output topic.
 import Codec
 import Import
 import KafkaTransport

@@ -1,5 +1,6 @@
-// Registers the customer of each imported order with the intake. Later updates, and refunds that carry only an order
-// id, then go to the same customer.
+// Registers the owner of each imported order, that is the customer who placed it, with the intake (the stage that maps
+// source records and repartitions them by customer). Later updates, and refunds that carry only an order id, then go to
+// the same customer.
 import Codec
 import Import
 import Intake

@@ -1,4 +1,5 @@
-// Checks the intake's committed offsets for lag. The live customer ids are not known until the intake has caught up.
+// Checks the consumer lag of the intake (the mapping and repartition stage) before an import is sent. The import must
+// reuse the customer ids of the live topics, and those are not known until the intake has caught up.
 import Glibc
 import Intake
 import KafkaTransport

@@ -1,4 +1,4 @@
-// Sends HTTP requests to the cockpit on this machine through its Unix socket.
+// Sends HTTP requests to the cockpit (rfmd's web UI and query server) on this machine through its Unix socket.
 import Cockpit
 import HTTPClient
 import HTTPServer
@@ -15,7 +15,7 @@ struct CockpitClient {
     struct Response {
         var status: Int
         var body: [UInt8]
-        /// What the reader of the body must know about it, as sentences.
+        /// Warnings about the result in `body`, as sentences for the user.
         var caveats: [String]
 
         var text: String { String(decoding: body, as: UTF8.self) }

@@ -1,4 +1,5 @@
-// Runs customer queries against the running cockpit or, if there is none, against state that is loaded in this process.
+// Runs customer queries for commands. It sends them to the running cockpit (rfmd's query server) or, if there is none,
+// loads the state into this process and runs them there.
 import Cockpit
 import Codec
 import Glibc
@@ -30,7 +31,8 @@ final class CustomerQueryRunner {
         local = (shards, CustomerQueryRunner.cockpit(shards, .init()))
     }
 
-    /// Creates a cockpit for a single command, which has no background in which to fit.
+    /// Creates an in-process cockpit for a single command. It fits the churn model on demand, because the command does
+    /// not run long enough to do so in the background.
     private static func cockpit(_ shards: FollowedShards, _ options: Cockpit.Options) -> Cockpit {
         var options = options
         options.fitsOnDemand = true

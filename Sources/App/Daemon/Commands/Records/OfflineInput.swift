@@ -1,4 +1,5 @@
-// A configured input. Commands apply its mapping to the records of a file or topic.
+// Lets commands such as `rfmd replay` and `rfmd validate` decode the records of a configured input outside the daemon.
+// Some inputs must first be converted to rfmd's native events. In the daemon, a stage called the intake does that.
 import Codec
 import Glibc
 import Intake

@@ -1,5 +1,6 @@
-// Runs files or topics through the daemon's decoder and one engine, on the event clock. `rfmd replay` and the commands
-// that learn from files share it.
+// Runs files or topics through the daemon's decoder and one rules engine, using event time as the clock. `rfmd replay`
+// and the commands that analyse event files share it. Records are applied in groups called slices. After each slice,
+// the engine's effects (output events such as tier changes) are passed to the caller.
 import Codec
 import Engine
 import Glibc
@@ -10,12 +11,12 @@ import Worker
 
 final class Replayer {
     let engine: Engine
-    /// Receives each effect. It is valid only during the call.
+    /// Receives each effect. The effect is valid only during the call.
     var onEffect: ((Effect) -> Void)?
-    /// If set, receives each event instead of the engine. The event is valid only during the call.
+    /// If set, decoded events are passed to this closure and not to the engine. An event is valid only during the call.
     var collector: ((EngineInput) -> Void)?
     var onRejection: (OfflineRecord, Rejection) -> Void = { _, _ in }
-    /// Is checked before each record. Reading ends when it returns true.
+    /// Reading stops when this closure returns true. It is called before each record.
     var isCancelled: () -> Bool = { false }
     /// If true, backfill causes no effects, as in the daemon.
     var mutesBackfill = false

@@ -1,4 +1,8 @@
-// The status of a running daemon, built from its HTTP endpoints and rendered as text or JSON.
+// Formats the output of `rfmd status` and `rfmd top`, as text or JSON, from a running daemon's /metrics and /readyz
+// responses.
+//
+// The output uses three rfmd terms. A shard is the customer state of one partition. The intake is the stage that maps
+// source records and repartitions them by customer. A fit is a trained churn model plus population statistics.
 import Codec
 import Model
 import Worker

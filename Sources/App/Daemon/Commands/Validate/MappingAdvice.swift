@@ -1,4 +1,5 @@
-// The advice that `rfmd validate` gives when a mapping ignores fields that seem to matter.
+// Builds the advice that `rfmd validate` prints when an input's mapping (the configured paths of its record fields)
+// ignores fields that look relevant.
 import Codec
 import Import
 import Model

@@ -1,4 +1,6 @@
-// Reports how one record was decoded, field by field, with the JSON path of each value.
+// Reports for `rfmd validate` how one record was decoded, field by field, with the JSON path of each value. An input is
+// either decoded directly, or first converted to rfmd's native events by the intake (the mapping and repartition
+// stage).
 import Codec
 import Intake
 import Model

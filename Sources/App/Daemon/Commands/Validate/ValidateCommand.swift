@@ -55,7 +55,8 @@ struct ValidateCommand {
         }
     }
 
-    /// Returns a paragraph that says what the rules need from a fit, or an empty string if they need none.
+    /// Returns a paragraph that says what the rules need from a fit (the result of `rfmd fit`), or an empty string if
+    /// they need none.
     private static func fitNote(_ configuration: Configuration) -> String {
         let rules = configuration.rules
         guard rules.needsFit else { return "" }
@@ -162,8 +163,8 @@ struct ValidateCommand {
 
     // MARK: Advice
 
-    /// Prints suggested changes to the configuration. If shards cannot read the records directly, it shows where to
-    /// enable the intake.
+    /// Prints suggested changes to the configuration. If the records cannot be read directly, it shows where to enable
+    /// the intake (the mapping and repartition stage).
     private func advise(_ inspector: RecordInspector) {
         guard input.source == nil else { return printOut(MappingAdvice(inspector).text) }
         var reason: String?
