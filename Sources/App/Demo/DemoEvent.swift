@@ -1,11 +1,11 @@
-// Extracts the parts of an rfmd event (docs/events.md) that the demo shows.
+// Extracts the parts of an output event (docs/events.md) that `rfmd demo` prints.
 import Model
 
 struct DemoEvent {
     enum Kind { case tier, lifecycle, raised, resolved, pending, withdrawn, other }
 
     let kind: Kind
-    /// The line to print, or nil for an uninteresting event such as the first rung of a new customer.
+    /// The line to print, or nil for an uninteresting event such as a new customer's first tier.
     let line: String?
 
     /// Parses `value`, which is a CloudEvent in structured mode.

@@ -1,4 +1,4 @@
-// Sends generated records to the mock cluster.
+// Produces the simulated shop's records for `rfmd demo` to librdkafka's in-process mock cluster.
 import CRDKafka
 import Model
 

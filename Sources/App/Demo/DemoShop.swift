@@ -1,5 +1,5 @@
-// The demo's environment, which consists of a broker, a shop that sends events and a subscriber. rfmd runs between the
-// shop and the subscriber.
+// The environment for `rfmd demo`, which consists of a broker, a simulated shop that produces events, and a consumer of
+// rfmd's output.
 import CRDKafka
 import Glibc
 import Model
@@ -27,8 +27,8 @@ package final class DemoShop {
     package var sent: DemoSentCounts { producer.sent }
     package var changes: DemoChanges { watcher.changes }
 
-    /// Starts the broker and creates all topics. `duration` is in milliseconds. `watched` lists the topics of
-    /// rfmd's events. `others` lists the other topics that rfmd writes, with their partition counts.
+    /// Starts the broker and creates all topics. `duration` is in milliseconds. `eventTopics` lists the topics of
+    /// rfmd's events. `otherTopics` lists the other topics that rfmd writes, with their partition counts.
     package init(
         duration: Int64, partitions: Int32 = 4, inputTopic: String, watched: [String],
         others: [(name: String, partitions: Int32)],

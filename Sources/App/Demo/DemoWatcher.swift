@@ -1,4 +1,4 @@
-// Consumes rfmd's output like any other subscriber. It counts all events and picks a few to print.
+// Consumes rfmd's output topics for `rfmd demo`. It counts all events and picks a few to print.
 import CRDKafka
 import Model
 

@@ -1,4 +1,5 @@
-// Generates the purchases, refunds and clicks of fictional shoppers as native records, one day at a time.
+// Generates the purchases, refunds and clicks of fictional shoppers for `rfmd demo`, one day at a time, as records in
+// rfmd's native JSON format.
 import Model
 
 package struct DemoRecord: Equatable, Sendable {
@@ -16,9 +17,9 @@ package struct DemoRecord: Equatable, Sendable {
 
 /// A deterministic generator. The same seed, shopper count and first day produce the same records.
 ///
-/// Shoppers arrive over the first weeks, buy at their own pace and browse in between. At some point many of them fade,
-/// which means that they stop buying and browse less and less. Some come back. As a result, every tier appears, and
-/// both warnings are raised and resolved, within two simulated months.
+/// Shoppers arrive over the first weeks, buy at their own pace and browse in between. At some point many of them churn:
+/// they stop buying and browse less and less. Some come back. As a result, every tier appears, and both warnings are
+/// raised and resolved, within two simulated months.
 package struct ShopperGenerator: Sendable {
     private struct Shopper: Sendable {
         var name: String

@@ -1,7 +1,7 @@
 // The YAML files that are embedded in the executable, and that a configuration selects by name.
 import Assets
 
-/// A folder of such files. The first line of each is a comment that summarises it.
+/// A folder of embedded YAML files. The first line of each is a comment that summarises it.
 package protocol EmbeddedFiles {
     static var folder: String { get }
     /// Maps other names to the names of files.
@@ -11,15 +11,15 @@ package protocol EmbeddedFiles {
 /// The mapping files for known shops and systems.
 package enum ReadyFormats: EmbeddedFiles {
     package static let folder = "Formats"
-    /// RudderStack sends Segment's events.
+    /// RudderStack uses the same event format as Segment.
     package static let aliases = ["rudderstack": "segment"]
 }
 
-/// The files with ready ladders and warnings.
+/// The presets, which are predefined ladders (customer segmentations) and warnings.
 package enum PresetFiles: EmbeddedFiles {
     package static let folder = "Presets"
     package static let aliases: [String: String] = [:]
-    /// The preset of a configuration that names none.
+    /// The preset that applies if the configuration names none.
     package static let standard = "four-tier"
 }
 

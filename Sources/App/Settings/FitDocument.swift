@@ -1,4 +1,5 @@
-// Reads the structure of a fit file. The caller checks the values, because their ranges belong to the rules.
+// Parses a fit file, in which `rfmd fit` saves the churn model and the statistics that it has learnt. Only the
+// structure is checked here. The caller checks the values, because the Rules module defines their ranges.
 import Model
 
 package struct FitDocument {
@@ -18,7 +19,7 @@ package struct FitDocument {
     package var statistics: [(name: String, value: Located<String>?)] = []
     package var statisticsLocation: FileLocation
 
-    /// Loads the file at `path` and returns what `convert` makes of it. All problems are reported together.
+    /// Loads the file at `path` and returns the result of `convert`. All problems are reported together.
     package static func load<Result>(
         path: String, convert: (FitDocument, Problems) -> Result
     ) throws(SettingsProblems) -> Result {

@@ -1,5 +1,8 @@
 // The configuration as written, with one struct per section and defaults filled in. The Daemon target converts it into
 // the types that the components use.
+//
+// A ladder is a customer segmentation, and a rung is one of its segments. The intake is the stage that converts input
+// records to rfmd's native format. A shard holds the customers of one partition.
 
 package struct Settings: Sendable {
     package var instance: Located<String>?
@@ -11,14 +14,14 @@ package struct Settings: Sendable {
     package var inputs: [InputSettings] = []
     package var time = TimeSettings()
     package var money = MoneySettings()
-    /// The first preset that the file names, which may be `none`.
+    /// The first preset (a predefined set of rules) that the file names, which may be `none`.
     package var preset: Located<String>?
     /// The ladders and warnings of the presets, merged with the file's own.
     package var ladders: [LadderSettings] = []
     package var warnings: [WarningSettings] = []
     package var scores: ScoringSettings?
     package var fit = FitSettings()
-    /// The two half-lives of activity, in milliseconds.
+    /// The two half-lives with which click activity decays, in milliseconds.
     package var halfLives: [Int64] = [7 * 86_400_000, 28 * 86_400_000]
     package var outputs = OutputSettings()
     package var snapshots = SnapshotSettings()
@@ -98,7 +101,8 @@ package struct LadderSettings: Sendable {
 
     package var name: Located<String>
     package var rungs: [Rung]
-    /// The grace period in milliseconds, and the margin in thousandths.
+    /// The grace period for which a downgrade waits, in milliseconds. `margin` is a factor in thousandths
+    /// (docs/rules.md).
     package var grace: Int64?
     package var margin: Int64?
 }

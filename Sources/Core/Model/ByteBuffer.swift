@@ -1,4 +1,5 @@
-// A growable, reusable byte buffer for effects, journal records and snapshot chunks.
+// A growable, reusable byte buffer for writing rfmd's binary formats and JSON, and a bounds-checked reader for the
+// binary formats.
 
 /// A byte buffer that writes numbers in little-endian order. It is not thread-safe: it has one owner at a time and is
 /// handed over as a whole. The functions that append one number or literal are `public`, because `package` functions
@@ -186,7 +187,7 @@ public final class ByteBuffer {
     }
 }
 
-/// Reads what `ByteBuffer` wrote. The bytes may be corrupt, so every read is bounds-checked.
+/// Reads the bytes that a `ByteBuffer` wrote. They may be corrupt, so every read is bounds-checked.
 public struct ByteReader {
     /// The error for a value that is truncated or out of range.
     public struct Damaged: Error {

@@ -1,4 +1,5 @@
-// A customer's state as it is shown to users.
+// A customer's state in the form in which it is shown to users. A ladder is a customer segmentation, such as tiers, and
+// a rung is one of its segments.
 
 /// One customer at one point in time. `id` is valid only during the call that provides the view.
 package struct CustomerView {
@@ -8,16 +9,16 @@ package struct CustomerView {
     /// The days since the last order, or nil if there is none.
     package var recency: Int64?
     package var ordersTotal: Int64
-    /// The total spend in minor units.
+    /// The total spend in minor currency units, such as cents.
     package var spendTotal: Int64
-    /// The orders and spend in each window of the ruleset.
+    /// The order count and the spend in each time window that the rules use, such as the last 30 days.
     package var windows: [(orders: Int64, spend: Int64)]
     package var firstSeen: Int64
     package var lastEvent: Int64
     package var lastOrder: Int64?
-    /// The names of the open warnings, in configuration order.
+    /// The names of the warnings that are raised and not yet resolved, in configuration order.
     package var warnings: [String]
-    /// The value of each `Score`, in the order of its cases. It is empty if the rules have no scorer.
+    /// The value of each `Score`, in the order of its cases. It is empty if the rules compute no scores.
     package var scores: [Int64?] = []
     /// The ladders on which a downgrade is pending, and the time at which each takes effect.
     package var pendingDowngrades: [(ladder: String, at: Int64)] = []

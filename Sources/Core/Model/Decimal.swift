@@ -1,4 +1,5 @@
-// Exact decimal numbers from records and the configuration, and their conversion to minor units.
+// Exact decimal numbers from records and the configuration, and their conversion to minor currency units, such as
+// cents.
 
 /// The number `coefficient` × 10^-`scale`.
 package struct Decimal: Sendable, Equatable {

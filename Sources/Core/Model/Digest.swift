@@ -1,4 +1,5 @@
-// A 128-bit XXH3 digest. Digests identify rules versions, verify effects and chain journal records.
+// A 128-bit XXH3 hash. rfmd uses it to identify a version of the rules, to verify that a replay produces the same
+// output, and to chain the records of its journal (the recovery log).
 import CXXHash
 
 public struct Digest: Hashable, Sendable, CustomStringConvertible {

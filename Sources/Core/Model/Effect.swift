@@ -1,5 +1,6 @@
-// Effects are the engine's output: its decisions, encoded as bytes. Applying the same slice to the same state always
-// produces the same bytes.
+// The binary encoding of effects. An effect is one decision of the engine, which rfmd later emits as an event: a
+// warning is raised or resolved, or a customer moves to another rung (segment) of a ladder (segmentation). Applying the
+// same input to the same state always produces the same bytes.
 
 public enum Cause: UInt8, Sendable { case event, deadline, version }
 
@@ -12,7 +13,7 @@ public enum EffectKind: UInt8, Sendable {
     static let hasScoresFlag: UInt8 = 0x80
 }
 
-/// One decision, decoded from an engine's effects. Its strings are valid until the buffer changes.
+/// One decoded effect. Its strings point into the buffer that it was read from, and are valid until that changes.
 public struct Effect {
     public var kind: EffectKind
     public var cause: Cause
@@ -33,9 +34,9 @@ public struct Effect {
     public var customer: UnsafeRawBufferPointer
     /// The id of the event that caused the effect, if an event did.
     public var event: UnsafeRawBufferPointer
-    /// The orders and the spend in minor units for each window of the ruleset.
+    /// The order count and the spend in minor units for each time window that the rules use.
     public var windows: EffectWindows
-    /// The customer's predictions and scores, or nil if the ruleset has no scorer.
+    /// The customer's predictions and scores, or nil if the rules compute none.
     public var scores: EffectScores?
     /// For a rung change, the distance to the neighbouring rungs. For a pending downgrade, `next` holds the conditions
     /// of the rule that would prevent it. It is empty for other kinds.

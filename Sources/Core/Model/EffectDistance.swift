@@ -1,5 +1,6 @@
-// The distance from a customer to the rungs above and below, as stored in an effect. It holds both sides of each
-// comparison as numbers, without the rule's text.
+// Records how far a customer is from the rungs (customer segments) above and below their own. This distance is part of
+// an effect, which is an encoded decision of the engine. It holds both sides of each comparison in the rungs' rules as
+// numbers, without the rules' text.
 
 /// One comparison in a rule, evaluated at the time of a decision.
 public struct EffectCondition: Equatable, Sendable {

@@ -1,5 +1,8 @@
 // All of rfmd's limits, with their units. docs/limits.md describes what happens when one is reached. Intervals and
 // waits between components are defined in the component that waits.
+//
+// A shard holds the customers of one input partition. A slice is the input that a shard applies in one step, and a
+// batch is the slices that are committed in one Kafka transaction.
 
 package enum Limits {
     // Records.
@@ -14,7 +17,7 @@ package enum Limits {
     package static let avroTextBytes = 1 << 20
     /// The largest response from a schema registry, in bytes.
     package static let schemaBytes = 4 << 20
-    /// The most strings in one record that the intake parses as embedded documents.
+    /// The most strings in one record that the intake (the mapping stage) parses as embedded documents.
     package static let documentsPerRecord = 512
     /// The earliest and the latest time that a record may contain, in ms since 1970 (1900-01-01 and 2200-01-01, UTC).
     package static let earliestTime: Int64 = -2_208_988_800_000
@@ -38,10 +41,11 @@ package enum Limits {
 
     /// The most customers in one shard.
     package static let customersPerShard = 100_000_000
-    /// The most entries for one customer, not counting warnings. Entries are retained orders, seen lines and refunds,
-    /// pending refunds, and clicks that are kept for deduplication.
+    /// The most entries for one customer, not counting warnings. Entries are retained orders, the order lines and
+    /// refunds that were already applied, pending refunds, and clicks that are kept for deduplication.
     package static let entriesPerCustomer = 8_192
-    /// The most rolled-up orders for one customer. It is far below the range of their 32-bit counter.
+    /// The most orders of one customer that are rolled up, that is, kept only as a count and a sum. It is far below the
+    /// range of their 32-bit counter.
     package static let rolledUpOrders: UInt32 = 2_000_000_000
     /// The largest sum of one order's lines, in minor units. A line that would exceed it is rejected.
     package static let orderMinorUnits: Int64 = 1 << 55 - 1
@@ -106,8 +110,8 @@ package enum Limits {
     package static let slicesPerBatch = 256
     /// The most records in one batch, over all of its shards.
     package static let recordsPerBatch = 400_000
-    /// The size of the effects and dead letters in one batch, in bytes. Nothing more is applied to a batch that has
-    /// reached any of the batch limits.
+    /// The size of the effects (encoded decisions) and dead letters in one batch, in bytes. Nothing more is applied to
+    /// a batch that has reached any of the batch limits.
     package static let effectBytesPerBatch = 4 << 20
     /// The time after a batch's first slice at which nothing more is applied to it, in ms.
     package static let batchMilliseconds: Int64 = 1_000
@@ -149,7 +153,7 @@ package enum Limits {
 
     /// The time allowed for committing pending work when shards are revoked or the worker stops, in ms.
     package static let drainMilliseconds: Int64 = 30_000
-    /// The time allowed for the final snapshots, in ms. Whatever they miss is replayed from the journal.
+    /// The time allowed for the final snapshots, in ms. Changes that they miss are replayed from the journal.
     package static let lastSnapshotMilliseconds: Int64 = 60_000
 
     // Snapshots.

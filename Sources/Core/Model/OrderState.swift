@@ -3,7 +3,7 @@
 public struct OrderState: BitwiseCopyable, Equatable, Sendable {
     /// True if the order no longer counts because it was cancelled or fully refunded.
     public var isVoided: Bool
-    /// The time of the update in ms UTC. If it is nil, the update is as new as its record.
+    /// The time of the update in ms UTC. If it is nil, the update is treated as being as recent as its record.
     public var updatedAt: Int64?
     /// The refunded amount that still has to be deducted from the order's amount, in minor units of that amount's
     /// currency. It is nil if the record does not state one.

@@ -1,4 +1,5 @@
-// Amounts in the currency in which they were paid, and their conversion to the base currency.
+// Amounts in the currency in which they were paid, and their conversion to the base currency, in which rfmd keeps all
+// totals. Minor units are a currency's smallest unit, such as cents.
 
 /// A foreign currency, with the exchange rate that applied when the record was read.
 public struct PaidRate: BitwiseCopyable, Equatable, Sendable {

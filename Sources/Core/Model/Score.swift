@@ -1,4 +1,4 @@
-// The predictions and scores that describe a customer, and their encoding in an effect.
+// The predictions and scores that describe a customer, and their encoding in an effect (a decision of the engine).
 
 /// One value of the churn model, or one RFM score. Each is an integer in its `unit`.
 public enum Score: UInt8, CaseIterable, Sendable {

@@ -1,4 +1,5 @@
-// The size limits for one shard's state. They are part of a rules version, because rejections depend on them.
+// The size limits for the state of one shard, which holds the customers of one partition. They are versioned together
+// with the rules, because they determine which records are rejected.
 
 package struct StateLimits: Sendable, Equatable {
     package var customers: Int

@@ -1,4 +1,5 @@
-// Tagged sections let a stored format grow without a new layout. Rules versions and snapshots end with them.
+// Reads and writes tagged sections, which let a binary format gain fields without a new layout. Snapshots and stored
+// versions of the rules end with such sections.
 
 /// A list of optional sections. Each is a tag (2 bytes), a length (4 bytes) and its contents, in ascending tag order.
 ///

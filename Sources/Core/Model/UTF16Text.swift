@@ -1,6 +1,6 @@
 // Converts UTF-16 to UTF-8 incrementally, because some editors and shells save configurations and records in UTF-16.
-// Exported tables come in dozens of encodings and are read with glibc's iconv (Import/TextStream). That cannot be used
-// here, because this target does not call the system.
+// Exported tables come in dozens of encodings and are read with glibc's iconv (Import/TextStream). iconv cannot be used
+// here, because this module makes no system calls.
 
 package struct UTF16Text {
     private let isBigEndian: Bool
@@ -9,7 +9,7 @@ package struct UTF16Text {
     /// The bytes of an incomplete character, which continues in the next chunk.
     private var incomplete: [UInt8] = []
 
-    /// Returns nil if `beginning` does not start with a UTF-16 byte order mark.
+    /// Returns nil if `firstBytes` does not start with a UTF-16 byte order mark.
     package init?(_ firstBytes: UnsafeRawBufferPointer) {
         if firstBytes.starts(with: [0xFE, 0xFF]) {
             isBigEndian = true

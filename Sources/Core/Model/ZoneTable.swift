@@ -1,8 +1,8 @@
 // A time zone as a table of UTC offsets. The engine uses only this table, so it computes the same days on every
 // machine.
 
-/// Maps timestamps to the calendar days of a time zone. The table is part of the rules version, so new tzdata results
-/// in a new rules version.
+/// Maps timestamps to the calendar days of a time zone. The table is versioned together with the rules, so new tzdata
+/// results in a new rules version.
 package final class ZoneTable: Sendable, Equatable {
     package let name: String
     /// The times in ms UTC at which the offset changes, in ascending order. `offsets[i + 1]` applies from

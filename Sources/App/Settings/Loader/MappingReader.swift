@@ -1,4 +1,5 @@
-// Reads the mapping language (docs/mapping.md) from an input or from a format file.
+// Parses a mapping, which describes where the fields of an event are in a topic's records (docs/mapping.md). A mapping
+// is written in an entry of `inputs` or in a separate format file.
 import Model
 
 struct MappingReader {

@@ -95,7 +95,7 @@ struct Section {
     }
 
     /// Reports every key that was never looked up. `planned` lists the keys that are reserved for a later release.
-    /// `advice` says what to write instead of a key whose purpose other keys serve.
+    /// `advice` maps an unsupported key to a hint about the keys to use instead.
     func finish(planned: [String] = [], advice: [String: String] = [:]) {
         for name in orderedKeys where !knownKeys.contains(name) {
             if planned.contains(name) {
@@ -126,8 +126,8 @@ struct Section {
         return items
     }
 
-    /// Returns the string in a scalar node, with environment variables expanded. With `keepsUnknown`, a `$name` that is
-    /// not a variable is left as it is instead of being reported.
+    /// Returns the string in a scalar node, with environment variables expanded. With `keepsUnsetVariables`, a `$name`
+    /// that is not a variable is left as it is instead of being reported.
     func text(of node: YAMLNode, key: String, keepsUnknown: Bool = false) -> Located<String>? {
         guard case .scalar(let raw, _) = node.content else {
             problems.add(node.location, key, "expected a string, found \(node.kind)")

@@ -1,4 +1,6 @@
-// Decides which inputs go through the intake, and loads their format files.
+// Decides which inputs go through the intake, and loads the format files that describe their records. The intake is the
+// stage that converts records to rfmd's own format and repartitions them. Other inputs are read directly by the shards,
+// which hold the customers' state.
 import Glibc
 import Model
 

@@ -1,4 +1,5 @@
-// Reads the `preset` key, and merges the configuration's ladders and warnings into those of its presets.
+// Reads the `preset` key, which selects predefined ladders (customer segmentations) and warnings, and merges the
+// configuration's own ladders and warnings into them.
 import Model
 
 extension SettingsLoader {

@@ -1,4 +1,5 @@
-// Reads the `inputs`, `ladders` and `warnings` sections of the configuration.
+// Reads the `inputs`, `ladders` and `warnings` sections of the configuration. A ladder is a customer segmentation, and
+// its rungs are the segments, each with a rule that selects its customers.
 import Model
 
 extension SettingsLoader {
@@ -207,7 +208,7 @@ extension SettingsLoader {
         }
     }
 
-    /// Reads a ladder's margin and returns it in thousandths.
+    /// Reads a ladder's margin, which is a factor from 1 to 10 (docs/rules.md), and returns it in thousandths.
     private static func margin(_ ladder: inout Section) -> Int64? {
         guard let text = ladder.text("margin") else { return nil }
         guard let margin = try? Decimal(text.value).minorUnits(exponent: 3), (1_000...10_000).contains(margin) else {

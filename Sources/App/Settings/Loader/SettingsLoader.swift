@@ -42,7 +42,7 @@ package enum SettingsLoader {
         }
     }
 
-    /// Parses a YAML file whose top level is a mapping, and returns what `read` makes of it unless there are problems.
+    /// Parses a YAML file whose top level is a mapping, and returns the result of `read`. Throws if there are problems.
     static func loadMapping<Result>(
         text file: [UInt8], file name: String, read: (inout Section) -> Result
     ) throws(SettingsProblems) -> Result {

@@ -1,4 +1,5 @@
-// The `cockpit` section, which configures the web page and who can query customers.
+// The `cockpit` section of the configuration. The cockpit is the process that serves rfmd's web page and the API for
+// customer queries.
 
 package struct CockpitSettings: Sendable {
     package var listen = Located("127.0.0.1:9470", location: FileLocation(line: 1, column: 1), key: "cockpit.listen")
@@ -9,15 +10,15 @@ package struct CockpitSettings: Sendable {
         "/run/rfmd-cockpit/socket", location: FileLocation(line: 1, column: 1), key: "cockpit.socket")
     /// A URL template that links to a customer in another system.
     package var customerLink: Located<String>?
-    /// A rule that selects which customers may appear on the follow-up list.
+    /// A rule that selects which customers may appear on the follow-up list, the list of customers to contact.
     package var followUp: Located<String>?
-    /// The folder that holds the history, the follow-up marks and the users.
+    /// The folder that holds the history of changes, the follow-up marks and the user accounts.
     package var folder = Located(
         "/var/lib/rfmd-cockpit", location: FileLocation(line: 1, column: 1), key: "cockpit.folder")
     /// How many days of changes are kept. `historyBytes` limits the size of the whole history.
     package var historyDays = 200
     package var historyBytes = 2 << 30
-    /// Whether this cockpit accepts follow-up marks. Only one cockpit of a group should accept them.
+    /// Whether users can mark follow-ups as done in this cockpit. Only one cockpit of a consumer group should allow it.
     package var acceptsFollowUpMarks = true
     package var lists: [ListSettings] = []
 

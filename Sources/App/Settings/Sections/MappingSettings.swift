@@ -1,4 +1,5 @@
-// The mapping of an input or a format file, as written in the mapping language (docs/mapping.md).
+// The parsed form of a mapping, which describes where the fields of an event are in a topic's records
+// (docs/mapping.md). The intake stage uses it to convert those records to rfmd's native format.
 
 package struct MappingSettings: Sendable {
     /// The source of a field's value.
@@ -32,7 +33,8 @@ package struct MappingSettings: Sendable {
         package var prefix: Located<String>?
         /// The number of decimal places, by currency code.
         package var digits: [String: Int] = [:]
-        /// The record values that map to each of the statuses counts, gone and pending.
+        /// The record values that map to each order status: `counts`, `gone` (cancelled or fully refunded) and
+        /// `pending`.
         package var statuses: [String: [Value]] = [:]
         /// Whether a value that `statuses` does not list falls through to the next source (`else: next`).
         package var fallsThrough = false

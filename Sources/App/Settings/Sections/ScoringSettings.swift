@@ -1,15 +1,16 @@
-// The `scores` and `fit` sections of the configuration.
+// The `scores` and `fit` sections of the configuration. `scores` defines the RFM scores. `fit` controls how rfmd learns
+// a fit, that is, a churn model and statistics, from the shop's orders.
 import Model
 
 package struct ScoringSettings: Sendable {
     package struct Dimension: Sendable {
-        /// Four cut points as they are written, or none for the fit's quintiles.
+        /// The four boundaries between the scores, as written. If it is empty, the quintiles from the fit are used.
         package var cuts: [Located<String>] = []
         package var weight = 1
     }
 
     package var location: FileLocation
-    /// The window of frequency and monetary value, in days.
+    /// The period over which frequency and monetary value are measured, in days.
     package var window: Int?
     package var recency = Dimension()
     package var frequency = Dimension()
@@ -17,11 +18,11 @@ package struct ScoringSettings: Sendable {
 }
 
 package struct FitSettings: Sendable {
-    /// The horizon in days. nil lets each fit derive it from the shop's gaps between orders.
+    /// How many days ahead the churn model predicts. If it is nil, each fit derives it from the gaps between orders.
     package var horizon: Int?
     /// The age at which a fit is replaced, in milliseconds.
     package var interval: Int64 = 30 * 86_400_000
-    /// The largest percentage of customers that a scheduled refit may move on any ladder.
+    /// The largest percentage of customers that a scheduled refit may move to another segment, in any one segmentation.
     package var maxMoved = 20
 }
 

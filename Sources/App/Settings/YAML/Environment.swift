@@ -7,7 +7,7 @@ enum Environment {
     }
 
     /// Expands `$V`, `${V}`, `${V:-default}`, `${V-default}`, `${V:?error}`, `${V?error}` and `$$`. An unset variable
-    /// is an error. With `keepsUnknown`, an unset `$V` is left as it is.
+    /// is an error. With `keepsUnsetVariables`, an unset `$V` is left as it is.
     static func expand(_ text: String, keepsUnknown: Bool = false) throws(Failure) -> String {
         guard text.contains("$") else { return text }
         var result = ""

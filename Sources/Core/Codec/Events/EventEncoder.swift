@@ -1,4 +1,5 @@
-// Encodes effects as CloudEvents 1.0 in JSON (docs/events.md).
+// Encodes the engine's decisions (effects) as CloudEvents 1.0 in JSON (docs/events.md). An effect concerns either a
+// warning or a ladder, which is a customer segmentation whose segments are called rungs.
 import Model
 import Rules
 
@@ -19,7 +20,7 @@ package final class EventEncoder: Sendable {
         exponent = rules.currencyExponent
     }
 
-    /// Creates an encoder for a warning that the rules version of `other` no longer has.
+    /// Creates an encoder for a warning that has been removed from the rules of `other`.
     private init(removed name: String, _ other: EventEncoder) {
         source = other.source
         templates = EventTemplates(removed: name, of: other.templates)
@@ -42,8 +43,8 @@ package final class EventEncoder: Sendable {
         }.joined()
     }
 
-    /// Returns the index of the effect's ladder or warning, which is less than `subjectCount`. Ladders come first, then
-    /// warnings, then `removedWarnings`, and last the ladders again for their pending downgrades.
+    /// Returns the index of the effect's ladder or warning, which is less than `templateCount`. Ladders come first,
+    /// then warnings, then `removedWarningsIndex`, and last the ladders again for their pending downgrades.
     package func subject(of effect: Effect) -> Int {
         switch effect.kind {
         case .rungChanged: return ladderIndex(of: effect)
@@ -58,7 +59,8 @@ package final class EventEncoder: Sendable {
         }
     }
 
-    /// The subject that all warnings share which this rules version has removed. It still resolves their open episodes.
+    /// The template index for all warnings that this rules version has removed. Those that are still raised must be
+    /// resolved with an event.
     private var removedWarnings: Int { templates.ladders.count + templates.warnings.count }
 
     @inline(__always)
@@ -96,7 +98,8 @@ package final class EventEncoder: Sendable {
     }
 
     /// Appends the whole event in structured mode. The event id is `idPrefix` followed by `position`, and is never
-    /// reused. The prefix must not need JSON escaping. `subject` must be the result of `subject(of:)` for this effect.
+    /// reused. The prefix must not need JSON escaping. `templateIndex` must be the result of `templateIndex(of:)` for
+    /// this effect.
     package func appendStructured(
         _ effect: Effect, subject: Int, idPrefix: [UInt8], position: Int, to buffer: ByteBuffer
     ) {

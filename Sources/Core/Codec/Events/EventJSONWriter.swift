@@ -1,8 +1,9 @@
-// Writes one event by alternating prepared pieces of JSON with the effect's values.
+// Writes the JSON of one output event by alternating prepared fragments with the values of an effect (a decision of the
+// engine). A ladder is a customer segmentation, and a rung is one of its segments.
 import Model
 import Rules
 
-/// Writes a single event. It must not outlive the bytes that `fixed` points to.
+/// Writes a single event. It must not outlive the bytes that `fragments` points to.
 struct EventJSONWriter {
     let encoder: EventEncoder
     let fixed: JSONFragmentBytes
@@ -100,7 +101,8 @@ struct EventJSONWriter {
         out.appendTimestamp(effect.raisedAt)
     }
 
-    /// Appends what would prevent a pending downgrade: a rung's rule that must hold again, or must stop holding.
+    /// Appends the condition that would prevent a pending downgrade: a rung's rule must hold again, or must stop
+    /// holding.
     private func appendPrevention(_ effect: Effect) {
         let ladder = encoder.templates.ladders[encoder.ladderIndex(of: effect)]
         let (rung, rule) = ladder.rules[Int(effect.rung)]
@@ -129,7 +131,8 @@ struct EventJSONWriter {
         if let range { out.appendCopy(range) } else { out.appendTimestamp(effect.decidedAt) }
     }
 
-    /// Appends the episode id, which is a digest of the customer, the warning or ladder, and `Effect.raisedAt`.
+    /// Appends the episode id, which links the events about one occurrence of a warning or downgrade. It is a digest of
+    /// the customer, the warning or ladder, and `Effect.raisedAt`.
     private func appendEpisode(_ effect: Effect) {
         // Use the end of the buffer as scratch space for the digest's input, and then overwrite it.
         let start = out.count

@@ -1,5 +1,8 @@
-// Prepares the constant parts of the events of one rules version. All the JSON between two values is stored as one
-// piece. docs/events.md shows a complete event.
+// Prepares the constant JSON of the output events once for each version of the rules. All the JSON between two values
+// is stored as one piece. docs/events.md shows a complete event.
+//
+// A ladder is a customer segmentation, and a rung is one of its segments. An event's `distance` shows how close the
+// customer is to the neighbouring rungs. An effect is the engine's decision that an event reports.
 import Model
 import Rules
 
@@ -101,8 +104,8 @@ struct EventTemplates {
         for warning in rules.warnings { addWarning(warning.source.name, warning.source.rule) }
     }
 
-    /// Creates the templates for a warning that a new rules version has removed. Its open episodes must still be
-    /// resolved.
+    /// Creates the templates for a warning that a new rules version has removed. They are needed to resolve the warning
+    /// for customers who still have it.
     init(removed name: String, of other: EventTemplates) {
         self = other
         warnings = []
@@ -164,7 +167,8 @@ struct EventTemplates {
         }
     }
 
-    /// Returns the fields that give a rung's rank, whether it means lost, and the rungs that rank next to it.
+    /// Returns the JSON fields that give a rung's rank, whether its customers count as lost, and the rungs that rank
+    /// next to it.
     private static func meaning(of rung: Int, _ ladder: LadderSource) -> String {
         let ranking = ladder.ranking
         let place = ranking.firstIndex(of: rung) ?? 0

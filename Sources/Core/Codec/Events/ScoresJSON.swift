@@ -1,4 +1,4 @@
-// Writes a customer's predictions and scores, as events, state lines and the API show them.
+// Writes a customer's predictions and scores as JSON, for events, state exports and the API.
 import Model
 
 extension ByteBuffer {

@@ -1,4 +1,4 @@
-// Writes a customer's state as one line of NDJSON.
+// Writes a customer's state as one line of NDJSON, including their rung (segment) on each ladder (segmentation).
 import Model
 import Rules
 

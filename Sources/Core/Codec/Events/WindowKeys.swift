@@ -1,4 +1,5 @@
-// Writes the order count and the spend of each window, as events and state lines show them.
+// Writes a customer's order count and spend in each time window, such as the last 30 days, as JSON for events and state
+// exports.
 import Model
 import Rules
 

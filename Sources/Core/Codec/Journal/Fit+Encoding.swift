@@ -1,4 +1,5 @@
-// The binary encoding of a fit (docs/development/formats/version.md).
+// The binary encoding of a fit, which is the churn model and the statistics that `rfmd fit` learns from a shop's orders
+// (docs/development/formats/version.md).
 import Model
 import Rules
 

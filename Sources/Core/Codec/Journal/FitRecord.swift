@@ -1,12 +1,15 @@
-// A published fit, as the topic rfm.versions stores it (docs/development/formats/fit-record.md).
+// The record that publishes a fit in the topic rfm.versions (docs/development/formats/fit-record.md). A fit is the
+// churn model and the statistics that are learnt from a shop's orders. A scheduled fit is held back, rather than put
+// into force, if it would move too many customers to another segment.
 import Model
 import Rules
 
 package struct FitRecord: Sendable, Equatable {
     package var fit: Fit
-    /// When the record was published, in ms. It is only used for the age of a fit: offsets decide which is the newest.
+    /// The time at which the record was published, in ms. It is only used to compute a fit's age. The newest fit is
+    /// determined by offset.
     package var publishedAt: Int64
-    /// Set only if the fit is held back: the share of customers that it would move, in ten-thousandths.
+    /// The share of customers that a held-back fit would move, in ten-thousandths. It is nil for any other fit.
     package var heldBackShare: UInt16?
 
     package init(_ fit: Fit, publishedAt: Int64, heldBackShare: UInt16? = nil) {

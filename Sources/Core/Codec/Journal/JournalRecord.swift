@@ -1,7 +1,8 @@
-// The journal's record format. Each shard writes one small record per batch, which is enough to replay that batch.
+// The record format of the journal, which is the Kafka topic that rfmd recovers its state from. Each shard (the state
+// of one partition) writes one small record per committed batch, which is enough to replay that batch.
 import Model
 
-/// The starting point of a shard's state. Every journal record repeats it.
+/// The starting point of a shard's state, which is fixed when its journal begins. Every journal record repeats it.
 package struct Genesis: Sendable, Equatable {
     /// A random id. It is part of every event id.
     package var id: Digest

@@ -1,5 +1,5 @@
-// Validates a rules version that was read from Kafka as strictly as a configuration file. A corrupt one must be
-// rejected here, or it could crash the process later.
+// Validates a rules version (the stored form of the configured rules) that was read from Kafka, as strictly as a
+// configuration file. A corrupt one must be rejected here, or it could crash the process later.
 import Model
 import Rules
 

@@ -1,11 +1,12 @@
-// The tagged sections at the end of a rules version in format 3. A section is written only if it is needed, so that a
-// configuration that uses none of them keeps its digest.
+// Encodes the optional, tagged sections at the end of a rules version (the stored form of the configured rules) in
+// format 3. A section is written only if it is needed, so that a configuration that uses none of them keeps its digest.
 import Model
 import Rules
 
 extension Version {
     private enum Section: UInt16 {
-        /// The grace period and the margin of every ladder, and the declarations of its rungs.
+        /// The grace period and the margin of every ladder (customer segmentation), and the `rank` and `lost` settings
+        /// of its rungs (segments).
         case ladders = 1
         case scores
         case fit

@@ -1,5 +1,5 @@
-// A rules version: all the configuration that can change an effect or a rejection. The topic rfm.versions stores it,
-// and the journal refers to it by its digest.
+// Defines and encodes a rules version, which is all the configuration that can change an emitted event or the rejection
+// of a record. The topic rfm.versions stores it, and the journal (rfmd's recovery log) refers to it by its digest.
 import Model
 import Rules
 
@@ -13,7 +13,7 @@ package struct Version: Sendable, Equatable {
     package var programLimits = Version.builtInLimits
     package var ladders: [LadderSource]
     package var warnings: [WarningSource]
-    /// The half-lives in ms, in ascending order.
+    /// The two half-lives with which click activity decays, in ms and in ascending order.
     package var halfLives: [Int64]
     package var zone: ZoneTable
     package var clockMode: ClockMode
@@ -25,7 +25,8 @@ package struct Version: Sendable, Equatable {
     package var mappings: [Mapping]
     /// The `scores` section of the configuration, or nil if there is none.
     package var scores: ScoreSettings?
-    /// The fit that is in force, or nil if there is none or the rules need none.
+    /// The fit (the learnt churn model and statistics) that is in force, or nil if there is none or the rules need
+    /// none.
     package var fit: Fit?
 
     package init(

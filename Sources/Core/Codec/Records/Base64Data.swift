@@ -5,7 +5,7 @@ import Model
 
 package final class Base64Data {
     private let parser: OpaquePointer = csj_parser_new(UInt32(Limits.jsonDepth))
-    /// A plan that extracts no values. Parsing with it only checks that the input is a JSON object.
+    /// An extraction plan without JSON pointers. Parsing with it only checks that the input is a JSON object.
     private let emptyPlan: OpaquePointer = csj_plan_new()
 
     deinit {

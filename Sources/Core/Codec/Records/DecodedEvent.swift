@@ -1,4 +1,4 @@
-// The result of decoding one record.
+// The result of decoding one input record, which is an event, a rejection or a skip.
 
 /// An event as it was read from a record. Its buffers are valid until the next call to the decoder.
 package struct DecodedEvent {

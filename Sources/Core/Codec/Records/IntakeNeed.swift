@@ -1,4 +1,5 @@
-// Recognises records that are read directly but need the intake, so that the operator can be advised to enable it.
+// Recognises rejected records that the intake could have read, so that the operator can be advised to enable it. The
+// intake is an optional stage that converts an input's records to rfmd's own format and repartitions them.
 
 /// A reason why an input needs the intake. Setting `intake: true` on the input fixes each of them.
 /// The raw values appear in the log field `because`, so they keep their spelling.
@@ -18,7 +19,7 @@ package enum IntakeNeed: String, CaseIterable, Sendable {
         }
     }
 
-    /// Returns the need that a rejection's message already names, or nil if it names none.
+    /// Returns the reason that a rejection's message already names, or nil if it names none.
     package init?(namedBy rejection: Rejection) {
         guard let need = [IntakeNeed.schema, .document].first(where: { $0.expected == rejection.expected }) else {
             return nil

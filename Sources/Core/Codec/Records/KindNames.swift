@@ -1,4 +1,4 @@
-// Looks up the kind of an event by the name that its record uses.
+// Looks up the kind of an event (purchase, refund, click or order update) by the name that its record uses.
 import Model
 
 /// A lookup table in raw memory, which avoids reference counting. The owner must call `deallocate`.

@@ -1,10 +1,11 @@
-// Reads the amounts of a record, both in the base currency and in the currency that was paid.
+// Reads the amounts of a record, both in the configured base currency and in the currency that was paid. Minor units
+// are a currency's smallest unit, such as cents.
 import CSimdJSON
 import Model
 
 extension RecordDecoder {
     /// Returns the amount in minor units of the base currency, or nil for a refund of the order's whole remaining
-    /// amount. If this sets `event.isForeign`, `paid` holds the original amount.
+    /// amount. If this sets `event.isForeignCurrency`, `paid` holds the original amount.
     func amount(ofRefund isRefund: Bool) throws(Rejection) -> Int64? {
         let field = Field.amount.name
         guard let (text, isNumber) = try scalar(.amount) else {

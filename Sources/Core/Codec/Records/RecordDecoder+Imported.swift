@@ -1,11 +1,13 @@
-// Lets an analysis of the past see imported orders as they were when they were placed.
+// Backdates orders that `rfmd import` wrote, so that an analysis of past data gets each order as it was when it was
+// placed.
 import Model
 
 extension RecordDecoder {
-    /// If the decoded record is an order that `rfmd import` wrote, dates it back to when it was placed.
+    /// Dates the decoded record back to the time of its order, if it is an order update that `rfmd import` wrote.
     ///
-    /// Such a record is the order's state at the time of the export, and there is no earlier one. Its refunded amount is
-    /// dropped, because it includes later refunds. The import writes those that have a date as events of their own.
+    /// Such a record holds the order's state at the time of the export, and there is no earlier record. Its refunded
+    /// amount is dropped, because it includes later refunds. The import writes refunds that have a date as separate
+    /// events.
     package func rewindImportedOrder() {
         guard event.pointee.kind == .order, let exportedAt = orderState.pointee.updatedAt,
             event.pointee.event.elementsEqual(Array(event.pointee.order) + "@\(exportedAt)".utf8)

@@ -1,8 +1,8 @@
 // Builds the rejections that describe a missing or invalid field. Only bad records reach this code.
 
 extension RecordDecoder {
-    /// The rejection for a record without a kind. The usual cause is an input that has another system's records but no
-    /// configured format.
+    /// The rejection for a record that does not name its kind of event. The usual cause is an input that has another
+    /// system's records but no configured format.
     static let missingKind = Rejection(
         .missingField, field: "type",
         expected:

@@ -1,4 +1,6 @@
-// Decodes a record into an event, or reports that the record is rejected or skipped.
+// Decodes a JSON input record into an event, or reports that the record is rejected or skipped. The topic's mapping
+// gives the JSON pointers of each field. They are compiled into a plan, with which the parser extracts all values in
+// one call. A slot is the index of one pointer's value in the result.
 import CSimdJSON
 import Model
 
@@ -9,7 +11,7 @@ package final class RecordDecoder {
     /// Callers read it in place, because a copy would stall on the preceding writes (docs/development/performance.md).
     package let event: UnsafePointer<DecodedEvent>
     let writableEvent: UnsafeMutablePointer<DecodedEvent>
-    /// The amount in its original currency, if `event.isForeign` is set.
+    /// The amount in its original currency, if `event.isForeignCurrency` is set.
     package let paid: UnsafePointer<Paid>
     let writablePaid: UnsafeMutablePointer<Paid>
     /// The state of the order, if `event` is an order update.
@@ -48,7 +50,7 @@ package final class RecordDecoder {
     /// The first few kind names that were seen but are not in the mapping, each truncated to `skippedKindBytes`.
     package private(set) var skippedKinds: [[UInt8]] = []
     package static let maxSkippedKinds = 8
-    /// The reasons found so far why this topic needs the intake.
+    /// The reasons found so far why this topic needs the intake, the stage that converts records to rfmd's own format.
     package private(set) var intakeNeeds: Set<IntakeNeed> = []
     private static let skippedKindBytes = 64
     let currencyName: UnsafeRawBufferPointer

@@ -20,8 +20,8 @@ package enum RejectionReason: UInt8, CaseIterable, Sendable {
     case unknownSchema
     case notOfSchema
 
-    /// The limits that apply to a whole shard. The operator is notified when one is reached (`limits` in
-    /// docs/configuration.md).
+    /// The limits that apply to a whole shard (the state of one partition). The operator is notified when one is
+    /// reached (`limits` in docs/configuration.md).
     package static let shardLimits: [RejectionReason] = [.limitCustomers, .limitBytes]
 
     /// The stable name that appears in dead letters, logs and summaries.
@@ -90,7 +90,7 @@ package struct Rejection: Error, Equatable, Sendable {
         self.expected = expected
     }
 
-    /// `code` is the currency code in the record.
+    /// Creates the rejection for a currency without a configured exchange rate. `code` is the code in the record.
     package init(unknownCurrency code: String, _ money: MoneyRules) {
         self.init(
             .unknownCurrency, field: Field.currency.name,
