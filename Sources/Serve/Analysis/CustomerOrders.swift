@@ -63,7 +63,7 @@ package struct CustomerOrders: Sendable {
             spend: Double(spend) / minorUnits)
     }
 
-    /// Returns true if `day` falls among the rolled-up orders, so that nobody can say which of them came before it.
+    /// Returns true if `day` falls among the rolled-up orders, so that it is unknown which of them came before it.
     package func isUnknown(on day: Int64) -> Bool { rolledUp.map { firstDay <= day && day < $0.lastDay } ?? false }
 
     /// Returns the customer as of the end of `day`, or nil if they had not ordered yet or are unknown on that day. A

@@ -1,4 +1,5 @@
-// The engines that together hold a shop's customers, and the deterministic sample that bounds the work on a large shop.
+// Gives analyses access to all of a shop's customers, who are spread over one engine per shard. Also defines the
+// deterministic sample that bounds the work on a large shop.
 import Engine
 import Model
 

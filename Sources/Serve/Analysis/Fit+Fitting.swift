@@ -1,4 +1,5 @@
-// Makes a fit from the customers of one or several engines.
+// Computes a fit, which is the churn model and the statistics (percentiles and means) that rules can refer to, from a
+// shop's customers.
 import Model
 import Rules
 

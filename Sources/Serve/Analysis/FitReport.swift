@@ -1,4 +1,5 @@
-// The result of fitting, as the cockpit sends it to `rfmd fit`: the fit, and who would move.
+// The result that the query server sends to `rfmd fit`. It holds the fit (the churn model and statistics learnt from
+// the customers) and the number of customers who would change segment under it.
 import Codec
 import Model
 import Rules

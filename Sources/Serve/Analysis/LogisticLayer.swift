@@ -1,4 +1,5 @@
-// Fits the weights of the churn model's logistic layer to what customers did after earlier days.
+// Trains the logistic regression that corrects the predictions of the MBG/NBD purchase model. It learns from whether
+// customers ordered again after chosen past days.
 import Glibc
 import Rules
 
@@ -17,7 +18,8 @@ struct Logistic {
 }
 
 struct LogisticLayer {
-    /// One customer at one cut: the model's inputs on that day, and whether no order followed within the horizon.
+    /// One training example: a customer's inputs on a past day, and whether no order followed within the prediction
+    /// horizon.
     struct Row {
         var inputs: SIMD4<Double>
         var churned: Bool
@@ -30,7 +32,7 @@ struct LogisticLayer {
     private static let penalty = 5.0
 
     /// Returns the intercept and the weights with the lowest penalised log loss. The weights of the two inputs that
-    /// grow during silence are never negative, so that the risk cannot fall without an order.
+    /// grow while a customer is inactive are never negative, so that the risk cannot fall without an order.
     func fit() -> (intercept: Double, weights: SIMD4<Double>) {
         var free = Array(LogisticLayer.prior.indices)
         while true {
@@ -46,7 +48,8 @@ struct LogisticLayer {
         func all(_ point: [Double]) -> [Double] {
             LogisticLayer.prior.indices.map { free.firstIndex(of: $0).map { point[$0] } ?? 0 }
         }
-        // The search expands every point that it accepts, so one pass over the rows serves both purposes.
+        // Newton's method needs the derivatives at every point that it accepts, so one pass over the rows computes them
+        // together with the value.
         var last: (point: [Double], expansion: Newton.Expansion)?
         func expansion(_ point: [Double]) -> Newton.Expansion {
             if let last, last.point == point { return last.expansion }

@@ -1,4 +1,5 @@
-// Counts the customers who would change rung if a fit took effect now.
+// Counts the customers who would change rung (segment) on each ladder (segmentation) if a newly fitted churn model and
+// statistics took effect now.
 import Engine
 import Rules
 
@@ -15,7 +16,7 @@ package struct Moves: Sendable, Equatable {
     /// The number of customers who would move on at least one ladder.
     package var moved = 0
     package var counts: [Move: Int] = [:]
-    /// The number of warnings that a first fit would raise without an event.
+    /// The number of warnings that the shop's first fit would raise without emitting an event.
     package var silentWarnings = 0
     /// The number of customers for whom a warning would be raised or resolved with an event.
     package var warned = 0
@@ -71,8 +72,9 @@ package struct Moves: Sendable, Equatable {
             .map { ($0.key, $0.value, Double($0.value) / Double(customers)) }
     }
 
-    /// The largest share of the customers with an order that would move on any one ladder or get a warning event, from 0
-    /// to 1. Visitors are left out, because no fit affects them and they can outnumber buyers many times.
+    /// The largest share of the customers with an order that would move on any one ladder or get a warning event, from
+    /// 0 to 1. Customers without an order are left out, because no fit affects them and they can outnumber buyers many
+    /// times.
     package var largestShare: Double {
         min(1, Double(max(warned, ladders.map(\.moved).max() ?? 0)) / Double(max(1, customers - visitors)))
     }

@@ -1,4 +1,5 @@
-// Fits the churn model to a population (docs/risk.md), and explains when there is too little data for one.
+// Fits the churn model to a shop's customers (docs/risk.md), and explains when there is too little data for one. The
+// model predicts whether a customer will order within a number of days, the horizon.
 import Glibc
 import Model
 import Rules

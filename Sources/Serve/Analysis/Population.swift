@@ -4,7 +4,8 @@ import Model
 import Rules
 
 package struct Population: Sendable {
-    /// The number of customers above which a sample is taken. A larger one would not improve ten parameters.
+    /// The number of customers above which a sample is taken. A larger sample would not improve the estimates of the
+    /// model's ten parameters.
     package static let sampleSize = 30_000
 
     /// The sampled customers, in an order that does not depend on the shards.
@@ -43,8 +44,9 @@ package struct Population: Sendable {
 
     /// Returns true if the shop can be reconstructed as of `day`.
     ///
-    /// Customers who are unknown on that day have to be left out. All of them ordered again later, so that leaving out
-    /// more than one in a hundred would make the others look too likely to churn.
+    /// A customer has to be left out if that day falls among their old orders, of which only totals are kept. All such
+    /// customers ordered again later, so leaving out more than one in a hundred would make the others look too likely
+    /// to churn.
     package func isKnown(on day: Int64) -> Bool {
         customers.count { $0.isUnknown(on: day) } * 100 <= customers.count { $0.firstDay <= day }
     }

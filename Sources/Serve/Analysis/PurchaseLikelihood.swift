@@ -1,11 +1,12 @@
-// Estimates the four parameters of MBG/NBD by penalised maximum likelihood (Batislam, Denizel and Filiztekin, 2007).
+// Estimates the four parameters of MBG/NBD, the repeat-purchase model behind the churn risk, by penalised maximum
+// likelihood (Batislam, Denizel and Filiztekin, 2007).
 import Glibc
 import Rules
 
 package struct PurchaseLikelihood {
     package typealias Parameters = (r: Double, alpha: Double, a: Double, b: Double)
 
-    /// All that the likelihood needs to know about a customer: x, t and T in the literature.
+    /// A customer's sufficient statistics, which the literature calls x, t and T. `span` and `age` are in days.
     private struct Pattern: Hashable {
         var repeats: Int64
         var span: Int64

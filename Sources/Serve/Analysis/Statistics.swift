@@ -1,4 +1,4 @@
-// Computes the percentiles and means that rules and scores name, over the customers who ordered in the last year.
+// Computes the percentiles and means that rules and scores refer to, over the customers who ordered in the last year.
 import Engine
 import Model
 import Rules
@@ -49,7 +49,8 @@ extension Statistic {
         return columns
     }
 
-    /// Computes the statistic in the unit of a fit, from values in the unit of a query.
+    /// Computes the statistic from a query's fixed-point values, and returns it as a decimal. Amounts are converted
+    /// from minor to major units.
     private func value(_ sorted: [Int64], currencyExponent: Int) -> Decimal? {
         let scale = type == .money ? currencyExponent : type == .number ? Fit.statisticScales.upperBound : 0
         if let percent { return (try? Decimal(percent)).map { Statistic.shortest(sorted.percentile($0), scale) } }

@@ -1,4 +1,5 @@
-// The query API under /v1/, which serves the page, other programs and `rfmd query`.
+// The cockpit is rfmd's query server. It provides the HTTP API under /v1/ for the web dashboard, other programs and
+// `rfmd query`, and reads from replicas of the daemon's shards.
 import HTTPServer
 import History
 import Model
@@ -14,8 +15,8 @@ package final class Cockpit: Sendable {
         package var followUpRule: String?
         /// The configured horizon of the churn model in days, or nil if each fit derives it.
         package var fitHorizon: Int64?
-        /// If true, the first request that needs the private fit waits for it. A service calls `fitPrivatelyIfDue`
-        /// instead.
+        /// While the daemon has no churn model, the cockpit fits one for display only. If this is true, the first
+        /// request that needs that fit waits for it. A long-running server calls `refreshDisplayFitIfDue` instead.
         package var fitsOnDemand = false
         package var version: String
         /// When the cockpit started, in milliseconds.
@@ -37,7 +38,8 @@ package final class Cockpit: Sendable {
 
         /// Returns the status of the daemon on this machine. It is nil if there is no way to get that status.
         package var daemonReport: (@Sendable () -> DaemonReport)?
-        /// Returns the share of customers that a held-back refit would move, or nil if no refit is held back.
+        /// Returns the share of customers who would change segment under an automatic refit of the model that is being
+        /// held back, or nil if none is held back.
         package var heldBackRefit: @Sendable () -> Double? = { nil }
         /// Called for each exported list with the user's name, the query and the number of customers.
         package var onExport: @Sendable (String?, String, Int) -> Void = { _, _, _ in }

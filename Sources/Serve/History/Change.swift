@@ -1,4 +1,5 @@
-// The customer changes that the cockpit reads from rfmd's output topics, and the batches in which it stores them.
+// The changes that the query server reads from rfmd's output topics, and the batches in which it stores them. A change
+// is a customer's move to another rung (segment), or a warning that is raised or resolved.
 
 package struct Change: Sendable, Equatable {
     package enum Kind: Int64, Sendable {

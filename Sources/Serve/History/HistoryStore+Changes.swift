@@ -1,4 +1,5 @@
-// Queries about which customers changed, and between which rungs they moved.
+// SQL queries on the stored changes: which customers moved between which rungs (segments) of a ladder (segmentation),
+// and which warnings were raised.
 import Synchronization
 
 extension HistoryStore {

@@ -1,4 +1,5 @@
-// Daily aggregates, such as the number of customers on each rung at the end of a day.
+// Reads and writes the history store's aggregates, such as the number of customers on each rung (segment) of a ladder
+// (segmentation) at the end of a day.
 import Synchronization
 
 extension HistoryStore {

@@ -23,8 +23,9 @@ package final class HistoryStore: Sendable {
     package let limits: Limits
 
     private static let schemaVersion: Int64 = 1
-    // `standing` holds the number of customers on each rung at the end of a day. `flows` holds the number of moves
-    // between each pair of rungs on a day. In `flows`, rung 0 means no rung, which marks a new customer.
+    // `standing` holds the number of customers on each rung (segment) at the end of a day. `flows` holds the number of
+    // moves between each pair of rungs on a day. In `flows`, rung 0 means no rung, which marks a new customer.
+    // `positions` holds Kafka offsets, `words` interned names, `figures` daily aggregates, and `facts` metadata.
     private static let schema = """
         CREATE TABLE positions (topic TEXT, partition INTEGER, next INTEGER, PRIMARY KEY (topic, partition)) WITHOUT ROWID;
         CREATE TABLE words (id INTEGER PRIMARY KEY, word TEXT UNIQUE);

@@ -1,4 +1,5 @@
-// Checks the churn model and the ladders as of a past day against the orders that followed it.
+// Checks the churn model and the ladders (customer segmentations) against past orders. It uses only the data up to a
+// past day, the cut, to predict the days that follow, the horizon.
 import Codec
 import Engine
 import Model
@@ -12,7 +13,7 @@ package struct Backtest: Sendable, Equatable {
     }
 
     package let split: TimeSplit
-    /// The fit that was made at the cut.
+    /// The churn model and statistics that were fitted on the data up to the cut.
     package let fit: Fit
     /// The number of sampled customers who had ordered by the cut, and of those who did not order within the horizon.
     package let customers: Int
@@ -25,11 +26,11 @@ package struct Backtest: Sendable, Equatable {
     /// True if the model ranks customers better than recency does, by more than chance explains.
     package let isBetterThanRecency: Bool?
     package let calibration: Calibration?
-    /// What a state lacks for the figures above.
+    /// The data that the measures above need but the stored state does not keep. If there is any, they are estimates.
     package let gaps: [ShopHistory.Gap]
     /// The ladders. There are none if nobody had ordered by the cut.
     package let ladders: [Ladder]
-    /// The warnings, or nil if there are none or the history is too short for any raise to be checked.
+    /// The precision of the warnings, or nil if there are none or the history is too short to check any.
     package let warnings: WarningPrecision?
 
     /// What was known about one customer at the cut.
@@ -38,7 +39,7 @@ package struct Backtest: Sendable, Equatable {
         var risk: Double?
         var recency: Int64
         var purchaseDays: Int64
-        /// The rank of their rung on each ladder, starting at 0.
+        /// The rank of the customer's rung (segment) on each ladder, starting at 0.
         var ranks: [Int]
     }
 

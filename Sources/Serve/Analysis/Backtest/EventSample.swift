@@ -78,7 +78,8 @@ package struct EventSample: Sendable {
     private var buyers: Set<UInt64> = []
     private var eventCount = 0
 
-    /// Events after the time `cut` do not count towards the limits, so that they cannot even change who is sampled.
+    /// Creates an empty sample. `cut` is the time in ms up to which a backtest learns. Later events do not count
+    /// towards the limits, so that they cannot change which customers are sampled.
     package init(cut: Int64? = nil, maxCustomers: Int = maxCustomers, maxEvents: Int = maxEvents) {
         (self.cut, limits) = (cut ?? Limits.latestTime, (maxCustomers, maxEvents))
     }

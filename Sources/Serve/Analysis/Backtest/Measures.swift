@@ -77,7 +77,7 @@ package struct Calibration: Sendable, Equatable {
     }
 }
 
-/// How the rungs of a ladder divide the customers and their later revenue.
+/// Measures how well the rungs (segments) of a ladder separate customers by their later revenue.
 package struct Separation: Sendable, Equatable {
     package struct Rung: Sendable, Equatable {
         package var name: String
@@ -93,7 +93,7 @@ package struct Separation: Sendable, Equatable {
     /// customers spent the same.
     package let value: Double?
 
-    /// `placed` holds each customer's index in `names`, and must not be empty.
+    /// Computes the separation. `rungIndices` holds each customer's index in `names`, and must not be empty.
     init(names: [String], placed: [Int], revenue: [Double]) {
         var groups = names.map { _ in (customers: 0.0, revenue: 0.0) }
         for (rung, amount) in zip(placed, revenue) {

@@ -1,13 +1,15 @@
-// Plays a shop's history through a real engine, a day at a time. The engine has seen nothing after the day reached.
+// Replays a shop's past events through the daemon's rule engine up to a chosen day, for backtests. The engine receives
+// no event from after that day.
 import Codec
 import Engine
 import Model
 import Rules
 
-/// A customer keeps their ordinal as the playback advances.
+/// A replay in progress. A customer's ordinal, which is their index in the engine, stays the same as it advances.
 final class Playback {
     let engine: Engine
-    /// Receives each effect. It is valid only during the call.
+    /// Receives each effect, which is a decision of the engine such as a raised warning. The effect is valid only
+    /// during the call.
     var onEffect: ((Effect) -> Void)?
     private var remaining: ArraySlice<StoredEvent>
     private var time: Int64

@@ -1,25 +1,26 @@
-// A shop's past as events in time order. It comes from event files, or is rebuilt from the orders in a state.
+// A shop's past events in time order, as the input of a backtest. They come from event files, or are rebuilt from the
+// daemon's stored state. That state keeps only the totals of old orders, which are called rolled up.
 import Codec
 import Engine
 import Model
 import Rules
 
 package struct ShopHistory: Sendable {
-    /// Something that a state does not keep. A result that needs it is an estimate.
+    /// A kind of data that the stored state does not keep. A result that needs it is an estimate.
     package enum Gap: String, Sendable {
         case clicks
         case refundDates = "refund_dates"
         case rolledUpOrders = "rolled_up_orders"
     }
 
-    /// What a state lacks, among the sampled customers.
+    /// Records which data the stored state lacks for the sampled customers.
     private struct Losses {
         var hasClicks = false
         var hasRefunds = false
         var lastRolledUpDay = Int64.min
     }
 
-    /// The rules to test. Any fit that they have is ignored.
+    /// The rules to test. Their fit (the churn model and statistics learnt from the customers) is ignored.
     package let version: Version
     /// The share of the shop's customers that the events cover.
     package let sampledShare: Double
@@ -96,7 +97,8 @@ package struct ShopHistory: Sendable {
         return (events, losses)
     }
 
-    /// Invents evenly spaced orders that have the given totals. Beyond what one customer can hold, they are fewer.
+    /// Generates evenly spaced orders that add up to the given totals. Their number is capped so that one customer can
+    /// hold them.
     private static func spread(_ totals: CustomerReader.RolledUp, _ zone: ZoneTable) -> [(at: Int64, amount: Int64)] {
         let (firstDay, count) = (zone.day(of: totals.first), min(totals.orders, Int64(Limits.entriesPerCustomer / 2)))
         let span = zone.day(of: totals.last) - firstDay
@@ -110,7 +112,7 @@ package struct ShopHistory: Sendable {
 
     package var isFromState: Bool { statePopulation != nil }
 
-    /// Returns false if a state has rolled up too many of the orders around `day`.
+    /// Returns false if the stored state has rolled up too many of the orders around `day` to reconstruct that day.
     func isKnown(on day: Int64) -> Bool { statePopulation?.isKnown(on: day) ?? true }
 
     /// Returns the customers as they were known at the end of `day`.

@@ -1,9 +1,10 @@
-// Divides a shop's history into the days to learn from and the days on which the predictions are checked.
+// Divides a shop's history for a backtest. The model learns from the days up to the cut, and its predictions are
+// checked on the days that follow, the horizon.
 import Model
 import Rules
 
 package struct TimeSplit: Sendable, Equatable {
-    /// A cut that cannot be tested. The message says which one can.
+    /// The error for a cut that cannot be tested. Its message suggests a valid one.
     package struct Refusal: Error, Equatable {
         package var message: String
     }
@@ -15,8 +16,9 @@ package struct TimeSplit: Sendable, Equatable {
     package let firstDay: Int64
     package let lastDay: Int64
 
-    /// Chooses what is not given. The default horizon is the one that a fit would derive at the cut, and the default
-    /// cut is the latest that leaves a whole horizon. That is before `firstDay` if the history is too short.
+    /// Creates a split, with defaults for nil arguments. The default horizon is the one that the churn model would
+    /// derive at the cut. The default cut is the latest that leaves a whole horizon, which is before `firstDay` if the
+    /// history is too short.
     package init(_ history: ShopHistory, cut given: Int64?, horizon: Int64?) throws(Refusal) {
         guard let lastDay = history.lastDay else { throw Refusal(message: "there is no order to learn from") }
         let all = history.population(on: lastDay)
@@ -55,10 +57,11 @@ package struct TimeSplit: Sendable, Equatable {
         }
     }
 
-    /// Returns the fewest whole weeks before the end at which a fit would derive a horizon that is no longer.
+    /// Returns the shortest horizon, in days and a multiple of seven, that is at least as long as the one that the
+    /// churn model would derive that many days before the end.
     private static func derivedHorizon(_ history: ShopHistory, _ all: Population) -> Int64 {
         let range = Population.derivedHorizons
-        // `asOf` is fast but knows later refunds, so the exact population has the last word.
+        // `asOf` is fast but includes later refunds, so its result is confirmed with the exact population.
         return stride(from: range.lowerBound, to: range.upperBound, by: 7).first { days in
             all.asOf(all.today - days).usualHorizon <= days
                 && history.population(on: all.today - days).usualHorizon <= days

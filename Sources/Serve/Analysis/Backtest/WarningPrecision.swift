@@ -1,4 +1,5 @@
-// Measures how often each warning was right: no order followed its raise, up to the end of the horizon.
+// Measures the precision of each churn warning in a backtest. A warning was correct if the customer did not order
+// within the horizon, a fixed number of days after it was raised.
 import Codec
 import Engine
 import Model
@@ -14,18 +15,19 @@ package struct WarningPrecision: Sendable, Equatable {
         package var precision: Double? { raised == 0 ? nil : Double(right) / Double(raised) }
     }
 
-    /// The days whose raises count. Each is followed by a whole horizon.
+    /// The period in which raised warnings are counted. A whole horizon of data follows each of its days.
     package let days: ClosedRange<Int64>
-    /// The fit that the engine used. It was made on the day before `days`, which is never after the cut.
+    /// The churn model and statistics that the engine used. They were fitted on the day before `days`, which is never
+    /// after the cut, the last day that the backtest learns from.
     package let fit: Fit
     package private(set) var warnings: [Warning]
 
     /// The lengths of the period in days, in order of preference.
     private static let periods: [Int64] = [90, 60, 30, 14, 7]
-    /// The fewest days between the cut and the last checkable raise for which the period starts at the cut.
+    /// The period starts right after the cut only if at least this many days can be checked from there.
     private static let minDaysAfterCut: Int64 = 30
 
-    /// Returns nil if there are no warnings, or no day whose raises can be checked.
+    /// Returns nil if there are no warnings, or no day on which a raised warning can be checked.
     init?(_ history: ShopHistory, _ split: TimeSplit, fitAtCut: Fit) {
         guard !history.version.warnings.isEmpty,
             let days = WarningPrecision.period(history, split, needsModel: fitAtCut.model != nil)

@@ -9,8 +9,8 @@ struct Region: Equatable {
     var upper = RFM(repeating: .max)
 }
 
-/// Each split lowers the squared error of the targets the most. With one component of the target for each class, that
-/// is the same as lowering the Gini impurity.
+/// A regression tree. Each split is the one that lowers the squared error of the targets the most. With one component
+/// of the target for each class, that is the same as lowering the Gini impurity.
 struct DecisionTree {
     struct Row {
         var values: RFM
@@ -28,7 +28,7 @@ struct DecisionTree {
     /// Returns true if two sibling leaves with these means should be one.
     var merges: (SIMD4<Double>, SIMD4<Double>) -> Bool = { _, _ in false }
 
-    /// `rows` must not be empty.
+    /// Grows the tree and returns its leaves. `rows` must not be empty.
     func leaves(_ rows: [Row]) -> [Leaf] { leaves(rows, in: Region(), depth: depth) }
 
     private func leaves(_ rows: [Row], in region: Region, depth: Int) -> [Leaf] {

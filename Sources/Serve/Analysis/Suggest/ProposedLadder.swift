@@ -1,4 +1,5 @@
-// The three ways to propose a ladder, and how a proposal is written in the rule language.
+// Proposes a ladder, which is an ordered list of customer segments (rungs), from spend percentiles, K-Means or a
+// decision tree. It then writes the proposal in the rule language.
 import Model
 import Rules
 

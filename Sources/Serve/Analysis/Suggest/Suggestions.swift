@@ -1,4 +1,5 @@
-// Proposes ladders at the cut, and measures them on later revenue and against the proposals of earlier months.
+// Proposes ladders (customer segmentations) from the data up to a past day, the cut. It measures how well each one
+// separates later revenue, and how stable it is from month to month.
 import Codec
 import Engine
 import Model

@@ -1,4 +1,5 @@
-// What a reader must know about a result: which fit scored it, why it has no risks, and whether it lacks orders.
+// The caveats that accompany a query result: which fitted model produced its scores, why it has no churn risks, and
+// whether some orders are missing from it.
 
 extension Cockpit {
     /// The response header that carries each caveat of a result that is not JSON.
@@ -9,7 +10,8 @@ struct Caveats: Sendable {
     let display: DisplayFit
     /// Whether the result depends on the churn model, so that its absence needs an explanation.
     private let readsModel: Bool
-    /// The number of customers who lack orders in a window that the result uses, because a limit rolled them up early.
+    /// The number of customers whose orders are incomplete in a time window that the result uses. This happens when a
+    /// size limit replaces orders with their totals early.
     var incompleteCustomers: Int
 
     init(_ display: DisplayFit, readsModel: Bool, incompleteCustomers: Int = 0) {

@@ -1,4 +1,5 @@
-// Handlers for customer lists, the follow-up list, their exports and counts.
+// HTTP handlers that list, export and count customers. They also serve the follow-up list, which holds the at-risk
+// customers whom the shop should contact.
 import HTTPServer
 import History
 import Model
@@ -130,7 +131,7 @@ extension Cockpit {
 
     func invalidateFollowUpCache() { followUpCache.removeAll() }
 
-    /// Returns the effect of follow-ups, or nil if there is too little data.
+    /// Returns how often customers ordered again with and without a follow-up, or nil if there is too little data.
     private func followUpEffect() -> FollowUpEffect? {
         guard let followUpStore, let history else { return nil }
         return effectCache.value("", requiresFresh: true) { () throws(Never) in

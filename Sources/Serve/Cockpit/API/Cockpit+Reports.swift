@@ -1,4 +1,5 @@
-// Handlers for the page's reporting views, which show aggregates over all customers or data from the history store.
+// HTTP handlers for the reports of the cockpit, rfmd's web dashboard. They show aggregates over all customers and
+// stored past changes. A ladder is a segmentation of the customers, and a rung is one of its segments.
 import Codec
 import HTTPServer
 import History
@@ -186,8 +187,8 @@ extension Cockpit {
         let active = try fitter.shards.activeRules()
         let draft = try RuleDraft(request.body, of: active.version)
         var (rules, fit): (Ruleset, PreviewFit?) = (try draft.rules(), nil)
-        // While the running rules still wait for their first fit, so does a draft. The moves that a fit would cause
-        // would otherwise hide those of the edit.
+        // If the running rules have no fit (churn model and statistics) yet, preview the draft without one too.
+        // Otherwise the moves that a fit would cause would hide those of the edit.
         if active.version.fit != nil || !active.rules.needsFit { (rules, fit) = try fitted((draft.version, rules)) }
         let search = WhatIfSearch(rules, isDisconnected: request.isDisconnected)
         let metadata = try search.run(shards)

@@ -1,4 +1,5 @@
-// Handlers that describe the cockpit itself: the configured names, the API and the state of the followers.
+// HTTP handlers that describe the query server itself: the configured names, the API and the state of its followers,
+// which keep read-only replicas of the daemon's shards.
 import Assets
 import Codec
 import Engine

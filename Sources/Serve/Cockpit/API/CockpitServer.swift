@@ -1,5 +1,5 @@
-// The entry points of the cockpit's two listeners. TCP clients need a session to read data. Local users who may open
-// the Unix socket have full access.
+// The entry points of the two listeners of the cockpit, rfmd's dashboard and query server. TCP clients need a session
+// to read data. Local users who may open the Unix socket have full access.
 import HTTPServer
 import Intake
 

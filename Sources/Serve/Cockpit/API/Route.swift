@@ -29,8 +29,8 @@ struct Route: Sendable {
         case tcp, socket
     }
 
-    /// What a route accepts beyond its declaration. Version 1 of the API promises not to break clients, so routes that
-    /// were published with looser checks keep them. New routes must be `strict`.
+    /// The requests that a route accepts beyond its declared method and parameters. Version 1 of the API promises not
+    /// to break clients, so routes that were published with looser checks keep them. New routes must be `strict`.
     enum Compatibility: Sendable {
         /// Accepts only the declared method and parameters.
         case strict

@@ -1,4 +1,5 @@
-// A backtest as JSON and in plain words.
+// Formats the result of a backtest as JSON and as text. A backtest learns from the orders up to a past day, the cut,
+// and checks its predictions on the days that follow, the horizon.
 import Analysis
 import Codec
 import Model

@@ -1,4 +1,4 @@
-// The handlers that run a backtest or propose ladders on the live state.
+// HTTP handlers that run a backtest or propose ladders (customer segmentations), using the orders in the live state.
 import Analysis
 import Codec
 import HTTPServer
@@ -14,7 +14,8 @@ final class Backtester: Sendable {
 }
 
 extension Cockpit {
-    /// GET may return a result that is a few minutes old. POST never does, and may carry a configuration to test.
+    /// Responds with a backtest. GET may return a result that is a few minutes old. POST never does, and may carry a
+    /// configuration to test.
     func backtest(_ request: HTTPRequest) throws(Problem) -> HTTPResponse { try analyse(request, .backtest) }
 
     func suggest(_ request: HTTPRequest) throws(Problem) -> HTTPResponse { try analyse(request, .suggest) }

@@ -1,4 +1,5 @@
-// The two reports on a shop's past, and the parts of their JSON and text that they share.
+// Renders the backtest report and the report of suggested segmentations, as JSON or text. Both learn from the orders up
+// to a past day, the cut, and are checked on the days that follow, the horizon.
 import Analysis
 import Model
 import Rules
@@ -51,7 +52,7 @@ package enum PastReport: String, Sendable {
 protocol PastReportContent {
     var split: TimeSplit { get }
     var customers: Int { get }
-    /// What a state lacks for the main figures, and for any figure.
+    /// The data that the stored state lacks. `gaps` covers the main results, and `allGaps` covers every result.
     var gaps: [ShopHistory.Gap] { get }
     var allGaps: [ShopHistory.Gap] { get }
     var lines: [String] { get }
@@ -64,7 +65,7 @@ enum ReportText {
 
     static func percent(_ share: Double?) -> String { share.map { fixed($0 * 100, places: 1) + " %" } ?? "-" }
 
-    /// Returns the mark for a result that is an estimate, or nothing.
+    /// Returns the suffix that labels a result as an estimate, or an empty string if the result is exact.
     static func mark(_ gaps: [ShopHistory.Gap]) -> String {
         gaps.isEmpty ? "" : " (estimate: \(gaps.map(\.words).joined(separator: ", ")))"
     }

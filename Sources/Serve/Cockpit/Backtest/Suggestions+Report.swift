@@ -1,4 +1,4 @@
-// Proposed ladders as JSON and in plain words, each with its configuration.
+// Formats suggested ladders (customer segmentations) as JSON and as text, each with the YAML that configures it.
 import Analysis
 import Model
 import Rules
@@ -51,7 +51,7 @@ extension Suggestions.Method {
         }
     }
 
-    /// What the method needs in order to propose a ladder.
+    /// A description of the data that the method needs in order to propose a ladder.
     fileprivate var need: String {
         let customers = "it needs \(Suggestions.minCustomers) customers with an order"
         return switch self {

@@ -1,5 +1,5 @@
-// Consumes the output topics into the history store while the cockpit runs. It has its own thread and its own Kafka
-// client, which joins no consumer group.
+// Consumes the daemon's output topics into the history store, the SQLite database of past changes behind the dashboard.
+// It has its own thread and its own Kafka client, which joins no consumer group.
 import Glibc
 import History
 import Model
@@ -35,7 +35,7 @@ package final class HistoryFeed: Sendable {
         }
     }
 
-    /// A rung change that the followers may not have applied yet.
+    /// A customer's change of rung (segment) that this process's replicas of the shards may not have applied yet.
     struct RecentChange: Sendable {
         var shard: Int32
         var batch: UInt64

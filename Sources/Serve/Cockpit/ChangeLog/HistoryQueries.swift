@@ -1,5 +1,5 @@
-// Maintains the daily aggregates of past days. They come from the history store and from the orders that the state
-// still holds.
+// Computes daily aggregates, such as revenue and the number of customers on each rung (segment), and saves them in the
+// SQLite history store. They come from the stored changes and from periodic scans of all customers.
 import Glibc
 import History
 import Model
@@ -25,7 +25,8 @@ package final class HistoryQueries: Sendable {
     private let cachedCounts = Mutex<[String: (value: Int64, until: Int64)]>([:])
     private let reportProblem: @Sendable (String) -> Void
 
-    /// Aggregates are not saved if the followers lag the daemon by this many milliseconds or more.
+    /// Aggregates are not saved if the followers, which replicate the shards, lag the daemon by this many milliseconds
+    /// or more.
     private static let maxLag: Int64 = 2_000
 
     package init(_ store: HistoryStore, _ feed: HistoryFeed, reportProblem: @escaping @Sendable (String) -> Void) {

@@ -1,4 +1,5 @@
-// Explains one customer in plain text, for a terminal.
+// Explains in plain text, for a terminal, why a customer has their rung (segment) on each ladder (segmentation), which
+// warnings apply, and what changes if they stay inactive.
 import Codec
 import Engine
 import Model
@@ -100,7 +101,8 @@ extension CustomerDetails {
             let measured = condition.measure(code, features, rules.constants)
             let names = RuleText(text).names
             let actual = names.contains("today") ? day(features.time) : format(measured.value, condition.unit)
-            // The text does not show a threshold that comes from the fit, or one that a margin has loosened.
+            // The rule's text does not show a threshold that comes from fitted statistics, or one that the ladder's
+            // margin against downgrades has loosened.
             let hidesThreshold =
                 condition.dependsOnCustomer || !names.isDisjoint(with: RuleText.fitValueNames)
                 || isLoosened && condition.unit != .text && !names.contains("today")

@@ -1,5 +1,5 @@
-// The details of one customer: their rungs, which conditions hold and by what margin, and what happens if they stay
-// inactive.
+// Writes the details of one customer as JSON: their rung (segment) on each ladder (segmentation), the value and
+// threshold of each rule condition, and what happens if they stay inactive.
 import Codec
 import Engine
 import Model
@@ -15,7 +15,7 @@ struct CustomerMetrics {
     /// The typical gap is in milliseconds, and the activity trend in millionths.
     let typicalGap: Int64?
     let activityTrend: Int64?
-    /// In minor units.
+    /// The customer's estimated spend in 90 days at their usual rate, in minor units.
     let valueAtRisk: Int64?
 
     init(_ features: Features, _ query: Query) {
@@ -203,7 +203,7 @@ struct CustomerDetails {
         while changes.count < CustomerDetails.maxChanges, simulation.advanceToNextChange(before: end) {
             var effects = ByteReader(simulation.effects.bytes)
             while effects.remaining > 0, let effect = try? effects.readEffect() {
-                // A grace period moves nobody until it ends, and its end is a rung change.
+                // The customer does not move until a grace period ends, and that is reported as a rung change.
                 if effect.kind == .downgradePending || effect.kind == .downgradeWithdrawn { continue }
                 changes.append(
                     Change(

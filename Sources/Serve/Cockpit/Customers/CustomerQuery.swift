@@ -38,7 +38,8 @@ struct CustomerQuery: Sendable, Hashable {
 
     private static func lowercased(_ byte: UInt8) -> UInt8 { byte >= 0x41 && byte <= 0x5A ? byte + 0x20 : byte }
 
-    /// Compiles the query for one shard. It uses a private fit only if it reads one, because scoring slows a scan.
+    /// Compiles the query for one shard. Scoring slows a scan, so the display-only churn model and statistics are used
+    /// only if the query reads them.
     func compiled(for shard: ShardView, _ display: DisplayFit) throws(Problem) -> Query {
         let rules = display.rules(for: shard)
         let query = try compiled(for: rules)

@@ -1,4 +1,5 @@
-// Streams any number of matching customers, unsorted. It reads them in chunks, between the batches of their shards.
+// Streams any number of matching customers as an HTTP response, unsorted. It reads them in chunks, so that each shard
+// can apply updates in between.
 import Engine
 import HTTPServer
 import Model

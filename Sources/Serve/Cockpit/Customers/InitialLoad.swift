@@ -43,7 +43,7 @@ struct InitialLoad {
             throw Problem(503, "cannot fetch the end offsets of the event topics", error.text)
         }
         try wait(for: endOffsets.journal)
-        // Events would never update the scores of a private fit, so the rows have none.
+        // Scores from a model that was fitted only for display are left out, because no event would ever update them.
         let (everyone, display) = (
             CustomerQuery([:]), DisplayFit(rules: try AllShards(shards).activeRules().rules, isPrivate: false)
         )

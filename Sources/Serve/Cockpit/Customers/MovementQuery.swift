@@ -1,4 +1,4 @@
-// Selects the customers who changed rung in the last few days, by origin and destination.
+// Selects the customers who recently changed rung (segment) on a ladder (segmentation), by their old and new rung.
 import Engine
 import History
 import Model

@@ -1,8 +1,9 @@
-// A customer's downgrade that is waiting for its grace period to end, and the rule that would prevent it.
+// Describes a customer's move to a lower rung (segment) that is delayed by a grace period, and the rule that could
+// still prevent it.
 import Engine
 import Rules
 
-/// It is valid for the lifetime of the reader's rules.
+/// A pending downgrade on one ladder (segmentation). It is valid for the lifetime of the reader's rules.
 struct PendingDowngrade {
     /// When the grace period ends, in ms, and the rung that the customer would move to if it ended now.
     let effectiveAt: Int64

@@ -21,7 +21,7 @@ struct RiskCurve {
             model.risk(orders.history, recency: orders.recency(on: day))
         }
         let today = reader.query.rules.zone.day(of: reader.timestamp)
-        // Going back ends before the first order, or among the rolled-up orders, whose days are unknown.
+        // The curve goes back only to the first order, or to the rolled-up orders, of which only totals are kept.
         let earlier = stride(from: today - 1, through: today - RiskCurve.maxPastDays, by: -1)
             .map { day in orders.asOf(day).map { risk($0, on: day) } }.prefix { $0 != nil }.compactMap(\.self)
         firstDay = today - Int64(earlier.count)

@@ -1,16 +1,17 @@
-// Reads a shard's customers as the rules in force decided them, together with the scores of the display fit.
+// Reads a shard's customers with the segments and warnings that the daemon decided, and adds their scores. If the
+// daemon has no fit (churn model and statistics), the scores come from one that is made only for display.
 import Engine
 import Model
 import Rules
 import Worker
 
-/// A private fit must not change which rungs, windows and conditions a customer is shown with, so it has a reader of its
-/// own. Both readers are only valid while the shard is being queried.
+/// A pair of readers. A display-only fit must not change which segments, windows and conditions a customer is shown
+/// with, so scores have a reader of their own. Both readers are only valid while the shard is being queried.
 struct ScoredReader {
     let decisions: CustomerReader
     let scores: CustomerReader
 
-    /// `query` must use the rules in force.
+    /// Creates the readers. `query` must be compiled against the daemon's active rules.
     init(_ shard: ShardView, _ display: DisplayFit, _ query: Query? = nil) {
         decisions = CustomerReader(shard, query ?? Query(against: shard.engine.rules))
         let rules = display.rules(for: shard)

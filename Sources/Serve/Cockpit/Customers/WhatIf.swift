@@ -1,5 +1,5 @@
-// Computes which customers would change rung under different rules, and how many events that would emit. It changes no
-// state.
+// Computes which customers would change rung (segment) under different rules, and how many events that would emit. It
+// changes no state.
 import Codec
 import Engine
 import Model
@@ -22,7 +22,7 @@ final class WhatIfSearch: @unchecked Sendable {
     // The lock guards the properties below.
     private let lock = ConditionLock()
     private var moves: [Move: Int] = [:]
-    /// What the customers of each move spent in the last year, in minor units.
+    /// The amount that the customers of each move spent in the last year, in minor units.
     private var yearlySpend: [Move: Int128] = [:]
     private var incompleteCustomers = 0
     private var samples: [Move: [[UInt8]]] = [:]
@@ -108,8 +108,8 @@ final class WhatIfSearch: @unchecked Sendable {
     }
 
     /// Writes the result. If `includesConditions` is true, each move includes a rule that selects its customers. That
-    /// is only valid if the new rules have the same time zone and money settings as the current ones. Rules that read
-    /// a fit also need `usesFitInForce`, because a query would read another one.
+    /// is only valid if the new rules have the same time zone and money settings as the current ones. If the rules read
+    /// a fitted model or statistics, `usesFitInForce` must also be true, because a query always reads the active fit.
     func write(to json: JSONWriter, includesConditions: Bool = false, usesFitInForce: Bool = false) {
         let (customers, moved, events, samples) = lock.withLock {
             (self.customers, self.moved, self.events, self.samples)

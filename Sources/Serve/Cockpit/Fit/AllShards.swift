@@ -1,4 +1,5 @@
-// The followed shards as one population. Learning from some of them would go unnoticed, so every shard must respond.
+// Presents the customers of all shards as one data source for model fitting and backtests. Every shard must respond,
+// because a model that was trained on only some of them would go unnoticed.
 import Analysis
 import Codec
 import Engine

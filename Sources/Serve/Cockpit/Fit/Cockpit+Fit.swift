@@ -1,4 +1,5 @@
-// The handler that fits on the live state, and the choice of a fit for rules that are only previewed.
+// Handles POST /v1/fit, which computes a fit (the churn model and the statistics that rules refer to) from the live
+// state. Also chooses the fit with which changed rules are previewed.
 import Analysis
 import Codec
 import HTTPServer
@@ -7,10 +8,11 @@ import Rules
 import Worker
 
 extension Cockpit {
-    /// Returns the fit in force or else the private one. It must not be called from inside a query of the shards.
+    /// Returns the daemon's fit or, if it has none, one that is made only for display. It must not be called from
+    /// inside a query of the shards.
     func displayFit() throws(Problem) -> DisplayFit { try fitter.displayFit() }
 
-    /// Renews the private fit in the background when it is due. Call it once a second.
+    /// Renews the display-only fit in the background when it is due. Call it once a second.
     package func fitPrivatelyIfDue() { fitter.refreshInBackground() }
 
     /// Compiles the configuration in a request's body.
@@ -47,8 +49,9 @@ extension Cockpit {
 
     /// Returns the rules with which to preview `candidate`, and where their fit comes from if they need one.
     ///
-    /// The rules that are in force keep the daemon's fit, or its lack of one, so that their preview shows what the
-    /// daemon does. Other rules get the fit in force if it has all that they need, and otherwise a new private one.
+    /// Unchanged rules keep the daemon's fit, or its lack of one, so that their preview shows what the daemon does.
+    /// Other rules get the daemon's fit if it has all that they need, and otherwise a new one that only this preview
+    /// uses.
     func fitted(
         _ candidate: VersionCompatibility.CompiledVersion
     ) throws(Problem) -> (rules: Ruleset, fit: PreviewFit?) {

@@ -1,4 +1,5 @@
-// How responses use the display fit, and how they describe it.
+// Describes in API responses which fit (churn model and statistics) produced the scores. It is either the daemon's,
+// which responses call "in force", or one made only for display, which they call "private".
 import Analysis
 import Engine
 import Model
@@ -8,7 +9,8 @@ import Worker
 extension DisplayFit {
     var model: ChurnModel? { fit?.model }
 
-    /// Returns the rules with which to score a shard's customers. Only a private fit needs other rules than its own.
+    /// Returns the rules with which to score a shard's customers. They are the shard's own unless the fit is only for
+    /// display.
     func rules(for shard: ShardView) -> Ruleset { isPrivate && fit != nil ? rules : shard.engine.rules }
 
     /// A sentence that says where the scores come from, or nil if there is no fit.

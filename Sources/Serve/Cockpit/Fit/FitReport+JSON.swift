@@ -1,4 +1,5 @@
-// A fit and its moves as JSON, for POST /v1/fit and `rfmd fit --json`.
+// Writes a fit (churn model and statistics) and the segment changes that it would cause as JSON, for POST /v1/fit and
+// `rfmd fit --json`.
 import Analysis
 import Codec
 import Model

@@ -1,4 +1,5 @@
-// Makes the cockpit's fits, one at a time, and keeps the private one that is shown while the daemon has none.
+// Computes fits (a churn model and statistics) for the query server, one at a time. While the daemon has no fit, it
+// also maintains one that is only for display, so that the dashboard can still show risks.
 import Analysis
 import Codec
 import Model
@@ -8,9 +9,9 @@ import Worker
 
 final class Fitter: Sendable {
     private struct State {
-        /// The private fit, when it was made in ms, and how many customers the shards had then.
+        /// The display-only fit, when it was made in ms, and how many customers the shards had then.
         var latest: (fit: Fit, madeAt: Int64, customers: Int)?
-        /// The rules of one version, compiled with the private fit.
+        /// The rules of one version, compiled with the display-only fit.
         var compiled: (version: Digest, rules: Ruleset)?
         /// The times during which the need for a new fit is not checked. It covers all times while a check runs.
         var pause: Range<Int64> = 0..<0
@@ -19,9 +20,10 @@ final class Fitter: Sendable {
     let shards: AllShards
     private let options: Cockpit.Options
     private let state = Mutex(State())
-    /// Is held during each fit, so that concurrent requests do not multiply its memory.
+    /// This lock is held during each fit, so that concurrent requests do not multiply the memory in use.
     private let running = Mutex(())
-    /// The shortest pause in ms. It is longer if private fits would take more than a hundredth of the time.
+    /// The shortest pause between two checks, in ms. The pause is longer if fitting would otherwise take more than a
+    /// hundredth of the time.
     private static let minPause: Int64 = 5_000
 
     init(_ shards: FollowedShards, _ options: Cockpit.Options) {
@@ -46,7 +48,7 @@ final class Fitter: Sendable {
         if options.fitsOnDemand && state.withLock({ $0.latest == nil }) { fitPrivately() }
         let rules = state.withLock { state in
             if let compiled = state.compiled, compiled.version == active.digest { return compiled.rules }
-            // After a recount, the private fit may be in another currency.
+            // After `rfmd recount` has rebuilt the state, the display-only fit may be in another currency.
             guard let fit = state.latest?.fit, fit.currency == active.version.money.currency else {
                 return active.rules
             }
@@ -75,11 +77,11 @@ final class Fitter: Sendable {
         }
     }
 
-    /// Makes a private fit if one is due.
+    /// Makes a display-only fit if one is due.
     func refresh() { if isDue { fitPrivately() } }
 
-    /// A private fit lasts for a day, unless it has no model, no longer suits the rules, or the customers have doubled
-    /// as they do during a backfill.
+    /// Whether a new display-only fit is needed. One lasts for a day, unless it has no model, no longer suits the
+    /// rules, or the number of customers has doubled, as it does during a backfill.
     private var isDue: Bool {
         guard let active = try? shards.activeRules(), active.version.fit == nil else { return false }
         guard let (fit, madeAt, customers) = state.withLock({ $0.latest }), fit.model != nil else { return true }
@@ -88,7 +90,7 @@ final class Fitter: Sendable {
             || shards.customerCount >= 2 * customers
     }
 
-    /// If a shard is unavailable, the previous fit stays until the next attempt.
+    /// Makes a new display-only fit. If a shard is unavailable, the previous fit stays until the next attempt.
     private func fitPrivately() {
         let customers = shards.customerCount
         guard let active = try? shards.activeRules(), let fit = try? fit((active.version, active.rules)) else { return }

@@ -1,4 +1,5 @@
-// Builds the follow-up list, with the largest product of churn risk and yearly spend first.
+// Builds the follow-up list, which holds the at-risk customers whom the shop should contact. By default, the customer
+// with the largest product of churn risk and yearly spend comes first.
 import Codec
 import Engine
 import HTTPServer
@@ -10,7 +11,7 @@ import Worker
 struct FollowUpQuery: Sendable, Hashable {
     /// `falling`, `large_risk` or the name of a warning. If nil, any reason matches.
     var reason: String?
-    /// Whether to include only customers who move to another rung within seven days.
+    /// Whether to include only customers who move to a lower rung (segment) within seven days.
     var isDueThisWeek: Bool
     /// Whether to sort by the time of the move instead of by risk and spend.
     var sortsByDue: Bool
@@ -152,7 +153,8 @@ final class FollowUpSearch: @unchecked Sendable {
         add(partial)
     }
 
-    /// Returns the customer's follow-up mark for this reason and episode, or nil if there is none.
+    /// Returns the mark that says that this occurrence of the customer's reason was followed up, or nil if there is
+    /// none.
     private func mark(_ ordinal: Int, _ entry: FollowUpEntry, _ entries: FollowUpEntries) -> FollowUpMark? {
         if marks.isEmpty { return nil }
         return marks[entries.reader.withID(ordinal) { [UInt8]($0) }]?.first {

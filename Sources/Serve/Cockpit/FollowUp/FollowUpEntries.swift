@@ -1,4 +1,5 @@
-// Decides whether a customer is on the follow-up list, for which reason, and since when.
+// Decides whether a customer is on the follow-up list of at-risk customers to contact, for which reason, and since
+// when. One reason is an imminent downgrade from the top rung (segment) of the first ladder (segmentation).
 import Engine
 import Model
 import Rules
@@ -12,17 +13,17 @@ struct FollowUpEntry {
     var episode: Int64
     /// The customer's next downgrade on the first ladder.
     var due: (at: Int64, rung: Int)?
-    /// In minor units.
+    /// The customer's estimated spend in 90 days at their usual rate, in minor units.
     var valueAtRisk: Int64
     var spend: YearlySpend
 }
 
-/// What a customer spent in the last year, and its product with their churn risk. Amounts are in minor units.
+/// A customer's spend in the last year, and its product with their churn risk. Amounts are in minor units.
 struct YearlySpend {
     static let days: Int64 = 365
 
     let amount: Int64
-    /// It is nil without a churn model.
+    /// The amount times the churn risk, or nil without a churn model.
     let riskWeighted: Int64?
 
     /// `risk` is in millionths.
@@ -53,7 +54,7 @@ struct FollowUpEntries {
     let reasons: [String]
     /// The reader for the rules in force. Its query has the values of `CustomerMetrics`.
     let reader: CustomerReader
-    /// The reader for the display fit. Its query has the list's condition, and the yearly spend as its value.
+    /// The reader that supplies churn risks. Its query has the list's condition, and the yearly spend as its value.
     private let scored: CustomerReader
     /// The indices of the warnings, most severe first.
     private let warnings: [Int]
@@ -138,7 +139,8 @@ struct FollowUpEntries {
         return YearlySpend(query.values[0].measure(features, query.constants) ?? 0, risk: features.score(.churnRisk))
     }
 
-    /// Returns the customer's next move on the first ladder if it is a downgrade. Time alone can also raise a rank.
+    /// Returns the customer's next move on the first ladder if it is a downgrade. The passing of time can also cause an
+    /// upgrade.
     private func nextDowngrade(_ ordinal: Int, from stringID: Int32, before end: Int64) -> (at: Int64, rung: Int)? {
         guard let code = reader.query.rules.ladders.first?.code,
             let current = (0..<code.rungCount).first(where: { code.stringID(ofRung: $0) == stringID }),

@@ -1,4 +1,5 @@
-// Marks follow-ups as done or undoes that, and measures whether the customers who were followed up ordered again.
+// Lets users mark an at-risk customer on the follow-up list as contacted ("done") or undo that, and measures whether
+// the contacted customers ordered again.
 import Engine
 import HTTPServer
 import History
@@ -72,7 +73,8 @@ struct FollowUpEffect: Sendable {
     }
 
     static let observationDays: Int64 = 14
-    /// The range of ages to evaluate, in days. It relies on orders being retained for at least 90 days.
+    /// The oldest and the newest marks to evaluate, by their age in days. The range relies on orders being retained for
+    /// at least 90 days.
     private static let (maxAgeDays, minAgeDays): (Int64, Int64) = (90 - observationDays, observationDays)
     /// With fewer marks than this, the result is meaningless.
     private static let minMarks = 20

@@ -1,4 +1,5 @@
-// Computes the aggregates over all customers in a single scan of all shards.
+// Computes the dashboard's aggregates, such as the customers and revenue of each rung (segment), in a single scan of
+// all shards.
 import Codec
 import Engine
 import Model

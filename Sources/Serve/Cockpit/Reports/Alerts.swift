@@ -1,5 +1,5 @@
-// Detects unusual values for the overview. The baseline comes from the history store, and no alert is raised if the
-// history is too short.
+// Detects unusual values, such as a rise in churn or in dead letters, for the dashboard's overview. The baseline comes
+// from the stored daily history, and no alert is raised if the history is too short.
 import Glibc
 import History
 import Model
@@ -57,7 +57,8 @@ struct Alerts {
         addOneOrderShort(aggregates)
     }
 
-    /// Returns the alert about a refit that is held back because it would move this share of customers, if there is one.
+    /// Returns the alert that a newly fitted model was not applied, because this share of customers would change
+    /// segment. The result is empty if `share` is nil.
     static func heldBackRefit(_ share: Double?) -> [Alert] {
         share.map { [Alert(id: "refit_held_back", severity: .medium, value: $0, isShare: true, view: "rules")] } ?? []
     }

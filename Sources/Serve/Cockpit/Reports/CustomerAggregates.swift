@@ -1,4 +1,5 @@
-// The aggregates from one scan of all customers, which all views share.
+// The aggregates from one scan of all customers, which all views of the dashboard share. They include totals for each
+// rung (segment) of each ladder (segmentation), daily order totals, and a histogram of recency and spend.
 import Model
 import Rules
 
@@ -41,7 +42,8 @@ struct CustomerAggregates: Sendable {
     var orderedAgain = 0
     /// The number of customers who are one order short of the top rung.
     var oneOrderShort = 0
-    /// The number of customers whose yearly spend lacks orders, because a limit rolled them up early.
+    /// The number of customers whose yearly spend lacks orders, because a size limit rolled them up (replaced them with
+    /// totals) early.
     var incompleteYears = 0
     var followUp = FollowUpSum()
     var days: OrderDays

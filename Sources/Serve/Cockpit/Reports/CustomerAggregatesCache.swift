@@ -1,5 +1,5 @@
-// Caches the aggregates that all views share. Requests trigger a new scan, but scanning never takes more than a tenth
-// of the time.
+// Caches the aggregates over all customers that the dashboard's views share. Requests trigger a new scan, but scanning
+// never takes more than a tenth of the time.
 import Glibc
 import Synchronization
 import Worker

@@ -1,5 +1,5 @@
-// Daily aggregates for today and for the earlier days that have data. Recent days come from the scan, and older ones
-// from the history store.
+// The daily values behind the dashboard's KPIs and charts. Recent days come from the latest scan of all customers, and
+// older ones from the SQLite history store.
 import History
 import Model
 import Rules
@@ -11,8 +11,8 @@ struct DailyAggregates {
     /// Indexed by period, and then keyed by day.
     private var buyers: [[Int64: Int64]] = []
     private var repeaters: [[Int64: Int64]] = []
-    /// The number of customers who arrived on a lost rung, by period index and day. Only the requested periods are
-    /// loaded.
+    /// The number of customers who moved to a rung (segment) that counts as lost, by period index and day. Only the
+    /// requested periods are loaded.
     private var lost: [Int: [Int64: Int64]] = [:]
     /// The number of customers on each rung, by ladder and day.
     private(set) var rungCounts: [[Int64: HistoryStore.Counts]]

@@ -1,4 +1,5 @@
-// The overview report, which holds the KPIs and alerts that managers check each morning.
+// The dashboard's overview report. It holds the KPIs, the alerts, and the size of each rung (segment) of each ladder
+// (segmentation).
 import History
 import Model
 import Rules
@@ -8,7 +9,8 @@ struct Overview {
     let period: Period
     /// The history, or nil if this cockpit has none.
     let history: HistoryQueries?
-    /// The share of customers that a held-back refit would move.
+    /// The share of customers who would change rung under a newly fitted model that is being held back, or nil if there
+    /// is none.
     var heldBackRefit: Double?
 
     /// A KPI and its past values.

@@ -1,4 +1,5 @@
-// The rules report, which lists each rule with the number of customers that it matches, and drafts of changed rules.
+// The dashboard's rules report, which lists the rule of each rung (segment) and warning with the number of customers
+// that it matches. Also parses the drafts with which users preview changed rules.
 import Codec
 import History
 import Intake

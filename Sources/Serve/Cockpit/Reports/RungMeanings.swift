@@ -1,4 +1,5 @@
-// Finds the rungs that reports single out: the best one, and those whose customers are lost.
+// Finds the rungs (customer segments) that reports treat specially: the best one, and those whose customers count as
+// lost. A ladder is an ordered list of rungs.
 import History
 import Rules
 

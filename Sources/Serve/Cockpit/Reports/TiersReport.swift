@@ -1,4 +1,5 @@
-// The tiers report, which shows the revenue of each rung of one ladder and the moves between rungs over a period.
+// The dashboard's tiers report. For one ladder (segmentation), it shows the revenue of each rung (segment) and the
+// moves between rungs over a period.
 import History
 import Model
 import Rules

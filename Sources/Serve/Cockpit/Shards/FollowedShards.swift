@@ -1,4 +1,5 @@
-// The set of shards that this process follows. It runs a query on all of them and waits for the results.
+// Runs a query on this process's read-only replicas of all shards, and waits for the results. Each replica is kept by a
+// follower, a thread that replays the daemon's journal topic.
 import Codec
 import Model
 import Synchronization

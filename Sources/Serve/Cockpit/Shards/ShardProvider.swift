@@ -1,4 +1,5 @@
-// A source of shards that can be queried: either a follower or a fixed state.
+// A source of shards (partitions of the customer state) that can be queried. It is either a follower, which keeps live
+// replicas of the daemon's shards, or a fixed state.
 import Codec
 import Engine
 import Model
