@@ -1,5 +1,6 @@
-// A worker is a thread that runs one session after another until it is stopped. The design is crash-only: any failure
-// ends the session, and the next session starts the same way as a new process.
+// A worker is a thread that consumes input partitions, keeps their customers' state (one shard per partition) and
+// produces events in transactions. It runs one session after another until it is stopped. The design is crash-only: any
+// failure ends the session, and the next session starts with new Kafka clients, the same way as a new process.
 import Codec
 import Model
 import Synchronization

@@ -1,4 +1,5 @@
-// Everything needed to create a worker: its share of the configuration, and its ports.
+// Everything needed to create a worker: its share of the configuration, and its ports (the interfaces to Kafka,
+// snapshot storage, threads and the clock).
 import Codec
 import Model
 
@@ -12,9 +13,11 @@ package struct WorkerOptions: Sendable {
     package var format: EventEncoder.Format
     /// The CloudEvents `source` attribute: /rfmd/<cluster>/<group>.
     package var source: String
-    /// The configured rules version. Every shard should be running it, with the fit that is in force.
+    /// The configured rules version. Every shard should be running it, with the current fit (the published statistics
+    /// that the rules use).
     package var version: Version
-    /// The time from which events are emitted, in ms. It is `.min` for "earliest", and nil for the time of the genesis.
+    /// The time from which events are emitted, in ms. It is `.min` for "earliest", and nil for the time at which the
+    /// shard's state is first created.
     package var emitFrom: Int64?
     /// The interval between snapshots, in ms.
     package var snapshotInterval: Int64
@@ -47,7 +50,8 @@ package struct WorkerOptions: Sendable {
     }
 }
 
-/// The limits on how much a worker buffers and batches. The defaults come from `Limits`, which documents them.
+/// The limits on how much a worker buffers and batches. A slice is a group of records that is applied in one step, and
+/// a batch is the slices of one transaction. The defaults come from `Limits`, which documents them.
 package struct BatchBounds: Sendable {
     package var recordsPerSlice = Limits.recordsPerSlice
     package var maxBufferedRecords = Limits.recordsWaiting
@@ -76,7 +80,7 @@ package struct WorkerPorts: Sendable {
     package var storage: any SnapshotStorage
     package var housekeeper: any Housekeeper
     package var clock: TrustedClock
-    /// Generates the id of a new genesis. It never returns the same id twice.
+    /// Generates the id of a new genesis, the first journal record of a shard. It never returns the same id twice.
     package var randomID: @Sendable () -> Digest
     package var observer: any WorkerObserver
     /// The published fits. The workers of a process share them with its `FitWatcher`.

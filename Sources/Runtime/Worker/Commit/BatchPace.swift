@@ -1,12 +1,13 @@
-// Decides when the pending batch is submitted: as soon as the committer is idle, or a little later if the worker is
-// lagging.
+// Decides when a worker submits its pending batch, the work that one Kafka transaction commits. Normally that is as
+// soon as the previous commit has finished, and a little later if the worker is lagging. A batch consists of slices,
+// which are groups of records that are applied in one step.
 
 /// Lets a batch linger while the worker is lagging. A full loop iteration means that more records are waiting than one
 /// iteration can apply. A transaction costs the broker and librdkafka the same whatever its size, so the batch is then
 /// allowed to grow, within `BatchBounds`.
 struct BatchPace {
     private let bounds: BatchBounds
-    /// When the batch's first slice was cut, in ms, or nil if it has no slice yet.
+    /// When the batch's first slice was created, in ms, or nil if it has no slice yet.
     private var startedAt: Int64?
     private var recordsInIteration = 0
     /// The first batch never lingers, so that any problem with committing shows up early.

@@ -1,4 +1,6 @@
-// Writes a batch as the messages of one transaction: events, dead letters, journal records and rules versions.
+// Writes a worker's batch as the messages of one Kafka transaction: events, dead letters, journal records (which let
+// recovery replay the batch) and rules versions. A batch has one part per shard. Each part holds effects, the engine's
+// compact records of changes, which are encoded as events here.
 import Codec
 import Model
 
@@ -15,7 +17,7 @@ final class BatchWriter: TransactionWriter {
     private static let structuredHeaders = [
         RecordHeader(name: "content-type", value: Array("application/cloudevents+json; charset=UTF-8".utf8))
     ]
-    /// The index of `structuredHeaders` among the header lists of every run.
+    /// The index of `structuredHeaders` among the header lists that `messageWriter` keeps.
     private static let structuredHeadersIndex = 1
 
     init(_ sink: any TransactionSink, topics: OutputTopics, format: EventEncoder.Format) {

@@ -1,4 +1,5 @@
-// The committer owns the transactional producer and commits one batch at a time on its own background executor.
+// Commits Kafka transactions on a background thread, so that the caller can prepare the next batch in the meantime. The
+// committer owns the transactional producer and commits one batch at a time.
 import Model
 import Synchronization
 

@@ -1,9 +1,9 @@
-// Buffers the messages of a transaction and passes them to the sink in groups called runs, reusing the same memory for
-// each run.
+// Buffers the messages of a transaction and passes them to the transactional producer (`sink`) in chunks, reusing the
+// same memory for each chunk.
 import Model
 
 package final class RunWriter {
-    /// A run is flushed when it reaches this many bytes or messages. That is enough to amortise the call, and little
+    /// A chunk is flushed when it reaches this many bytes or messages. That is enough to amortise the call, and little
     /// enough to still be in the CPU cache.
     private static let flushBytes = 128 << 10
     private static let flushMessages = 1_024
@@ -13,14 +13,14 @@ package final class RunWriter {
     package private(set) var bytes = RunWriter.makeBuffer()
     private var topics: [String] = []
     private var messages: [OutputMessage] = []
-    /// The header lists of the current run. The empty list comes first, followed by the lists that all runs share.
+    /// The header lists of the current chunk. The empty list comes first, followed by the lists that all chunks share.
     private var headers: [[RecordHeader]]
     private let sharedHeaderCount: Int
     private var flushedCount = 0
 
     private static func makeBuffer() -> ByteBuffer { ByteBuffer(capacity: 2 * flushBytes) }
 
-    /// `sharedHeaders` has the header lists that messages of any run may refer to. Their indexes start at 1, because
+    /// `sharedHeaders` has the header lists that messages of any chunk may refer to. Their indexes start at 1, because
     /// index 0 is the empty list.
     package init(_ sink: any TransactionSink, sharedHeaders: [[RecordHeader]] = []) {
         self.sink = sink

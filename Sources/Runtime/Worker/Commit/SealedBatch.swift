@@ -1,4 +1,5 @@
-// The values that a worker and its committer exchange: a batch to commit, and the result.
+// The values that a worker exchanges with the thread that commits its transactions: a sealed batch, to which nothing
+// more is added, and the result of committing it.
 import Codec
 import Model
 
@@ -8,7 +9,7 @@ import Model
 struct SealedBatch: @unchecked Sendable {
     struct Part {
         var shard: Int32
-        /// The id of the shard's genesis.
+        /// The id of the shard's genesis, the journal record with which its current state began.
         var genesis: Digest
         var batch: UInt64
         var effects: ByteBuffer

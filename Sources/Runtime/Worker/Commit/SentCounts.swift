@@ -8,9 +8,10 @@ package struct SentCounts: Sendable, Equatable {
         package var kind: EffectKind
         /// The CloudEvents `type` attribute.
         package var type: String
-        /// The name of the ladder or warning.
+        /// The name of the warning or of the ladder (a customer segmentation, such as tiers).
         package var name: String
-        /// The old and the new rung. `from` is empty for a new customer. For a warning, `to` is the severity.
+        /// The old and the new rung (segment) of the ladder. `from` is empty for a new customer. For a warning, `to` is
+        /// the severity.
         package var from: String
         package var to: String
     }
@@ -28,8 +29,8 @@ package struct SentCounts: Sendable, Equatable {
     }
 }
 
-/// Counts the effects of one rules version without creating strings for each of them. It points into the effects'
-/// buffer and is valid only as long as that buffer is.
+/// Counts the effects (events that are not encoded yet) of one rules version without creating strings for each of them.
+/// It points into the effects' buffer and is valid only as long as that buffer is.
 struct EffectTally {
     /// One entry per group of similar effects, represented by its first effect. A linear search is enough, because a
     /// batch has few groups.

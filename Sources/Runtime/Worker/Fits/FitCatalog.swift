@@ -1,4 +1,6 @@
-// What a process knows about its group's published fits. Recoveries and the watcher add to it, and any thread reads it.
+// A thread-safe cache of the fits that were published for this consumer group in the topic rfm.versions. A fit holds
+// the statistics and model parameters that `rfmd fit` estimates from the customers. Recovery and `FitWatcher` update
+// the cache.
 import Synchronization
 
 package final class FitCatalog: Sendable {
@@ -9,7 +11,8 @@ package final class FitCatalog: Sendable {
     /// The published fits, or nil until rfm.versions has been read.
     package var current: PublishedFits? { fits.withLock { $0 } }
 
-    /// Keeps `read` unless another thread has already read further, so that a slow reader cannot bring back an older fit.
+    /// Stores `candidate` unless another thread has already read further in the topic, so that a slow reader cannot
+    /// bring back an older fit.
     func offer(_ read: PublishedFits) {
         fits.withLock { if read.end > $0?.end ?? -1 { $0 = read } }
     }

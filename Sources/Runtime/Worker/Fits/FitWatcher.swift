@@ -1,5 +1,6 @@
-// Reads newly published fits into a `FitCatalog`. It has its own thread and client, because a read waits for open
-// transactions and for slow brokers.
+// Polls the topic rfm.versions for newly published fits (statistics and model parameters that rules can use) and caches
+// them in a `FitCatalog`. It has its own thread and client, because a read waits for open transactions and for slow
+// brokers.
 import Synchronization
 
 package final class FitWatcher: Sendable {
@@ -27,18 +28,18 @@ package final class FitWatcher: Sendable {
 
     package func start() { SystemThread.detached("fit-watcher") { [self] in run() } }
 
-    /// Makes the watcher close its client and end. Nobody needs to wait for that.
+    /// Makes the watcher close its client and end. The caller does not have to wait for that.
     package func requestStop() { isStopping.store(true, ordering: .relaxed) }
 
     /// Runs the watcher on the calling thread until a stop is requested.
     package func run() {
         while !isStopping.load(ordering: .relaxed) {
-            // A failure is not reported, because the workers read the same brokers and report what is wrong with them.
+            // A failure is not logged, because the workers use the same brokers and already log their failures.
             do throws(TransportFailure) { try watch() } catch { clock.sleep(FitWatcher.intervalMilliseconds) }
         }
     }
 
-    /// Reads with one client until it fails for good or a stop is requested.
+    /// Reads with one client until it fails permanently or a stop is requested.
     private func watch() throws(TransportFailure) {
         let reader = try makeReader()
         defer { reader.close() }

@@ -1,5 +1,6 @@
-// The fits that were published for a consumer group, and the rule that says which of them is in force
-// (docs/development/decisions/0043).
+// Reads the fits that were published for a consumer group, and chooses the one to use
+// (docs/development/decisions/0043). A fit holds the statistics and model parameters that rules can refer to. A fit
+// that is "held back" is published but not used, because it would move too many customers to other segments.
 import Codec
 import Model
 import Rules
@@ -12,7 +13,7 @@ package struct PublishedFits: Sendable, Equatable {
     }
 
     private let group: String
-    /// The newest entry of each key, newest first. This is what compaction leaves of the topic.
+    /// The newest entry of each key, newest first. These are the entries that log compaction keeps.
     private var entries: [Entry] = []
     /// The offset up to which rfm.versions has been read.
     package internal(set) var end: Int64 = 0
@@ -24,7 +25,7 @@ package struct PublishedFits: Sendable, Equatable {
     /// Adds the next record of rfm.versions, unless it is of another kind or belongs to another group.
     mutating func add(_ raw: RawRecord) {
         let prefix = FitRecord.keyPrefix(group: group).utf8
-        // The name of another group may begin with this one's and a colon.
+        // Skip other groups whose name is this group's name followed by a colon and more text.
         guard let bytes = raw.key, bytes.starts(with: prefix),
             !bytes.dropFirst(prefix.count).contains(UInt8(ascii: ":"))
         else { return }
@@ -52,7 +53,8 @@ package struct PublishedFits: Sendable, Equatable {
     /// All readable records, newest first.
     package var records: [FitRecord] { entries.compactMap(\.record) }
 
-    /// Returns the newest fit that is not held back and that covers these rules, or nil if the rules need none.
+    /// Returns the newest fit that is not held back and has every statistic that these rules use. Returns nil if there
+    /// is none, or if the rules need no fit.
     package func inForce(for configured: VersionCompatibility.CompiledVersion) -> FitRecord? {
         guard configured.rules.needsFit else { return nil }
         return records.first { $0.heldBackShare == nil && $0.fit.shortfall(for: configured) == nil }
@@ -68,8 +70,8 @@ package struct PublishedFits: Sendable, Equatable {
         return record.fit.shortfall(for: configured).map { (newest.key, $0) }
     }
 
-    /// Returns why `next` cannot replace rules that decide with `fit`, and the remedy, or nil if it can. Without this
-    /// check the rules would lose their statistics, or go back to an older fit that happens to have them.
+    /// Returns why the rules `next` cannot replace rules that use `fit`, and the remedy, or nil if they can. Without
+    /// this check the rules would lose their statistics, or go back to an older fit that happens to have them.
     package func problem(of next: VersionCompatibility.CompiledVersion, after fit: Fit?) -> String? {
         guard let fit, next.rules.needsFit, let shortfall = fit.shortfall(for: next) else { return nil }
         let newer = records.filter { $0.heldBackShare == nil }.prefix { $0.fit != fit }
@@ -80,8 +82,9 @@ package struct PublishedFits: Sendable, Equatable {
 }
 
 extension Fit {
-    /// Returns why this fit does not cover these rules, as the predicate of a sentence, or nil if it covers them. A fit
-    /// without a model does cover rules that read the model, because they can test `fitted`.
+    /// Returns why these rules cannot use this fit, as a phrase that follows the fit's name in a message, or nil if
+    /// they can. A fit without a model is acceptable even for rules that read the model, because they can test
+    /// `fitted`.
     package func shortfall(for configured: VersionCompatibility.CompiledVersion) -> String? {
         let base = configured.version.money.currency
         if currency != base { return "is in \(currency), but money.currency is \(base)" }

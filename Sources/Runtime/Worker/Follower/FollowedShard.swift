@@ -1,5 +1,6 @@
-// A follower's copy of one shard. It recovers the shard and then keeps replaying the journal as that grows. No error is
-// fatal: the state is discarded and restored again later.
+// A read-only copy of one of the daemon's shards (the customer state of one partition). It is restored from a snapshot
+// or from the genesis, the first record of the shard's journal topic. It then stays current by replaying each batch
+// that the daemon commits to that journal. No error is fatal: the state is discarded and restored again later.
 import Codec
 import Engine
 import Model

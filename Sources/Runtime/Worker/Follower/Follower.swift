@@ -1,5 +1,6 @@
-// A follower is a thread that keeps an exact, slightly delayed copy of some of the daemon's shards and runs queries on
-// them. It joins no consumer group and commits nothing, so it does not affect the daemon.
+// A follower is a thread that keeps an exact, slightly delayed copy of some of the daemon's shards (the customer state
+// of one partition each) and runs queries on them. It joins no consumer group and commits nothing, so it does not
+// affect the daemon.
 import Codec
 import Engine
 import Model
@@ -13,8 +14,8 @@ package struct ShardView {
     /// The active rules version, which `digest` identifies.
     package let version: Version
     package let digest: Digest
-    /// The chain digest of the last applied batch, which identifies this state among all that the daemon has had. It is
-    /// nil if the state does not come from a journal.
+    /// The hash over the shard's journal up to the last applied batch, which uniquely identifies this state. It is nil
+    /// if the state does not come from a journal.
     package let chain: Digest?
     /// The last applied batch. `emitFrom` is the time before which no events were emitted, in ms.
     package let batch: UInt64

@@ -1,4 +1,5 @@
-// A follower's options, ports, events and status.
+// The options, dependencies (ports), log events and status of a follower. A follower is a thread that keeps a read-only
+// copy of the daemon's per-partition state (shards) by replaying the journal topic.
 import Codec
 import Model
 

@@ -1,5 +1,6 @@
-// One session of a follower. It owns the clients and the shards, and loops until a client fails or the follower stops.
-// Everything here runs on the follower's thread.
+// The main loop of a follower, the thread that keeps read-only copies of the daemon's per-partition state (shards). A
+// session owns the Kafka clients and those copies, and lasts until a client fails or the follower stops. Everything
+// here runs on the follower's thread.
 import Codec
 import Engine
 import Model

@@ -1,5 +1,6 @@
-// Finds the start offsets for a source that used to be a direct input. The intake resumes where the shards stopped,
-// because they have already counted the earlier records.
+// Finds the start offsets for a topic that the workers' shards used to consume directly, and that now goes through the
+// intake (the stage that maps and repartitions records). The intake resumes where the shards stopped, because they have
+// already counted the earlier records.
 import Codec
 import Model
 

@@ -1,8 +1,10 @@
-// Aborts the intake's hanging transactions before it resumes (docs/development/decisions/0010).
+// Aborts hanging transactions that earlier producers of the intake (the stage that maps and repartitions source
+// records) left behind, before it resumes (docs/development/decisions/0010).
 import Model
 
 extension IntakeAssignment {
-    /// The same limits as in the recovery of shards (see `AssignmentRecovery`).
+    /// How long a transaction may stay open before it counts as hanging, and how often the abort is attempted. Workers
+    /// use the same limits (see `AssignmentRecovery`).
     private static let hangingTimeoutMilliseconds: Int64 = 5_000
     private static let maxAborts = 3
 

@@ -1,4 +1,6 @@
-// Runs the intake while it is assigned to this process: maps source records to events, one transaction at a time.
+// Runs the intake while the consumer group assigns it to this process. The intake maps records from source topics to
+// rfmd's events and repartitions them by customer, one transaction at a time. It stores its progress in a compacted
+// state topic. That includes the read-until time, a watermark up to which every source has been read completely.
 import Codec
 import Intake
 import Model

@@ -1,9 +1,9 @@
-// The contents of one intake transaction (events, state records, dead letters and offsets), and the writer that
-// produces them.
+// The contents of one transaction of the intake, the stage that maps source records to events and repartitions them. It
+// has events, state records, dead letters and offsets. `IntakeWriter` produces them to Kafka.
 import Codec
 import Model
 
-/// Sendable because it is handed over as a whole. Its creator does not access it afterwards.
+/// The batch is safe to send to another thread, because its creator does not access it afterwards.
 struct IntakeBatch: @unchecked Sendable {
     struct Event {
         var partition: Int32
@@ -35,7 +35,7 @@ final class IntakeWriter: TransactionWriter {
 
     private static let backfill = RecordHeader(name: "rfm-backfill", value: Array("true".utf8))
     private static let addsToOrder = RecordHeader(name: "rfm-adds-to-order", value: Array("true".utf8))
-    /// These header lists have the indexes 1 to 3 in every run.
+    /// These header lists have the indexes 1 to 3 in `messageWriter`.
     private static let headers = [[backfill], [addsToOrder], [backfill, addsToOrder]]
 
     /// `partitions` is the partition count of both the events topic and the dead-letter topic.

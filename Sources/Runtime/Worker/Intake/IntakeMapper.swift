@@ -1,4 +1,5 @@
-// Maps source records to the events of a transaction, and turns rejected records into dead letters.
+// Maps records from the source topics to rfmd's own event format and partitions them by customer, for one transaction
+// of the intake stage. Rejected records become dead letters.
 import Codec
 import Intake
 import Model

@@ -1,4 +1,5 @@
-// The intake's options, ports and status.
+// The options, dependencies (ports) and status of the intake. The intake is the stage that maps records from source
+// topics to rfmd's events and repartitions them by customer, for the workers' shards to consume.
 import Codec
 import Intake
 import Model

@@ -1,5 +1,5 @@
-// Logs the records that the intake rejects or skips. It collects them for a few seconds, so that one log line covers
-// many records.
+// Logs the records that are rejected or skipped by the intake, the stage that maps source records to events. It
+// collects them for a few seconds, so that one log line covers many records.
 import Codec
 import Model
 

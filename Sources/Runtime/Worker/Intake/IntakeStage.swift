@@ -1,5 +1,5 @@
-// The intake's thread. It runs beside the workers, and maps source records to events while the group assigns the intake
-// to this process.
+// The thread of the intake, the stage that maps records from source topics to rfmd's events and repartitions them by
+// customer for the workers. Only one process of a group runs the intake at a time, and a consumer group decides which.
 import Model
 import Synchronization
 

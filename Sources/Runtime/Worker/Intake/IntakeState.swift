@@ -1,4 +1,5 @@
-// The state that the intake stores for its next owner, as human-readable records in a compacted topic
+// The persistent state of the intake, the stage that maps source records to events and repartitions them. It is stored
+// as human-readable records in a compacted topic, so that another process can take over
 // (docs/development/formats/intake.md).
 import Model
 
@@ -31,7 +32,7 @@ enum IntakeStateRecord: Equatable {
         }
     }
 
-    /// Percent-encodes `/` and `%`. A shop's name may contain any character, but a slash ends it in the key.
+    /// Percent-encodes `/` and `%`. A shop's name may contain any character, but the key uses a slash as its separator.
     private static func escaped(_ name: String) -> String {
         name.contains { $0 == "%" || $0 == "/" }
             ? name.replacing("%", with: "%25").replacing("/", with: "%2F") : name

@@ -1,4 +1,5 @@
-// Maps orders to the customers who placed them, for refunds that contain only an order id.
+// Maps each order to its owner, the customer who placed it. The intake (the stage that repartitions records by
+// customer) needs this for refunds that contain only an order id.
 import Codec
 import Intake
 import Model

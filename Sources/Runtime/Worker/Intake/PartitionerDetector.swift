@@ -1,4 +1,5 @@
-// Detects which partitioner the producers of the direct inputs use, by sampling the first keys of each partition.
+// Detects which partitioner the producers of the workers' direct input topics use, by sampling the first keys of each
+// partition. The intake, which repartitions the other topics by customer, must use the same one.
 import Model
 
 struct PartitionerDetector {

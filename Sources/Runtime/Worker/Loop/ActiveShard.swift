@@ -1,4 +1,6 @@
-// A running shard, together with its commit and snapshot progress during the current assignment.
+// Tracks the commits and snapshots of one shard (the customer state of one partition) while it is assigned to this
+// worker. Each committed batch has a number and one record in the shard's journal topic, which recovery replays from
+// the last snapshot.
 import Codec
 import Model
 
@@ -16,7 +18,7 @@ final class ActiveShard {
     private var isCleanupDue = false
     private(set) var lastWrittenSnapshot: WorkerStatus.Snapshot?
     /// When the oldest batch that no snapshot covers was committed. `nextUnsavedSince` is the same for the batches
-    /// after the snapshot in progress, and takes over once that snapshot is published.
+    /// after the snapshot in progress, and replaces this value once that snapshot is published.
     private(set) var unsavedSince: Int64?
     private var nextUnsavedSince: Int64?
     /// The longest delay before the first snapshot of a shard that has batches no snapshot covers, in ms.
@@ -45,8 +47,8 @@ final class ActiveShard {
         committedBatch = shard.sealed.batch
         unsavedSince = unsavedSince ?? clock.elapsed()
         if let snapshot, snapshot.batch < committedBatch { nextUnsavedSince = nextUnsavedSince ?? clock.elapsed() }
-        // A snapshot starts at the moment its batch is sealed. A batch that has none by now will never get one, so its
-        // offset is not needed.
+        // A snapshot can only start when its batch is submitted for commit. A batch that has none by now will never get
+        // one, so its offset is not needed.
         if snapshot?.batch == committedBatch { journalOffsets[committedBatch] = offset }
     }
 

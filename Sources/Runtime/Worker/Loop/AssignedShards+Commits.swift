@@ -1,4 +1,6 @@
-// Commits the work that the shards have applied, one batch at a time.
+// Commits the work of a worker's shards (the customer state of one partition each), one batch per Kafka transaction. A
+// batch consists of slices, which are groups of records that were applied in one step. Sealing a batch closes it to
+// further slices.
 import Codec
 import Model
 
@@ -87,7 +89,8 @@ extension AssignedShards {
         }
     }
 
-    /// Commits the genesis (batch 0) of each new shard in a separate transaction, before any input is read.
+    /// Commits the genesis (batch 0, the first journal record) of each new shard in a separate transaction, before any
+    /// input is read.
     func commitGeneses(_ newShards: [ActiveShard]) throws(WorkerFailure) {
         if newShards.isEmpty { return }
         commit(newShards) { $0.genesisPart }

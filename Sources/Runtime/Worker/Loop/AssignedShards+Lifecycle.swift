@@ -1,8 +1,9 @@
-// Starts the shards of an assignment, and ends them after a revocation, a graceful shutdown or a failure.
+// Starts the shards of a consumer group assignment, and stops them after a revocation, a graceful shutdown or a
+// failure. A shard is the customer state of one partition.
 import Model
 
 extension AssignedShards {
-    /// Commits any new geneses and starts fetching at the recovered offsets.
+    /// Commits the first journal record (the genesis) of each new shard, and starts fetching at the recovered offsets.
     func start(_ recovered: [RecoveredShard]) throws(WorkerFailure) {
         try commitGeneses(zip(recovered, shards).filter { $0.0.point == .newGenesis }.map(\.1))
         var offsets: [TopicPartition: Int64] = [:]

@@ -1,4 +1,5 @@
-// Writes snapshots of the running shards incrementally, between slices.
+// Writes snapshots of a worker's shards (the customer state of one partition each) in small steps, so that records are
+// still processed in between.
 
 extension AssignedShards {
     var isWritingSnapshots: Bool { shards.contains { $0.snapshot != nil } }

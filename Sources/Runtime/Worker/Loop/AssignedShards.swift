@@ -1,6 +1,9 @@
-// Runs the shards of one assignment. In each loop iteration, every shard takes its fetched records and applies at most
-// one slice. The pending work of all shards then goes to the committer if it is idle, and each snapshot in progress
-// advances by one step.
+// Runs the shards of one consumer group assignment. A shard is the customer state of one partition, and a slice is a
+// group of records that it applies in one step.
+//
+// In each loop iteration, every shard takes its fetched records and applies at most one slice. The pending work of all
+// shards then goes to the committer as one batch if the committer is idle, and each snapshot in progress advances by
+// one step.
 import Codec
 import Engine
 import Model
@@ -20,8 +23,8 @@ final class AssignedShards {
     var submittedAt: Int64 = 0
     /// The Kafka timestamp of the oldest record of the batch in flight, in ms.
     var oldestRecordTimestamp: Int64?
-    /// The wall-clock time at which the first slice of the batch in flight was cut, in ms, or nil if the batch has no
-    /// records.
+    /// The wall-clock time at which the first slice of the batch in flight was created, in ms, or nil if the batch has
+    /// no records.
     var firstSliceAt: Int64?
     private let memoryToucher: MemoryToucher
     private var clockReminder = Reminder()

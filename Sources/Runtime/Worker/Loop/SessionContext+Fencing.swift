@@ -1,4 +1,5 @@
-// Determines whether a worker was fenced by a second process or by a delayed request of its own.
+// Determines whether a worker's producer or static group member was fenced by a second process, or by a delayed request
+// of its own.
 import Model
 
 extension SessionContext {

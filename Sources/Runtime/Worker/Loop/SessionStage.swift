@@ -1,4 +1,5 @@
-// The state machine of a worker session: the data that each stage holds, and the allowed transitions.
+// The state machine of a worker session: the data that each stage holds, and the allowed transitions. A shard is the
+// customer state of one assigned partition.
 
 /// A session starts with new Kafka clients and ends with a failure or a stop request:
 ///

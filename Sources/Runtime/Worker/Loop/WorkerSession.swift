@@ -1,5 +1,6 @@
-// One session of a worker, which starts with new Kafka clients and ends with a failure or a stop request. All of this
-// code runs on the worker's thread.
+// The main loop of a worker. It joins the consumer group, recovers a shard (the customer state) for each assigned
+// partition, and runs those shards. A session starts with new Kafka clients and ends with a failure or a stop request.
+// All of this code runs on the worker's thread.
 
 final class WorkerSession {
     let context: SessionContext

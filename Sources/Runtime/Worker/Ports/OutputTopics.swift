@@ -1,4 +1,5 @@
-// The names of the topics that rfmd writes.
+// The names of the topics that rfmd writes. Each ladder (a customer segmentation, such as tiers) has a topic for its
+// changes.
 import Rules
 
 package struct OutputTopics: Sendable {
@@ -9,7 +10,7 @@ package struct OutputTopics: Sendable {
     package var deadLetters: String
     package var journal: String
     package var versions: String
-    /// The topic of native events that the intake produces from its sources.
+    /// The topic to which the intake, the stage that maps and repartitions source records, writes its events.
     package var events = "rfm.events"
     /// The topic in which the intake stores its own state.
     package var intake = "rfm.intake"

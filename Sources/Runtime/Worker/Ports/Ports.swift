@@ -141,8 +141,8 @@ package protocol Membership: AnyObject, Sendable {}
 
 /// The end offset of a partition, as returned by one request.
 package struct EndOffsetSample: Sendable {
-    /// The last stable offset. For the intake's topic it is the high watermark, because a shard must not move past
-    /// records that an open transaction still hides there.
+    /// The last stable offset. For the topic that the intake (rfmd's repartitioning stage) writes, it is the high
+    /// watermark, because a shard must not move past records that an open transaction still hides there.
     package var offset: Int64
     /// The wall-clock time just before the request was sent.
     package var requestedAt: Int64
@@ -228,7 +228,7 @@ extension LogReader {
     package func serveCallbacks() {}
 }
 
-/// One message of a transaction. Its key and value are ranges of `MessageRun.bytes`.
+/// One message of a transaction. Its key and value are ranges of `MessageChunk.bytes`.
 package struct OutputMessage: Sendable {
     package var topic: Int
     package var partition: Int32
@@ -236,7 +236,7 @@ package struct OutputMessage: Sendable {
     package var key: Range<Int>?
     /// The value, or nil for a tombstone.
     package var value: Range<Int>?
-    /// An index into `MessageRun.headers`.
+    /// An index into `MessageChunk.headers`.
     package var headers: Int
     /// The timestamp, or nil to let the client or the broker set it.
     package var timestamp: Int64?
@@ -292,7 +292,7 @@ package struct InputOffsets: Sendable {
 }
 
 /// A transactional producer, owned by a committer thread. The messages of a transaction become visible atomically, but
-/// they are passed in runs so that neither side has to hold all of them in memory.
+/// they are passed in chunks so that neither side has to hold all of them in memory.
 package protocol TransactionSink: AnyObject {
     /// Fences older producers with the same transactional id and completes their transactions. While the broker is
     /// unreachable, it retries until `cancelled` returns true.
@@ -301,7 +301,7 @@ package protocol TransactionSink: AnyObject {
     /// an abandoned producer would fence its successor.
     func initialize(cancelled: @escaping () -> Bool) throws(TransportFailure)
     /// Adds messages to the open transaction, beginning one if necessary. The messages are copied, so the caller can
-    /// reuse the run's memory. They are indexed from 0 across all runs of the transaction.
+    /// reuse the chunk's memory. They are indexed from 0 across all chunks of the transaction.
     ///
     /// A problem with a message may be reported here or by `commit`. If this throws, the transaction has failed.
     func produce(_ run: MessageRun) throws(TransportFailure)

@@ -1,4 +1,6 @@
-// The interfaces through which a worker stores and loads snapshots.
+// The interfaces through which a worker stores and loads snapshots. A snapshot is a file with the state of one shard
+// (the customers of one partition) after a given batch. Recovery loads it and replays the later batches from the
+// journal topic.
 import Model
 
 /// Identifies the shard and the batch that a snapshot captures. `journalRecord` is that batch's complete journal

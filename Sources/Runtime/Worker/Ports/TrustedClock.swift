@@ -3,8 +3,8 @@ import Glibc
 import Synchronization
 
 /// Follows the real-time clock as long as it agrees with the monotonic clock. After a jump, it keeps advancing at the
-/// monotonic rate, and adopts the new time only when that has been stable for `settleTime` ms. It may be read from any
-/// thread.
+/// monotonic rate, and adopts the new time only when that has been stable for `settleMilliseconds`. It may be read from
+/// any thread.
 package final class TrustedClock: Sendable {
     package struct Jump: Sendable, Equatable {
         /// The difference between the system time and this clock, in ms. It is positive if the system time is ahead.
@@ -80,8 +80,8 @@ package final class TrustedClock: Sendable {
         state.withLock { state in state.candidate.map { Jump(by: $0.offset - state.offset) } }
     }
 
-    /// False while a jump has not been adopted, and for twice `settleTime` after startup. A machine without a
-    /// battery-backed clock only learns the time once it reaches a time server.
+    /// False while a jump has not been adopted, and for twice `settleMilliseconds` after startup. A machine without a
+    /// battery-backed clock has the correct time only once it reaches a time server.
     package var isSteady: Bool {
         let monotonic = sources().monotonic
         return state.withLock { $0.candidate == nil } && monotonic - startedAt >= 2 * settleTime

@@ -1,5 +1,6 @@
-// Recovers the shards of one assignment. It first reads the committed offsets, journals and rules versions for all of
-// them, and then restores each shard.
+// Recovers the shards (the customer state of one partition each) of a consumer group assignment. It first reads the
+// committed offsets, the journals (the logs of committed batches) and the rules versions for all of them, and then
+// restores each shard.
 import Codec
 import Model
 
@@ -50,7 +51,8 @@ struct AssignmentRecovery {
                 options.topics.versions, group: options.group, session.reader, progress: context.progress)
             session.ports.fits.offer(fits)
         } catch { throw .transport(error) }
-        // Any fit that these journals use was published before they were read, so no shard goes back to an older one.
+        // Any fit (the statistics that rules use) in these journals was published before they were read, so no shard
+        // goes back to an older one.
         session.versions.takeFit(from: session.ports.fits)
         var recovered: [RecoveredShard] = []
         for (index, journal) in zip(shards, journals) {

@@ -1,4 +1,6 @@
-// Reads and validates the committed journal of one shard for recovery.
+// Reads and validates the journal of one shard (the customer state of one partition) for recovery. The journal is a
+// topic partition with one record per committed batch. A genesis is the record of batch 0, with which a new or rebuilt
+// state begins.
 import Codec
 import Model
 

@@ -1,5 +1,5 @@
-// Saves diagnostic data when a replayed batch differs from the committed one. Replay must be deterministic, so this
-// always indicates a bug.
+// Saves diagnostic data when a batch that is replayed from the journal topic gives a different result than when it was
+// committed. Replay must be deterministic, so this always indicates a bug.
 import Codec
 import Engine
 import Model

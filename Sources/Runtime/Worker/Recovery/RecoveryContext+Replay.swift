@@ -1,4 +1,5 @@
-// Queues journal batches for replay, after checking that this build of rfmd can reproduce them.
+// Queues committed batches from the journal topic for replay on a shard (the customer state of one partition). It first
+// checks that this build of rfmd has the same rules engine as the build that wrote them, and so can reproduce them.
 import Codec
 import Engine
 import Model

@@ -1,4 +1,5 @@
-// The dependencies of a recovery, and the broker requests that it makes, with their retries.
+// The dependencies that are needed to recover a shard (the customer state of one partition), and the broker requests
+// that recovery makes, with their retries.
 import Codec
 import Engine
 import Model
@@ -33,8 +34,8 @@ struct RecoveryContext {
     /// Tells the watchdog that the thread is alive, in code that cannot throw.
     let tick: () -> Void
 
-    /// How long a broker may report a missing topic, or an end offset below what was already read, before recovery
-    /// believes it, in ms.
+    /// How long a broker may report a missing topic, or an end offset below the one already read, before recovery
+    /// treats that as permanent, in ms.
     private static let staleMetadataMilliseconds: Int64 = 10_000
 
     /// Returns the log start offset and the high watermark of a partition.
@@ -59,8 +60,8 @@ struct RecoveryContext {
         }
     }
 
-    /// Returns the latest decision time among the events that a shard has sent to the event topics of these ladders
-    /// and of the warnings.
+    /// Returns the latest `decided_at` time among the events that a shard has sent to the topics of these ladders
+    /// (customer segmentations) and to the warnings topic.
     func latestSentAt(_ shard: Int32, ladders: [LadderSource]) throws(RecoveryError) -> Int64? {
         let topics = topics.eventTopics(ladders: ladders)
         let partitions = topics.sorted().map { TopicPartition(topic: $0, partition: shard) }

@@ -1,5 +1,5 @@
-// Finds the time up to which events were already sent, by reading the output topics. A rebuild needs this when the
-// journal is lost.
+// Finds the time up to which events were already sent, by reading the output topics. `rfmd run --rebuild` needs this to
+// avoid sending them again if the journal topic, which normally records that time, is lost.
 import Model
 
 enum SentEvents {

@@ -1,5 +1,6 @@
-// Recovers one shard, either by restoring its last committed state or by starting it from a new genesis. This is the
-// only way in which a worker obtains a shard.
+// Recovers one shard (the customer state of one partition). It either restores the last state that was committed to the
+// journal topic, or starts an empty state with a new genesis, which is the first journal record. This is the only way
+// in which a worker obtains a shard.
 //
 // Correctness depends on the order of the steps that come before:
 //
@@ -7,7 +8,7 @@
 //    open.
 // 2. Read the committed offsets, waiting until they are stable.
 // 3. Read the journal, up to a high watermark that is requested after step 2.
-// 4. Read the rules versions and the published fits.
+// 4. Read the rules versions and the published fits (the statistics that rules use).
 //
 // The shard's previous owner cannot commit anything that these reads miss, because the broker rejects offsets from an
 // older group generation.

@@ -1,5 +1,6 @@
-// Restores a shard from committed data. It loads the newest usable snapshot, or falls back to the genesis, and queues
-// the later journal batches for replay.
+// Restores a shard (the customer state of one partition) from committed data. It loads the newest usable snapshot, or
+// falls back to the empty state of the genesis, the first record of the journal topic. It then queues the journal's
+// later batches for replay.
 //
 // Nothing here uses the consumer group or commits anything. Any process that can read the journal, the inputs and the
 // snapshot directory can restore a shard.

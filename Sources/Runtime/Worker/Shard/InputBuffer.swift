@@ -1,4 +1,5 @@
-// Buffers the records of one input partition between the Kafka client and the engine.
+// Buffers the records of one input partition between the Kafka client and the rules engine. They leave the buffer in
+// slices, which are groups of records that are applied in one step.
 import Model
 
 /// The records of one input partition that have been fetched but not applied yet.

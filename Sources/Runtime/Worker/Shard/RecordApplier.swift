@@ -1,5 +1,5 @@
-// Decodes and validates a shard's records and applies them to the engine. Live processing, journal replay and file
-// input all use this code.
+// Decodes and validates input records and applies them to the engine, which holds the customers of one partition (a
+// shard) and evaluates the rules. Live processing, journal replay and file input all use this code.
 import Codec
 import Engine
 import Model
@@ -11,7 +11,7 @@ package struct RecordContext {
     package var key: UnsafeRawBufferPointer?
     /// The Kafka timestamp in ms, or nil if the broker supplied none.
     package var timestamp: Int64?
-    /// The wall-clock time at which the record's slice was cut, in ms.
+    /// The wall-clock time at which the record's slice (the group of records applied with it) was created, in ms.
     package var wallTime: Int64
     /// True if the record is below the offset that had been committed before a rebuild, so its events were already
     /// sent.
@@ -107,13 +107,13 @@ package final class RecordApplier {
         }
     }
 
-    /// Applies one record outside a worker, to preview its effects. It uses event time, and mutes nothing
-    /// unless `mutesBackfill` is true.
+    /// Applies one record outside a worker, to preview its effects. It uses event time. Backfill records emit events
+    /// like any others, unless `mutesBackfill` is true.
     ///
     /// An event that is too far ahead of the wall clock is rejected, because one device with a wrong clock would
     /// otherwise advance the time for all customers. If `isKeyed` is true, the record's key must equal its customer id.
-    /// An event or an order update that is dated after `cutoff` is skipped. If there is a `collector`, it gets the event
-    /// instead of the engine.
+    /// An event or an order update that is dated after `cutoff` is skipped. If there is a `collector`, the event is
+    /// passed to it and not to the engine.
     package func applyStandalone(
         _ value: UnsafeRawBufferPointer?, _ context: RecordContext, isKeyed: Bool, cutoff: Int64? = nil,
         mutesBackfill: Bool = false, collector: ((EngineInput) -> Void)? = nil

@@ -1,4 +1,5 @@
-// Applies a slice to a shard: first its records in order, and then the timers that are due.
+// Applies a slice to a shard (the customer state of one partition). A slice is one step of processing, with a range of
+// offsets for each input. Its records are applied in order, and then the timers that are due fire.
 import CMemory
 import Codec
 import Engine
@@ -59,7 +60,8 @@ extension Shard {
         let end: Int
         /// Records below this offset were committed before a rebuild.
         let sentUpTo: Int64
-        /// The indexes up to which records have been announced to the engine and parsed ahead by the decoder.
+        /// The indexes up to which the engine has prefetched the records' customers, and up to which the decoder has
+        /// parsed ahead.
         var announced: Int
         var readAhead: Int
         var counts = TopicRecordCounts()
@@ -116,8 +118,8 @@ extension Shard {
         if let occurredAt, !event.isBackfill { lateness.add(max(0, timestamp - max(0, occurredAt))) }
     }
 
-    /// Tells the engine which customers are coming up, so that it can prefetch their state. This needs no decoding,
-    /// because the key of a valid record is the customer id.
+    /// Makes the engine prefetch the state of the customers in the next records. This needs no decoding, because the
+    /// key of a valid record is the customer id.
     @inline(__always)
     private func announce(
         to engine: Engine, _ records: UnsafeBufferPointer<RawRecord>, _ announced: inout Int, upTo end: Int
@@ -131,8 +133,8 @@ extension Shard {
         }
     }
 
-    /// How many records ahead of its announcement a record's bytes are prefetched. Another thread wrote them some time
-    /// ago, so they are unlikely to be in this CPU's cache.
+    /// How many records earlier than its customer's state a record's own bytes are prefetched. Another thread wrote
+    /// them some time ago, so they are unlikely to be in this CPU's cache.
     private static let prefetchDistance = 8
     /// The maximum number of cache lines to prefetch from a record's value.
     private static let maxPrefetchLines = 4

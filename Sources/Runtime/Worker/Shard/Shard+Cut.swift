@@ -1,4 +1,6 @@
-// Decides what goes into a shard's next slice, based on the buffered records and the end offsets of its inputs.
+// Chooses ("cuts") the next slice of a shard, the customer state of one partition. A slice is one step of processing: a
+// range of offsets for each input, and possibly a time to advance the clock to. The choice depends on the buffered
+// records and the end offsets of the inputs.
 import Codec
 import Engine
 import Model

@@ -1,5 +1,6 @@
-// Replays committed batches. The shard applies the journal's slices again without producing anything, and checks that
-// each batch has the same result as before.
+// Replays committed batches on a shard (the customer state of one partition). The journal topic lists each batch's
+// slices, the offset ranges that were applied in one step. The shard applies them again without producing anything, and
+// checks that each batch has the same result as before.
 import Codec
 import Model
 

@@ -1,4 +1,5 @@
-// Checks a new rules version against a shard's active one, and installs it.
+// Switches a shard (the customer state of one partition) to a new rules version, after checking that it is compatible
+// with the active one. A rules version consists of the rules, the input mappings and the limits.
 import Codec
 import Engine
 import Model

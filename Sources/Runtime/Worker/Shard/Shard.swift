@@ -1,5 +1,6 @@
-// A shard holds the state for one partition index across all input topics, and the records that are waiting to be
-// applied to it.
+// A shard holds the customer state for one partition index across all input topics, and the records that are waiting to
+// be applied to it. Applied records accumulate in a pending batch. Sealing closes that batch for its commit, and
+// creates a record for the journal topic from which recovery can replay it.
 import Codec
 import Engine
 import Model

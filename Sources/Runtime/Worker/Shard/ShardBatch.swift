@@ -1,4 +1,6 @@
-// The work that one shard has applied since it was last sealed, which becomes its part of the next batch.
+// The uncommitted work of one shard (the customer state of one partition), which becomes its part of the next
+// transaction. It consists of slices (the offset ranges applied in each step), effects (events that are not encoded
+// yet) and dead letters.
 import Codec
 import Model
 

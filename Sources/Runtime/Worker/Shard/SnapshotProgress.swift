@@ -1,4 +1,5 @@
-// Writes one snapshot of one shard incrementally, in short steps between slices.
+// Writes one snapshot of a shard (the customer state of one partition) in short steps. Between the steps, the worker
+// keeps applying groups of records, which are called slices.
 import Engine
 import Model
 
@@ -27,7 +28,8 @@ final class SnapshotProgress {
         case failed(SnapshotFailure)
     }
 
-    /// Starts a snapshot of the current state. `shard` must have just been sealed, with nothing applied since.
+    /// Starts a snapshot of the current state. The shard's batch must have just been closed for its commit, with
+    /// nothing applied since.
     init(_ shard: Shard, group: String, storage: any SnapshotStorage, clock: TrustedClock) throws(SnapshotFailure) {
         precondition(shard.pending.isEmpty, "a snapshot must start at the end of a batch")
         batch = shard.sealed.batch

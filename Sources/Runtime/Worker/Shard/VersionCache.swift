@@ -1,5 +1,6 @@
-// Caches the configured rules version and those that the journals refer to, and tracks which of them this session has
-// written to rfm.versions.
+// Caches compiled rules versions by their hash: the configured one, and the older ones that journal replay needs. It
+// also tracks which of them this session has written to the topic rfm.versions. A version includes its fit, the
+// published statistics that its rules use.
 import Codec
 import Model
 import Rules

@@ -1,5 +1,5 @@
-// Checks whether one rules version can replace another in a shard that has customers. The shard stores only as much of
-// their history as the old version needed.
+// Checks whether a new version of the rules can replace the active one once there is customer state. That state
+// contains only as much history as the old version needed.
 import Codec
 import Engine
 import Rules

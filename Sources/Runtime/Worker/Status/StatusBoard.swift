@@ -1,4 +1,5 @@
-// The status that a worker publishes a few times a second. Other threads read this copy and never the live state.
+// The status that a worker publishes a few times a second, for itself and for each shard (the customer state of one
+// partition). Other threads read this copy and never the live state.
 import Codec
 import Model
 import Synchronization
@@ -12,7 +13,7 @@ package struct PartitionLag: Sendable, Equatable {
 }
 
 package struct WorkerStatus: Sendable, Equatable {
-    /// The ladder whose customer counts per rung appear in the status.
+    /// The name of the ladder (customer segmentation) whose customer counts per tier appear in the status.
     package static let tierLadder = "tier"
 
     package enum Phase: String, Sendable {
@@ -75,7 +76,8 @@ package struct WorkerStatus: Sendable, Equatable {
         package var commits = DurationHistogram()
         /// The time from the Kafka timestamp of a batch's oldest record until the commit of its events is confirmed.
         package var emissions = DurationHistogram()
-        /// The time from cutting a batch's first slice until the commit of its records is confirmed.
+        /// The time from creating a batch's first slice (group of records) until the commit of its records is
+        /// confirmed.
         package var processing = DurationHistogram()
         /// The time from when an event occurred until the Kafka timestamp of its record.
         package var lateness = DurationHistogram(bounds: DurationHistogram.long)
@@ -128,7 +130,7 @@ package struct WorkerStatus: Sendable, Equatable {
         package var reason: RejectionReason
     }
 
-    /// Set only in the status of the intake.
+    /// The status of the intake, the stage that maps and repartitions source records. It is nil for a worker.
     package var intake: IntakeStatus?
 
     package init() {}
@@ -152,6 +154,6 @@ package final class StatusBoard: Sendable {
     /// Tells the watchdog that the worker's thread is still making progress.
     func tick() { tickedAt.store(clock.elapsed(), ordering: .relaxed) }
 
-    /// The time since the last `tick`, in ms.
+    /// The time since the last call of `feedWatchdog`, in ms.
     package var sinceTick: Int64 { clock.elapsed() - tickedAt.load(ordering: .relaxed) }
 }

@@ -1,5 +1,6 @@
-// Detects inputs whose end offset requests get no response, which stops their shards' clocks. The problem is reported
-// after a grace period, and then at growing intervals.
+// Detects input partitions whose end offset requests get no response. Without an end offset, a worker cannot tell that
+// it has caught up, so the timers of those customers do not fire. The problem is reported after a grace period, and
+// then at growing intervals.
 import Model
 
 struct UnresponsiveInputDetector {

@@ -1,5 +1,6 @@
-// The events that a worker reports to the operator. Each is reported once, when it happens. A healthy worker reports
-// nothing about routine processing.
+// The log events that a worker reports to the operator. Each is reported once, when it happens. A healthy worker
+// reports nothing about routine processing. A shard is the customer state of one partition, and the intake is the stage
+// that maps and repartitions source records.
 import Codec
 
 package enum WorkerEvent: Sendable, Equatable {
@@ -17,7 +18,8 @@ package enum WorkerEvent: Sendable, Equatable {
     /// The shard's state could not be recovered and was discarded. `lost` gives the reason.
     case rebuilt(shard: Int32, lost: String)
     case versionInstalled(shard: Int32, version: String)
-    /// The longest window of a new rules version lacks orders that a limit has already rolled up, until this time in ms.
+    /// Until this time in ms, the longest time window of a new rules version misses some orders, because a state limit
+    /// has already reduced them to totals.
     case windowIncomplete(shard: Int32, until: Int64)
     case snapshotUnusable(shard: Int32, reason: String)
     case snapshotFailed(shard: Int32, reason: String)
@@ -63,7 +65,7 @@ package enum WorkerEvent: Sendable, Equatable {
 }
 
 package enum RecoveryPoint: Sendable, Equatable {
-    /// The shard starts from a genesis that was just created.
+    /// The shard starts empty, from a genesis (first journal record) that was just created.
     case newGenesis
     case genesis
     case snapshot(batch: UInt64)

@@ -1,4 +1,5 @@
-// Publishes a worker's status, and aggregates recurring conditions into occasional events.
+// Publishes a worker's status for other threads, and summarises recurring conditions, such as rejected records, in
+// occasional log events.
 import Codec
 import Engine
 import Model
@@ -149,8 +150,8 @@ struct WorkerReporter {
     }
 
     private mutating func reportGroupWait(_ session: WorkerSession, _ now: Int64) {
-        // Stay quiet while the brokers are unreachable. That explains the missing assignment and has already been
-        // reported.
+        // Do not report the wait while the brokers are unreachable. That explains the missing assignment and has
+        // already been reported.
         guard session.stage.isJoining, session.context.control.board.status.connectionProblem == nil else {
             joiningSince = nil
             _ = groupReminder.end()

@@ -1,4 +1,4 @@
-// Uses a background executor to pre-fault the memory that a shard's state will grow into, so that the worker does not
+// Uses a background thread to pre-fault the memory that the customer state will grow into, so that the worker does not
 // stall on page faults.
 import Engine
 
