@@ -60,7 +60,7 @@ package struct PublishedFits: Sendable, Equatable {
         return records.first { $0.heldBackShare == nil && $0.fit.shortfall(for: configured) == nil }
     }
 
-    /// The refit that is held back, or nil if there is none or another fit has been published since.
+    /// The newest fit if it is held back, and nil otherwise.
     package var heldBack: FitRecord? { records.first.flatMap { $0.heldBackShare == nil ? nil : $0 } }
 
     /// Returns the key of the newest fit and the reason why these rules cannot use it, or nil if they can.
