@@ -1,4 +1,8 @@
-// The state machine of one shard. The result of applying a slice depends only on the state and the slice.
+// The deterministic state machine of one shard, which holds the customers of one partition. It is driven in slices: a
+// slice is a run of input records followed by a clock advance. The result depends only on the state and the slice.
+//
+// The engine's output events, such as tier changes and churn warnings, are called effects. A customer's ordinal is the
+// index of their row in the customer table. The genesis holds the settings fixed when the shard's state was created.
 import Model
 import Rules
 
@@ -73,7 +77,8 @@ package final class Engine {
     var dayScratch = DaySet()
     /// A copy of the ruleset's scorer, if it has one.
     var scorer: UnsafeMutablePointer<Scorer>?
-    /// True while a customer is decided for the first time with a fit, or a grace period ends that this started.
+    /// True while a customer is evaluated for the first time with a fit (the model and statistics learned from the
+    /// shop's customers), or while a grace period that such an evaluation started is ending.
     var isApplyingFirstFit = false
 
     var snapshot: SnapshotCursor?

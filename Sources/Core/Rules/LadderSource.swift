@@ -1,4 +1,5 @@
-// The definition of a ladder before it is compiled, and what its rungs mean.
+// The configured definition of a ladder, before it is compiled. A ladder is a segmentation of customers, such as
+// loyalty tiers. Each segment is a rung, and a customer is on the first rung whose rule holds.
 
 /// The rungs are in the order of evaluation, which need not be the order of their rank. The last rung has no rule.
 package struct LadderSource: Sendable, Equatable {
@@ -9,7 +10,7 @@ package struct LadderSource: Sendable, Equatable {
         package var rule: String?
         /// The declared rank, where 1 is the best. Either all rungs of a ladder declare one or none does.
         package var rank: Int?
-        /// Whether the rung declares that its customers are lost.
+        /// Whether the customers on this rung count as lost (churned), or nil if the configuration does not specify it.
         package var isLost: Bool?
 
         package init(
@@ -35,8 +36,8 @@ package struct LadderSource: Sendable, Equatable {
         (self.name, self.rungs, self.grace, self.margin) = (name, rungs, grace, margin)
     }
 
-    /// Returns true if the customers on this rung are lost. If no rung of the ladder says either way, the names `lost`
-    /// and `churned` mean that, as they did before a rung could declare it.
+    /// Returns true if the customers on this rung count as lost. If no rung of the ladder sets `isLost`, the rungs
+    /// named `lost` and `churned` do, as they did before that setting existed.
     package func isLost(_ rung: Int) -> Bool {
         if rungs.contains(where: { $0.isLost != nil }) { return rungs[rung].isLost == true }
         return rungs[rung].name == "lost" || rungs[rung].name == "churned"

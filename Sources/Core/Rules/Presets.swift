@@ -1,8 +1,9 @@
-// The default preset as Swift values, for benchmarks, the simulator and tests, which read no configuration. A test keeps
-// it equal to four-tier.yaml.
+// The default rules (the `four-tier` preset) as Swift values, for benchmarks, the simulator and tests, which read no
+// configuration. A test keeps them equal to four-tier.yaml.
 
 package enum Presets {
-    /// The ladders of the preset: a tier by value and recency, and a lifecycle stage. Its two warnings follow below.
+    /// The preset's two ladders (segmentations), each with its rungs (segments): a tier by value and recency, and a
+    /// lifecycle stage.
     package static let fourTierLadders: [LadderSource] = [
         LadderSource(
             name: "tier",

@@ -24,7 +24,7 @@ package final class Query: Sendable {
     }
 
     /// An expression that yields an integer for each customer: a number in millionths, money in minor units, a duration
-    /// in ms, or the index of a rung.
+    /// in ms, or the index of the customer's rung (segment) on a ladder (segmentation).
     package struct Value: Sendable {
         fileprivate let rule: CompiledRule
         package let unit: ValueType

@@ -1,10 +1,12 @@
-// What a ladder or a warning needs to know about the past. A backtest uses it to say which results are estimates.
+// Describes the historical data that the rules of a ladder (segmentation) or a warning depend on. A backtest uses this
+// to report which of its results are estimates.
 
 package struct RuleInputs: Sendable, Equatable {
     package private(set) var readsClicks = false
-    /// True if the rules read the model, a score or a statistic.
+    /// True if the rules read the fit: the churn model, a score or a population statistic.
     package private(set) var readsFit = false
-    /// The longest window plus the grace periods, in days. Of older orders, only the totals matter.
+    /// The longest time window plus the downgrade grace periods, in days. Older orders matter only through their
+    /// totals.
     package private(set) var days: Int64 = 0
 
     /// Collects the inputs of `compiled` and of the ladders that they refer to. `grace` is in ms.

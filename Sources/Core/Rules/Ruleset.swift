@@ -1,4 +1,6 @@
-// The compiled rules of a configuration: its ladders, its warnings and the constants that their rules share.
+// Compiles the rules of a configuration: its ladders, its churn warnings and the constants that they share. A ladder is
+// a segmentation of customers, and its segments are called rungs. Rules may read a "fit", which is the churn model and
+// the population statistics learned from the shop's customers.
 import Model
 
 package struct WarningSource: Sendable, Equatable {
@@ -31,7 +33,7 @@ package final class Ladder: Sendable {
     package let source: LadderSource
     /// One rule for each rung except the last.
     let compiled: [CompiledRule]
-    /// The same rules, loosened by the margin.
+    /// The same rules with their thresholds loosened by the ladder's margin. They apply to a customer's current rung.
     private let loosened: [CompiledRule]
     package let code: LadderCode
 
@@ -156,8 +158,8 @@ package final class Ruleset: Sendable {
             || statistics.contains { old.statistics[$0.name] == .some(nil) && new.statistics[$0.name] != .some(nil) }
     }
 
-    /// Names that cannot name a ladder. The list never grows, because that would break existing configurations. A
-    /// ladder with the name of any other feature hides that feature from the rules after it.
+    /// The names that a ladder must not have. The list never grows, because that would break existing configurations. A
+    /// ladder with the name of any other feature shadows that feature in the rules after it.
     package static let reservedNames: Set<String> = [
         "orders", "spend", "average_order", "orders_total", "spend_total", "recency", "idle", "since_order",
         "typical_gap", "activity", "activity_trend", "true", "false",

@@ -1,4 +1,5 @@
-// Applies one event to its customer's row and entries, before the rules are evaluated.
+// Applies a purchase, refund or click to a customer's state. That state is a fixed-size row, indexed by the customer's
+// ordinal, plus a list of entries (orders, refunds, warnings). Old orders are "rolled up": only their totals are kept.
 import CXXHash
 import Model
 import Rules
@@ -120,8 +121,8 @@ extension Engine {
             }
     }
 
-    /// Counts the entries that the windows need at `now`, plus clicks. Orders that are retained beyond the windows
-    /// never cause a refusal, and neither does an order's foreign-currency entry.
+    /// Counts the entries that the rules' time windows need at `now`, plus clicks. Orders that are retained beyond the
+    /// windows never cause a refusal, and neither does an order's foreign-currency entry.
     private func requiredEntryCount(_ row: UnsafeMutablePointer<CustomerRow>, at now: Int64) -> Int {
         var count = 0
         forEachRetainedEntry(row, windowsHorizon(at: now)) { if !$0.isDecision && $0.kind != .paid { count += 1 } }
@@ -146,7 +147,7 @@ extension Engine {
         }
     }
 
-    /// Returns the order tags of the matching orders and pending refunds.
+    /// Returns the tags (shortened order keys) of the matching orders and pending refunds.
     func orderTags(_ row: UnsafeMutablePointer<CustomerRow>, where isIncluded: (Entry) -> Bool) -> Set<UInt64> {
         var tags: Set<UInt64> = []
         for entry in store.entries(of: row) where entry.isPrimary && isIncluded(entry) { tags.insert(entry.orderTag) }

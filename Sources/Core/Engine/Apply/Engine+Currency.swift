@@ -1,9 +1,11 @@
-// Orders in a foreign currency. Refunds are deducted in that currency, and the remainder is converted.
+// Handles orders that were paid in a currency other than the shop's base currency. Refunds are deducted in the order's
+// currency, and the remainder is converted. Such an order has an extra `paid` entry in the customer's state, which
+// holds the foreign amount. Amounts are in minor units, such as cents.
 import Model
 import Rules
 
-/// The amount of a pending refund, packed into 64 bits. In the base currency, the packed value is simply the number of
-/// minor units.
+/// The amount of a refund that arrived before its order, packed into 64 bits. In the base currency, the packed value is
+/// simply the number of minor units.
 struct PendingAmount {
     private static let unitBits: Int64 = 47
     private static let digitBits: Int64 = 3

@@ -1,5 +1,6 @@
-// Applies order updates, which carry the current state of an order. The newest update wins, and refunds that it does
-// not already include are deducted from it.
+// Applies order updates: events that carry the whole current state of an order, like an upsert. The newest update wins.
+// An update may state the total refunded so far (`returned`), and refunds that this total does not include are deducted
+// as well.
 import Model
 import Rules
 
@@ -10,7 +11,7 @@ extension Engine {
         guard let state = input.orderState?.pointee else { preconditionFailure("an order update has no order state") }
         let key = orderKey(input)
         let latest = find(.latest, of: key, row)?.pointee.time
-        // An update without a timestamp is as new as its record, which is the most recent one read.
+        // An update without a timestamp counts as the newest, because its record is the most recent one read.
         let updatedAt = state.updatedAt ?? max(horizon.now, latest ?? .min)
         var order = entry(.order, key: key, time: input.occurredAt, value: 0)
         let existing = find(.order, key, row)
@@ -73,7 +74,7 @@ extension Engine {
         }
         upsert(paid, of: key, row)
         upsert(updatedAt, returned, of: key, row)
-        // When the state is low on space, an order that no window needs is not kept.
+        // When the memory budget is nearly used up, an order is kept only if a rule's time window needs it.
         if horizon.isExpired(order) { prune(ordinal, row, horizon) }
         return .accepted
     }

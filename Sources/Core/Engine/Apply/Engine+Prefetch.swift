@@ -1,5 +1,6 @@
-// Prefetches the state that an event will need while earlier events are applied. Reaching a customer's state otherwise
-// takes three cache misses.
+// Prefetches a customer's state into the CPU cache while earlier events are being applied. Reaching that state
+// otherwise takes three cache misses: the hash index, the customer's fixed-size row, and the data that the row points
+// to. An ordinal is the index of a customer's row.
 import CMemory
 
 /// The customers most recently passed to `Engine.prefetchCustomer`, in groups. Cache lines that are prefetched back to

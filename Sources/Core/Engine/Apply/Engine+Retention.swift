@@ -1,4 +1,5 @@
-// Order retention: how long orders are kept individually, and how they are rolled up afterwards.
+// Decides how long a customer's orders are kept individually. An expired order is "rolled up": it is added to the
+// customer's lifetime totals and then removed. A window is the period that a rule looks back over, as in `orders(90d)`.
 import Model
 import Rules
 
@@ -21,8 +22,8 @@ extension Engine {
             }
         }
 
-        /// Returns whether a refund from `time` may wait for its order. It may not if only the entries that the windows
-        /// need are kept and the refund is older than the windows.
+        /// Returns whether a refund dated `time` may be stored until its order arrives. It may not if only the entries
+        /// that the windows need are kept and the refund is older than the windows.
         func allowsPendingRefund(_ time: Int64, _ zone: ZoneCalendar) -> Bool {
             !isWindowsOnly || zone.day(of: time) > lastDayBeforeWindow
         }
@@ -159,6 +160,7 @@ extension Engine {
         }
     }
 
-    /// Large enough that every customer is pruned before the rest of the budget is used up.
+    /// The number of customers pruned per call. It is large enough that every customer is pruned before the rest of the
+    /// memory budget is used up.
     private static let pruneBatchSize = 16
 }

@@ -1,4 +1,5 @@
-// The engine's input: one decoded and validated event. Its strings point into the record and are not copied.
+// The input and the outcome of `Engine.apply`. The input is one decoded and validated event, whose strings point into
+// the Kafka record and are not copied.
 import Model
 
 public struct EngineInput {
@@ -19,7 +20,7 @@ public struct EngineInput {
     public var addsToOrder: Bool
     /// For clicks, the time in ms during which a repeated event id is a duplicate. 0 disables deduplication.
     public var clickDeduplication: Int64
-    /// Whether the event's effects are suppressed, and why.
+    /// Whether the output events that this event causes are suppressed, and why.
     public var mute: Mute
     /// The original amount if it was in a foreign currency. A refund that names no currency may also have one, in the
     /// currency of its order. It is nil if the amount is in the base currency.
@@ -61,19 +62,20 @@ extension EngineInput {
     var isForeign: Bool { paid.map { !$0.pointee.rate.isOrderCurrency } ?? false }
 }
 
-/// The reason why an effect is not emitted.
+/// The reason why an effect (an output event, such as a tier change or a warning) is not emitted.
 public enum Mute: UInt8, Sendable {
     case none
     /// The effect was caused by backfill (docs/events.md). If a warning is raised this way, its resolution is muted
     /// too.
     case backfill
-    /// The effect was already emitted before a rebuild. If a warning is raised this way, its resolution is emitted.
+    /// The effect was already emitted before the state was rebuilt from the inputs. If a warning is raised this way,
+    /// its resolution is emitted.
     case rebuild
 }
 
 package enum Outcome: Equatable, Sendable {
     case accepted
-    /// The refund was accepted, but its order is not known. It waits for the order.
+    /// The refund was accepted, but its order is not known yet. It is deducted when the order arrives.
     case unmatchedRefund
     case duplicate
     /// The event was refused, and the state is unchanged.

@@ -1,4 +1,6 @@
-// A hierarchical timing wheel that holds each customer's next deadline. Setting and firing a timer are both O(1).
+// A hierarchical timing wheel with one timer per customer. The timer's deadline is the next time at which the rules
+// must be evaluated for that customer even if no event arrives. Setting and firing a timer are both O(1). Customers are
+// identified by their ordinal, which is the index of their row in the customer table.
 import CMemory
 
 /// A timing wheel with eight levels of 128 slots. A slot spans 1 ms in the lowest level, and 64 times as long in each

@@ -1,5 +1,5 @@
-// Evaluates the rules for one customer: their rungs and warnings, the resulting effects, and when these can next
-// change.
+// Evaluates the rules for one customer, emits the changes as effects (output events), and sets the customer's timer.
+// The rules place a customer on one rung (segment) of each ladder (segmentation), and raise or resolve churn warnings.
 import Model
 import Rules
 
@@ -95,7 +95,7 @@ extension Engine {
         effectCount += 1
     }
 
-    /// Computes the customer's features at `now`. The result is valid until the next call.
+    /// Computes the customer's features (the values that rules read) at `now`. The result is valid until the next call.
     func features(_ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at now: Int64) -> Features {
         let today = day(at: now)
         var features = Features(

@@ -1,11 +1,12 @@
-// Adds the distance to the neighbouring rungs to a rung change, by measuring the comparisons in their rules
-// (docs/development/decisions/0015).
+// Adds the "distance" to the event for a customer who moved to another rung (segment). The distance shows how close the
+// customer is to moving again: it lists their value and the threshold for each comparison in the rules of the new rung
+// and of the rung above it (docs/development/decisions/0015).
 import Model
 import Rules
 
 extension Engine {
-    /// Appends the distance to the effect that was just emitted for a customer who moved to `rung`. Only rung changes
-    /// have a distance.
+    /// Appends the distance to the output event that was just emitted for a customer who moved to `rung`. Only rung
+    /// changes have a distance.
     func appendDistance(_ ladder: LadderCode, rung: Int, _ features: Features, _ constants: RuleConstants) {
         appendConditions(of: ladder.rule(above: rung), features, constants)
         appendConditions(of: ladder.rule(of: rung), features, constants)

@@ -1,12 +1,16 @@
-// Delays downgrades on a ladder that has a margin or a grace period.
+// Delays a customer's move to a lower rung (segment) of a ladder (segmentation). A ladder may have a margin, which
+// loosens the thresholds of the customer's current rung, and a grace period, for which a downgrade waits before it
+// takes effect. A "fit" is the churn model and the statistics that were learned from the shop's customers.
 import Model
 import Rules
 
 extension Engine {
-    /// Passes the cause and the muting of a move on to the rules that name its ladder, within one decision. This matters
-    /// when a grace period ends: their changes then follow from the downgrade, and not from the timer.
+    /// Records why a customer changed rung and whether that event was suppressed, so that rules that refer to the
+    /// ladder inherit both within one evaluation. This matters when a grace period ends: changes in those rules then
+    /// follow from the downgrade, and not from the timer.
     struct Inheritance {
-        /// Bit n is set if the customer's move on ladder n has the cause `version`, or is muted as backfill.
+        /// In these masks, bit n is set if the move on ladder n was caused by a new rules version, or is muted as
+        /// backfill.
         private var byVersion: UInt8 = 0
         private var muted: UInt8 = 0
 

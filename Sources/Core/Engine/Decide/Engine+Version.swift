@@ -1,5 +1,6 @@
-// Installs a new rules version. A sweep then re-evaluates every customer as of the time of the change, a limited number
-// in each slice.
+// Switches the engine to a new version of the rules. A "sweep" then re-evaluates every customer as of the time of the
+// switch, a limited number in each slice (one step of the engine's work). Customers keep their rung (segment) on each
+// ladder (segmentation) by name until they are re-evaluated.
 import Model
 import Rules
 
@@ -29,8 +30,8 @@ extension Engine {
         if old.halfLife0 != changed.halfLife0 || old.halfLife1 != changed.halfLife1 { throw .otherHalfLives }
     }
 
-    /// Makes `new` the current rules. The engine must be settled (`isSettled`), and `check` must accept the rules.
-    /// Limits that are below the current size of the state do not remove anything.
+    /// Makes `new` the current rules. No timer may be due and no sweep in progress (`isSettled`), and `check` must
+    /// accept the rules. Limits that are below the current size of the state do not remove anything.
     package func install(_ new: Ruleset, limits: StateLimits) {
         precondition(isSettled, "cannot install a rules version while timers are due or a sweep is running")
         self.limits = limits
@@ -47,8 +48,8 @@ extension Engine {
             cursor: 0, clock: clock, oldRules: old.0, oldNames: old.1, bringsFirstFit: new.hasFirstFit(after: old.0))
     }
 
-    /// The time until which the longest window may lack orders, or nil if it is complete. A limit on the state can roll
-    /// orders up early, and a later rules version may have a window that would include them.
+    /// The time until which the longest window may lack orders, or nil if it is complete. A limit on the state can
+    /// reduce orders to totals early, and a later rules version may have a window that would include them.
     package var windowsIncompleteUntil: Int64? {
         guard let clock, latestRolledUpAt != .min else { return nil }
         let zone = rules.constants.zone

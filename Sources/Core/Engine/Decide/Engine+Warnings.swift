@@ -1,4 +1,6 @@
-// Raises and resolves warnings.
+// Raises a customer's churn warning when its rule becomes true, and resolves it when the rule becomes false. A cooldown
+// limits how often it is raised. A rule may read the "fit", which is the churn model and the statistics learned from
+// the shop's customers. Such a warning is raised at most once between two orders.
 import Model
 import Rules
 
@@ -16,8 +18,8 @@ extension Engine {
             if holds { return next }
             entry.pointee.flags.remove(.open)
             if entry.pointee.flags.contains(.muted) {
-                // The raise was never emitted, so it starts no cooldown. It still counts as the raise of this silence,
-                // unless more history or the first fit shows that it was premature.
+                // No event was emitted when the warning was raised, so there is no cooldown. It still counts as raised
+                // since the last order, unless further backfill or the first fit shows that it was premature.
                 if !warning.readsFit || decision.mute == .backfill || isApplyingFirstFit {
                     remove(entry - store.first(of: row), row)
                 }
@@ -51,20 +53,20 @@ extension Engine {
 }
 
 extension Entry {
-    /// Returns the time at which the cooldown of this raise ends, or .min if it has none.
+    /// Returns the time at which this warning's cooldown ends, or .min if it has none.
     @inline(__always)
     func cooldownEnd(_ warning: WarningCode) -> Int64 { flags == .muted ? .min : time + warning.cooldown }
 
-    /// Returns a positive number that identifies the customer's silence by the day of their last order. It is small
-    /// enough for a packed entry.
+    /// Returns a positive number that identifies the day of the customer's last order. It is small enough for a packed
+    /// entry.
     static func silence(of features: Features) -> Int64 {
         features.ordersTotal == 0 ? 1 : features.lastOrderDay + 1 << 20
     }
 
     static let silences: ClosedRange<Int64> = 0...1 << 21
 
-    /// Returns true if the customer has not ordered on a later day since this warning was raised. A raise from before
-    /// the rule depended on the fit does not record its silence, so its time is compared instead.
+    /// Returns true if the customer has not ordered on a later day since this warning was raised. A warning that was
+    /// raised before its rule read the fit has no `lastOrderMarker`, so its time is compared instead.
     func wasRaised(inSilenceOf features: Features) -> Bool {
         if value != 0 { return Entry.silence(of: features) <= value }
         return features.ordersTotal == 0 || features.lastOrder <= time

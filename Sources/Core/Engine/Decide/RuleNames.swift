@@ -1,4 +1,5 @@
-// The names of ladders, rungs and warnings, stored as bytes at fixed addresses for writing effects.
+// The names of the configured ladders (segmentations), rungs (segments) and warnings. They are stored as bytes at fixed
+// addresses, from which the engine copies them into output events.
 import Rules
 
 /// Owns the names in manually managed memory, which avoids reference counting. The buffers are valid for the lifetime

@@ -1,4 +1,5 @@
-// What-if analysis: computes, one customer at a time, what would change if different rules took effect now.
+// Computes, one customer at a time, what would change if different rules took effect now: the customer's rung (segment)
+// on each ladder (segmentation), and their warnings.
 import Model
 import Rules
 
@@ -13,7 +14,8 @@ extension CustomerReader {
         /// The number of warnings that would be raised or resolved.
         package var warnings: Int
         package var hasOrder = false
-        /// The number of warnings that a first fit would raise without an event.
+        /// The number of warnings that would be raised without an event, because the rules have their first fit (the
+        /// model and statistics learned from the shop's customers).
         package var silentWarnings = 0
     }
 

@@ -1,9 +1,11 @@
-// Reads customers for queries. A reader has its own time, windows and scratch memory, so a query never changes the
-// engine.
+// Reads customers' state for queries: their orders, their warnings, and their rung (segment) on each ladder
+// (segmentation). A customer is addressed by ordinal, which is their index in the engine's table. A reader has its own
+// time, windows and scratch memory, so a query never changes the engine.
 import Model
 import Rules
 
-/// A read-only view of one engine. Use it only between slices, on the thread that applies them.
+/// A read-only view of one engine. Use it only on the engine's thread, and never while a slice of records is being
+/// applied.
 package final class CustomerReader {
     let engine: Engine
     package let query: Query
@@ -118,8 +120,8 @@ package final class CustomerReader {
         return features
     }
 
-    /// Returns the customer's purchase days, and the days from their first order to their last. `features` must be
-    /// theirs.
+    /// Returns the number of days on which the customer ordered, and the days from their first order to their last.
+    /// `features` must belong to the same customer.
     package func purchases(of ordinal: Int, _ features: Features) -> (days: Int64, span: Int64) {
         let row = engine.table.row(ordinal)
         let recomputesDays = hasDifferentZone || row.pointee.version != UInt8(truncatingIfNeeded: engine.versionNumber)
@@ -141,7 +143,8 @@ package final class CustomerReader {
         return (Int64(totals.count), Int64(totals.days), totals.net, totals.first, totals.last)
     }
 
-    /// Returns true if the longest window lacks some of the customer's orders, because a limit rolled them up early.
+    /// Returns true if the longest window lacks some of the customer's orders, because a limit reduced them to totals
+    /// early.
     package func hasIncompleteWindow(_ ordinal: Int) -> Bool {
         rolledUp(of: ordinal).map { constants.zone.day(of: $0.last) > lastDayBeforeWindows } ?? false
     }

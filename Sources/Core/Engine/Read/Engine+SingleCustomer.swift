@@ -3,8 +3,8 @@ import Model
 import Rules
 
 extension Engine {
-    /// Returns an engine that holds only this customer, as of the current clock. The copy mutes no effects, and this
-    /// engine is not changed.
+    /// Returns an engine that holds only the customer at index `ordinal`, as of the current clock. The copy suppresses
+    /// none of its output events, and this engine is not changed.
     package func isolatedCopy(_ ordinal: Int) -> Engine {
         let single = Engine(rules: rules, limits: limits, hashKey: hashKey)
         let (header, customer) = (ByteBuffer(capacity: 256), ByteBuffer(capacity: 4_096))
@@ -18,8 +18,8 @@ extension Engine {
         return single
     }
 
-    /// Advances the clock to the customer's next deadline and fires it. Returns false if there is no deadline before
-    /// `end`. The engine must hold exactly one customer.
+    /// Advances the clock to the customer's next timer and fires it. Returns false if no timer is due before `end`. The
+    /// engine must hold exactly one customer.
     package func advanceToNextChange(before end: Int64) -> Bool {
         precondition(table.count == 1, "the engine must hold exactly one customer")
         let due = table.row(0).pointee.due

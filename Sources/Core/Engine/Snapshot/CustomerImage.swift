@@ -1,4 +1,6 @@
-// The encoding of one customer in a snapshot. See docs/development/formats/snapshot.md.
+// The binary encoding of one customer in a snapshot (docs/development/formats/snapshot.md). A fixed-size header is
+// followed by the id, the totals of old ("rolled-up") orders, the click activity, and the entries, which are the
+// customer's individual orders, refunds and warnings.
 import Model
 
 /// The fixed-size part of a customer, exactly as it is laid out in the file: 38 bytes, little-endian, without padding.
@@ -14,7 +16,7 @@ struct CustomerImage: BitwiseCopyable {
     let idLength: UInt8
     let version: UInt8
     let parts: Parts
-    /// The epoch of the packed entries, or 0 if the entries are unpacked.
+    /// The base time of the packed entries (see PackedEntry), or 0 if the entries are unpacked.
     let epoch: UInt8
 
     struct Parts: OptionSet {
@@ -38,7 +40,7 @@ struct CustomerImage: BitwiseCopyable {
         case rolledUpDays = 1
     }
 
-    /// Creates the image of a row. `epoch` is the epoch of the entries if they are packed.
+    /// Creates the header for a customer's row. `epoch` is the base time of the entries if they are packed.
     init(_ ordinal: Int, _ row: CustomerRow, epoch: UInt8?, hasSections: Bool) {
         self.ordinal = UInt32(ordinal)
         rungs = row.rungs
@@ -57,7 +59,7 @@ struct CustomerImage: BitwiseCopyable {
         self.epoch = epoch ?? 0
     }
 
-    /// Copies the image into a row, except for the row's contents, id and entries.
+    /// Copies the header into a row, except for the row's contents, id and entries.
     func restore(_ row: UnsafeMutablePointer<CustomerRow>) {
         row.pointee.rungs = rungs
         row.pointee.due = due
@@ -80,13 +82,13 @@ struct CustomerImage: BitwiseCopyable {
     }
 }
 
-/// One encoded customer in a snapshot: the image, the id, the rolled-up orders and the activity if present, the
+/// One encoded customer in a snapshot: the header, the id, the rolled-up orders and the activity if present, the
 /// entries, and any sections.
 struct EncodedCustomer {
     let image: CustomerImage
     /// The whole encoded customer.
     let bytes: UnsafeRawBufferPointer
-    /// The number of rolled-up purchase days, if a section states it.
+    /// The number of days with a rolled-up order, if a section states it.
     fileprivate var rolledUpDays: UInt32?
 
     private var rolledUpOffset: Int { CustomerImage.bytes + Int(image.idLength) }

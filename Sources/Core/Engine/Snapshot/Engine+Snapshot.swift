@@ -1,4 +1,6 @@
-// Writes a shard's state to a snapshot incrementally while the state keeps changing, and restores it.
+// Writes the engine's state to a snapshot incrementally while the state keeps changing (copy-on-write), and restores
+// it. Customers are identified by ordinal, which is their index in the customer table. A sweep is the re-evaluation of
+// all customers after the rules have changed.
 import CXXHash
 import Model
 import Rules
@@ -36,7 +38,7 @@ extension Engine {
 
     // MARK: Writing
 
-    /// Begins a snapshot and writes its header. Call it only between slices.
+    /// Begins a snapshot and writes its header. Never call it while a slice of records is being applied.
     package func beginSnapshot(into buffer: ByteBuffer) {
         endSnapshot()
         var cursor = SnapshotCursor(count: table.count)
@@ -87,8 +89,8 @@ extension Engine {
         return true
     }
 
-    /// The size in bytes of the copies that wait for the writer. They are of customers who changed before they were
-    /// written.
+    /// The total size in bytes of the copied customers that have not been written yet. A customer is copied if they
+    /// change before the snapshot reaches them.
     package var snapshotBufferedBytes: Int { snapshot?.bufferedBytes ?? 0 }
 
     /// Writes about `limit` bytes of the next customers. Returns false when no customer is left.
@@ -248,7 +250,7 @@ extension Engine {
         }
     }
 
-    /// Places the customers who were deferred because of their high ordinals, once all the others have been placed.
+    /// Adds the customers who were deferred because of their high ordinals, once all the others are in the table.
     private func placeDeferred() throws(DamagedState) {
         guard let restoring, restoring.deferredCount > 0,
             restoring.placed.count + restoring.deferredCount == restoring.expected
@@ -297,7 +299,7 @@ extension Engine {
         DamagedState(reason: "customer \(ordinal) has an invalid state")
     }
 
-    /// Returns a batch of placed customers that can be indexed while the restore continues. Usually returns nil.
+    /// Returns a batch of restored customers that can be indexed while the restore continues. Usually returns nil.
     /// Calling it is optional, because `finishRestore` indexes the remaining customers.
     package func takeIndexingTask() -> IndexingTask? {
         guard let restoring, restoring.unindexed.count >= restoring.indexBatchSize, restoring.canAllocateIndex else {

@@ -1,11 +1,12 @@
-// Validates restored customers. Checksums show that a file is unchanged, and these checks show that an engine could
-// have written it. No snapshot file may crash the process.
+// Validates the customers that are restored from a snapshot, including their entries (orders, refunds and warnings).
+// Checksums show that a file is unchanged, and these checks show that an engine could have written it. No snapshot file
+// may crash the process.
 import Model
 import Rules
 
 extension Engine {
-    /// Validates a customer and returns the `contents` for their row. Returns nil if an engine with these rules could
-    /// never hold such a customer, even during a sweep.
+    /// Validates a customer and returns the `contents` flags for their row. Returns nil if an engine with these rules
+    /// could never hold such a customer, even during a sweep (the re-evaluation of all customers after a rules change).
     func checkedContents(of customer: EncodedCustomer) -> CustomerRow.Contents? {
         let image = customer.image
         guard let decisions = decisions(of: image.version, customer.ordinal), image.parts.isSubset(of: .all),

@@ -1,4 +1,5 @@
-// The customer index during a snapshot restore. A background thread builds it while further customers are placed.
+// Rebuilds the hash index from customer id to row number (ordinal) while a snapshot is restored. A background thread
+// builds it while further customers are loaded.
 import Model
 
 /// An index under construction. Each `IndexingTask` adds a batch of customers to it.

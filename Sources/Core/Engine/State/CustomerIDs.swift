@@ -1,4 +1,4 @@
-// Looks up a customer's id by ordinal.
+// Looks up a customer's id by ordinal, which is the index of their row in the customer table.
 import CXXHash
 import Model
 

@@ -1,11 +1,12 @@
-// The fixed-size part of a customer's state, which fits in one cache line.
+// The fixed-size part of a customer's state, which fits in one cache line. It holds their id, their timer, their rung
+// (segment) on each ladder (segmentation), and the location of their entries (orders, refunds and warnings).
 
 struct CustomerRow: BitwiseCopyable {
     /// The value in `rungs` for a ladder that has not been evaluated yet.
     static let noRung: UInt8 = 255
     /// The value of `due` when only an event can change the customer.
     static let never = Int64.max
-    /// The value of `queued` when the customer is in the wheel's `due` set.
+    /// The value of `queued` when the customer's timer has expired and they are in `DeadlineWheel.due`.
     static let isDue = Int64.min
 
     /// The id, padded with zeros, if it has at most 16 bytes. Otherwise `id0` is its offset in the storage for long
@@ -16,7 +17,8 @@ struct CustomerRow: BitwiseCopyable {
     private var packedDue: PackedTimestamp
     var entryCount: UInt16
     private var packedQueued: PackedTimestamp
-    /// The size class of the entry block (see EntryStore). Valid if `entryCount` > 0, or while the entries are open.
+    /// The size class of the memory block that holds the entries (see EntryStore). It is valid if `entryCount` > 0, or
+    /// between `EntryStore.open` and `close`.
     var entrySizeClass: UInt8
     var idLength: UInt8
     private var packedFirstSeen: PackedTimestamp
@@ -29,8 +31,8 @@ struct CustomerRow: BitwiseCopyable {
     var ignoresClicks: Bool
     /// The epoch that the times of packed entries are relative to (see PackedEntry). Valid if the entries are packed.
     var entryEpoch: UInt8
-    /// The block that holds the entries, or a marker that they are in the workspace (see EntryStore). Valid if
-    /// `entryCount` > 0, or while the entries are open.
+    /// The block that holds the entries, or a marker that they are in the store's scratch buffer (see EntryStore). It
+    /// is valid if `entryCount` > 0, or between `EntryStore.open` and `close`.
     var entries: UInt32
     var rungs: (UInt8, UInt8, UInt8, UInt8)
     /// The links in the list of a timing wheel slot. Valid if `queued` is a timestamp.

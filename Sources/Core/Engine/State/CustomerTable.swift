@@ -1,4 +1,5 @@
-// All customers of a shard: an array of rows, and an index from customer id to ordinal.
+// Stores all customers that one engine holds: an array with one fixed-size row per customer, and a hash index from
+// customer id to row number, which is called the ordinal.
 import CMemory
 import Model
 

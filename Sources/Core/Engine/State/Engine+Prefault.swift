@@ -10,11 +10,12 @@ package struct PrefaultRequest: @unchecked Sendable {
     private let engine: Engine
     private let pages: [UnsafeRawBufferPointer]
 
-    /// How far ahead of its use memory is prefaulted. The lead is limited so that little memory sits idle.
+    /// Determines how much memory is prefaulted ahead of its use. The amount is limited so that little memory sits
+    /// idle.
     struct Lead {
-        /// The lead is the memory in use divided by this, so that a small shard stays small.
+        /// The amount to prefault is the memory in use divided by this, so that a small state stays small.
         var divisor: Int
-        /// The largest lead for each large array, in bytes.
+        /// The most that is prefaulted ahead for each large array, in bytes.
         var maxBytes: Int
 
         /// Returns how many bytes to prefault beyond `used`, or 0 if that would be less than a huge page.
@@ -24,7 +25,7 @@ package struct PrefaultRequest: @unchecked Sendable {
         }
 
         static let normal = Lead(divisor: 16, maxBytes: 16 << 20)
-        /// The lead during a snapshot restore, when the state grows by gigabytes within seconds.
+        /// The policy during a snapshot restore, when the state grows by gigabytes within seconds.
         static let restoring = Lead(divisor: 4, maxBytes: 64 << 20)
     }
 

@@ -1,4 +1,5 @@
-// The variable-size part of a customer's state: retained orders, the events seen for them, and warnings.
+// Defines an entry, one element of the variable-size part of a customer's state. An entry is an order, a refund, an
+// event kept for deduplication, a churn warning, or a delayed move to a lower tier. Keys are hashes of ids or names.
 import Model
 
 /// One item of a customer's state, in 24 bytes. The meaning of `key`, `value` and `time` depends on `kind`.
@@ -7,17 +8,17 @@ struct Entry: BitwiseCopyable {
         /// An order. `key` is the order key, `value` holds `sum` and a part of `readDelayDays`, and `time` is that of
         /// the earliest line.
         case order
-        /// A refund that waits for its order. `key` is the order key, `value` is a `PendingAmount`, and `time` is the
-        /// clock when the refund was applied.
+        /// A refund that arrived before its order. `key` is the order key, `value` is a `PendingAmount`, and `time` is
+        /// the clock when the refund was applied.
         case pendingRefund
-        /// A line or a refund that was applied, kept for deduplication. `key` combines the order and event ids, `value`
-        /// is the order key, and `time` is the event time.
+        /// An order line or a refund that was applied, kept for deduplication. `key` combines the order and event ids,
+        /// `value` is the order key, and `time` is the event time.
         case seen
         /// A click, kept for deduplication. `key` is the event key, `value` is the `click_dedup` setting in ms when the
         /// click was applied, and `time` is the clock then.
         case click
-        /// A warning. `key` is the warning's key, and `time` is when it was last raised. If its rule depends on the fit,
-        /// `value` identifies the silence in which it was raised.
+        /// A warning. `key` is the warning's key, and `time` is when it was last raised. If its rule depends on the fit
+        /// (the learned model and statistics), `value` identifies the day of the customer's last order at that time.
         case warning
         /// The amount of an order that was paid in a foreign currency. `key` is the order key, `value` is lines minus
         /// refunds in minor units of that currency, and `time` holds an index into `Engine.paidRates`.
@@ -25,7 +26,8 @@ struct Entry: BitwiseCopyable {
         /// An order update (see Engine+OrderState.swift). `key` is the order key, `time` is the time of the update, and
         /// `value` is its `returned` amount, if any, in minor units of the order's currency.
         case orderState
-        /// A downgrade in its grace period. `key` is the ladder's key, and `time` is when the period ends.
+        /// A move to a lower tier that is delayed by a grace period. `key` identifies the ladder (the set of tiers),
+        /// and `time` is when the period ends.
         case downgrade
 
         /// The flag for this kind in `CustomerRow.contents`.
@@ -42,12 +44,12 @@ struct Entry: BitwiseCopyable {
         /// Set on an order that is permanently worth nothing, because it was cancelled or refunded without an amount.
         /// Also set on a pending refund without an amount.
         static let voided = Flags(rawValue: 2 << firstOrderFlag)
-        /// Set on a `seen` entry for an order line, as opposed to a refund.
+        /// Set on an `appliedEvent` entry for an order line, as opposed to a refund.
         static let line = Flags(rawValue: 1 << firstOrderFlag)
-        /// Set on a `seen` refund that stores the amount it deducted (see SeenRefund.swift).
+        /// Set on an applied refund that stores the amount it deducted (see AppliedRefund.swift).
         static let hasAmount = Flags(rawValue: 2 << firstOrderFlag)
-        /// Set on a `seen` refund that currently deducts nothing, because it is still pending or because the order was
-        /// paid again after it.
+        /// Set on an applied refund that currently deducts nothing, because it is still pending or because the order
+        /// was paid again after it.
         static let inactive = Flags(rawValue: 4 << firstOrderFlag)
         /// Set on the newest update of an order.
         static let latest = Flags(rawValue: 1 << firstOrderFlag)
@@ -153,8 +155,9 @@ struct Entry: BitwiseCopyable {
         }
     }
 
-    /// For an order, the number of UTC days from when it was placed to when it was last read. The high bits of the
-    /// delay are XORed into the sign extension of the sum, so `value` is simply the sum if there is no delay.
+    /// For an order, the number of UTC days from when it was placed to when a record for it was last consumed. The high
+    /// bits of the delay are XORed into the sign extension of the sum, so `value` is simply the sum if there is no
+    /// delay.
     @inline(__always) var readDelayDays: Int64 {
         get {
             let high = UInt64(bitPattern: value ^ sum) >> UInt64(Entry.sumBits)
@@ -189,7 +192,7 @@ struct Entry: BitwiseCopyable {
     /// True for an entry that expires by its own date: an order or a pending refund.
     @inline(__always) var isPrimary: Bool { kind == .order || kind == .pendingRefund }
 
-    /// True for an entry that records a decision. There are few of them, and no limit refuses them.
+    /// True for an entry that the rules created. There are few of them, and they are stored regardless of any limit.
     var isDecision: Bool { kind == .warning || kind == .downgrade }
 
     /// True for an entry that expires together with its order.

@@ -1,13 +1,13 @@
-// The storage for entries. It is a buddy allocator over segments, so blocks that customers outgrow are merged and
-// reused.
+// Stores each customer's entries (orders, refunds and warnings) in one block of memory. The blocks come from a buddy
+// allocator, so those that customers outgrow are merged and reused. An entry takes 24 bytes, or 16 if it is packed.
 import CMemory
 
 /// Allocates blocks of 1, 2, 4 ... 32,768 slots of 16 bytes. A block of size class n has 2^n slots, and is identified
 /// by the index of its first slot. A block holds either packed entries, one per slot, or unpacked ones. In a large
 /// block, an `OrderSummary` follows the entries.
 ///
-/// Entries are modified between `open` and `close`. A few entries are unpacked into a workspace for that, and larger
-/// numbers are modified in place.
+/// A customer's entries are "open" between calls to `open` and `close`, and can be modified only then. A few entries
+/// are unpacked into a scratch buffer (the workspace) for that, and larger numbers are modified in place.
 struct EntryStore {
     /// Each segment is a whole number of huge pages.
     private static let segmentShift = 18
@@ -124,7 +124,7 @@ struct EntryStore {
         return allocate(sizeClass: sizeClass)
     }
 
-    /// Runs `body` with the customer's entries open. `body` must not modify them.
+    /// Opens the customer's entries for reading, and runs `body`. `body` must not modify them.
     func withOpenEntries<Result>(_ row: UnsafeMutablePointer<CustomerRow>, _ body: () -> Result) -> Result {
         let (block, sizeClass, contents) = (row.pointee.entries, row.pointee.entrySizeClass, row.pointee.contents)
         defer {

@@ -1,4 +1,5 @@
-// Maps the hash of a customer id to the customer's ordinal. It uses linear hashing, which grows one bucket at a time.
+// Maps the hash of a customer id to the customer's ordinal (row number). It uses linear hashing, which grows the table
+// one bucket at a time.
 import CMemory
 
 /// A hash table after Litwin, "Linear hashing: a new tool for file and table addressing" (1980). Buckets are split in

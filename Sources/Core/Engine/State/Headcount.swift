@@ -1,5 +1,5 @@
-// Counts the customers on each rung and those who have a deadline. Every decision updates the counts, so reading them
-// needs no scan.
+// Counts the customers on each rung (segment) of each ladder (segmentation), and the customers who have a timer set.
+// Every evaluation of the rules updates the counts, so reading them needs no scan.
 import Model
 import Rules
 
@@ -44,8 +44,8 @@ extension Engine {
     /// The number of customers whose rungs or warnings may change without an event.
     package var pendingDeadlines: Int { headcount.deadlines }
 
-    /// Returns the number of customers by rung name. Returns nil if there is no such ladder, or while a sweep for a new
-    /// rules version is in progress.
+    /// Returns the number of customers by rung name. Returns nil if there is no such ladder, or while customers are
+    /// still being re-evaluated under a new rules version.
     package func customers(on ladder: String) -> [String: Int]? {
         guard sweep == nil, let index = rules.ladders.firstIndex(where: { $0.source.name == ladder }) else {
             return nil

@@ -1,4 +1,5 @@
-// A cached summary for a customer with many entries, so that an event does not have to scan them.
+// Caches the order totals of a customer who has many entries (orders, refunds and warnings), so that an event does not
+// have to scan them. Totals are also kept for each window, which is a period that rules look back over.
 import Model
 import Rules
 
@@ -156,8 +157,8 @@ struct OrderSummary {
         let latestDay = header.pointee.sums.count == 0 ? .min : Int64(header.pointee.sums.lastDay)
         guard header.pointee.sums.add(order, net: net) else { return }
         let (day, today) = (order.day, Int64(header.pointee.day))
-        // Whether an earlier day is new is not known without a scan. Nor is it for the next day, because clocks may
-        // have been set back across midnight.
+        // Only a scan could show whether an earlier day already has an order. The same goes for the next day, because
+        // clocks may have been set back across midnight.
         if let days = purchaseDays, day != latestDay { purchaseDays = day > latestDay + 1 ? days + 1 : nil }
         for window in lengths.indices where day > today - Int64(lengths[window]) {
             windows[window].orders += 1

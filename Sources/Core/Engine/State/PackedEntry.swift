@@ -1,13 +1,14 @@
-// The 16-byte form of an entry. It fits most entries: recent warnings, and recent orders whose amount is not very
-// large.
+// A compact 16-byte encoding of an `Entry`, the 24-byte record of one of a customer's orders or warnings. Most entries
+// fit: recent warnings, and recent orders whose amount is not very large.
 import Model
 
-/// A packed order or warning. Entries that do not fit are stored as `Entry`. Times are relative to an epoch that all
-/// entries of a block share.
+/// A packed order or warning. Entries that do not fit are stored as `Entry`. Times are relative to an epoch, a base
+/// time that all entries in the customer's memory block share.
 struct PackedEntry: BitwiseCopyable {
     /// The spacing of epochs as a power of two. 2^34 ms is about half a year.
     private static let epochShift: Int64 = 34
-    // The fields of `payload`, from the lowest bit up: the time, the day distance, the kind and flags, and the value.
+    // The fields of `payload`, from the lowest bit up: the time, the day distance (the local day minus the UTC day,
+    // plus 1), the kind and flags, and the value.
     private static let timeBits: UInt64 = 36
     private static let dayBits: UInt64 = 2
     private static let kindAndFlagsBits: UInt64 = 3

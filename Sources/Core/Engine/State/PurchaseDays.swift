@@ -1,4 +1,5 @@
-// Counts the days on which a customer ordered, which is what the churn model learns from.
+// Counts a customer's purchase days: the distinct days on which they ordered, which are an input of the churn model.
+// Recent orders are retained individually. Older ones are "rolled up" into totals, which include a count of their days.
 import Model
 import Rules
 
@@ -12,7 +13,7 @@ struct DaySet {
         isSorted = true
     }
 
-    /// Orders are mostly stored in the order of their days, so that sorting is rarely needed.
+    /// Adds a day. Orders are mostly stored in date order, so sorting is rarely needed.
     @inline(__always)
     mutating func insert(_ day: Int64) {
         if let last = days.last, day <= last {
@@ -39,7 +40,7 @@ extension RolledUpOrders {
 }
 
 extension Engine {
-    /// Returns the number of days with a retained order that counts. The entries must be open.
+    /// Returns the number of days with a retained order that is not fully refunded. Call `EntryStore.open` first.
     func retainedPurchaseDays(_ row: UnsafeMutablePointer<CustomerRow>) -> Int64 {
         if row.pointee.entryCount == 0 { return 0 }
         dayScratch.removeAll()
@@ -47,7 +48,7 @@ extension Engine {
         return dayScratch.count()
     }
 
-    /// Adds the days of the retained orders that count to `dayScratch`.
+    /// Adds the days of the retained orders that are not fully refunded to `dayScratch`.
     func insertRetainedDays(_ row: UnsafeMutablePointer<CustomerRow>) {
         for entry in store.entries(of: row) where entry.kind == .order && !entry.isFullyRefunded {
             dayScratch.insert(entry.day)
@@ -82,7 +83,7 @@ extension Engine {
         return (PurchaseHistory.possibleDays(retainedDays + rolledUp, span: span), span)
     }
 
-    /// Selects the customer in the engine's scorer. Their entries must be open.
+    /// Loads the customer into the scorer, which computes their predictions and scores. Call `EntryStore.open` first.
     @inline(never)
     func loadScorer(
         _ scorer: UnsafeMutablePointer<Scorer>, _ features: Features, _ ordinal: Int,

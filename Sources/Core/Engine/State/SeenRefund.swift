@@ -1,4 +1,6 @@
-// Stores a refund's identity and the amount that it deducted in one 24-byte `seen` entry.
+// Records the refunds that were applied to a customer, so that duplicates are detected and amounts can be recomputed. A
+// refund's identity and the amount that it deducted share one 24-byte `appliedEvent` entry in the customer's state. A
+// refund is "pending" if it arrived before its order.
 import Model
 
 /// Half of the amount is stored in the low bits of the event key, and half in the low bits of the order key. The
@@ -56,7 +58,7 @@ extension Entry {
 }
 
 extension Engine {
-    /// Calls `body` with each `seen` refund of this order, whether or not the order itself is known.
+    /// Calls `body` with each applied refund of this order, whether or not the order itself is known.
     func forEachRefund(
         of order: UInt64, _ row: UnsafeMutablePointer<CustomerRow>, _ body: (UnsafeMutablePointer<Entry>) -> Void
     ) {
@@ -82,7 +84,7 @@ extension Engine {
     /// A pending refund whose order has arrived, and the amount to deduct.
     struct MatchedRefund {
         var pendingID: Int64
-        /// The same as `Entry.deducted`.
+        /// The amount in minor units of the order's currency, or nil for the whole remainder.
         var deducted: Int64?
     }
 
@@ -102,8 +104,8 @@ extension Engine {
         return matched
     }
 
-    /// Stores the deducted amounts in the `seen` entries of the matched refunds. Returns the refunds that have no such
-    /// entry to update, because an older rfmd stored less about them.
+    /// Stores the deducted amounts in the `appliedEvent` entries of the matched refunds. Returns the refunds that have
+    /// no such entry to update, because an older rfmd stored less about them.
     @discardableResult
     func recordDeductions(_ matched: [MatchedRefund], _ order: UInt64, _ row: UnsafeMutablePointer<CustomerRow>)
         -> [MatchedRefund]

@@ -63,9 +63,9 @@ struct SegmentedArray<Element: BitwiseCopyable> {
         }
     }
 
-    /// Appends the huge pages that this array will grow into next, once half of the previous lead is in use. Each page
-    /// is handed out only once. After a jump in size, some may already be in use, which is harmless. An array with
-    /// segments smaller than a huge page appends nothing.
+    /// Appends the huge pages that this array will grow into next, once half of the memory prefaulted earlier is in
+    /// use. Each page is handed out only once. After a jump in size, some may already be in use, which is harmless. An
+    /// array with segments smaller than a huge page appends nothing.
     mutating func takePagesToPrefault(_ policy: PrefaultRequest.Lead, into pages: inout [UnsafeRawBufferPointer]) {
         let lead = policy.bytes(beyond: bytes)
         if lead == 0 || prefaultedBytes - bytes > lead / 2 { return }
@@ -127,8 +127,8 @@ struct SegmentedArray<Element: BitwiseCopyable> {
     }
 }
 
-/// A bit set of customer ordinals. A second level records which words are non-zero, so the next member is found without
-/// scanning every word.
+/// A bit set of customer ordinals (row numbers). A second level records which words are non-zero, so the next member is
+/// found without scanning every word.
 struct OrdinalSet {
     private var words: SegmentedArray<UInt64>
     private var summary: SegmentedArray<UInt64>

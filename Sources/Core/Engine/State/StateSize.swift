@@ -1,5 +1,6 @@
-// The size of the state as counted against the memory budget. It depends only on what a snapshot contains, and is close
-// to the actual memory use.
+// Computes the size of the engine's state, and refuses events that would exceed the memory budget. Each customer counts
+// with a fixed size plus their entries (orders, refunds and warnings). The size depends only on the data in a snapshot,
+// and is close to the actual memory use.
 import Model
 import Rules
 
@@ -16,11 +17,11 @@ package enum StateSize {
     package static let slot = 25
     /// The budget divided by this is the allowed overrun. Only refunds and updates of known orders may use it.
     static let refundOverrunDivisor = 8
-    /// More bytes than one event can ever add. While at least this much is free, the exact check is skipped. The factor
-    /// 2 allows for an attached entry for each order.
+    /// An upper bound on the bytes that one event can add. While at least this much is free, the exact check is
+    /// skipped. The factor 2 allows for an attached entry for each order.
     static let maxGrowthPerEvent = 2 * slot * Limits.entriesPerCustomer + customer + Limits.customerIDBytes
-    /// The budget divided by this is the free space below which the state is low on space. Orders that no window needs
-    /// are then rolled up, so they are all gone before the budget is used up.
+    /// The state is low on space when less than the budget divided by this is free. Orders outside the rules' time
+    /// windows are then rolled up (reduced to totals), so they are all gone before the budget is used up.
     static let lowSpaceDivisor = 8
 
     package static func customer(idLength: Int) -> Int { customer + (idLength > shortID ? idLength : 0) }

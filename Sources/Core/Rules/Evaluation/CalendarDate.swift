@@ -1,4 +1,4 @@
-// The dates that rules compare `today` with.
+// A date literal in a rule, such as the right side of `today >= 2026-11-15`.
 import Model
 
 /// A date as the integer YYYYMMDD, or as MMDD if it recurs every year. Such integers are ordered like their dates.

@@ -1,4 +1,6 @@
-// A compiled rule. Its nodes are stored in one block of memory and are evaluated without allocating.
+// Compiles a rule, such as `orders(90d) >= 5`, and evaluates it against a customer's features (the values that rules
+// read). The nodes of its syntax tree are stored in one block of memory and are evaluated without allocating. A value
+// is "absent" if the customer has none, such as `recency` before the first order.
 import Model
 
 /// Owns the memory that holds the nodes of one rule.

@@ -26,15 +26,15 @@ package struct Condition: BitwiseCopyable, Sendable {
         dependsOnCustomer = !Condition.isConstant(threshold, nodes)
     }
 
-    /// Returns true if the expression reads no feature or ladder, and so has the same value for every customer.
+    /// Returns true if the expression reads nothing about the customer, and so has the same value for all of them.
     static func isConstant(_ nodeIndex: Int32, _ nodes: [Node]) -> Bool {
         let node = nodes[Int(nodeIndex)]
         if node.kind == .feature || node.kind == .ladder { return false }
         return [node.left, node.right].allSatisfy { $0 < 0 || isConstant($0, nodes) }
     }
 
-    /// Effects store only integers, so a plain number, which may have a fraction, is reported in millionths. Money is
-    /// already in minor units and a duration in ms.
+    /// Output events store only integers, so a plain number, which may have a fraction, is reported in millionths.
+    /// Money is already in minor units and a duration in ms.
     package static let numberScale: Int64 = 1_000_000
 
     /// Returns the value, the threshold and the result of the comparison at `features.time`.

@@ -1,5 +1,5 @@
-// Ladders and warnings as raw memory, so that the engine can evaluate them for every decision without reference
-// counting.
+// The compiled ladders and warnings in manually managed memory, so that the engine can evaluate them without reference
+// counting. A ladder is an ordered list of rungs (segments), and a customer is on the first rung whose rule holds.
 import Model
 
 /// A ladder in raw memory. It is valid for the lifetime of the `Ladder` that owns it.
@@ -10,7 +10,8 @@ package struct LadderCode: BitwiseCopyable, @unchecked Sendable {
     /// For each rung, the index of its name in `Ruleset.texts`.
     private let stringIDs: UnsafeMutablePointer<Int32>
 
-    /// True if the ladder has a grace period or a margin.
+    /// True if a move to a lower rung is delayed by a grace period, or by a margin that loosens the current rung's
+    /// rule.
     package let delaysDowngrades: Bool
     /// The grace period in ms.
     package let grace: Int64
@@ -104,8 +105,8 @@ package struct WarningCode: BitwiseCopyable, @unchecked Sendable {
     package let key: UInt64
     /// The cooldown in ms, counted from the time the warning was raised.
     package let cooldown: Int64
-    /// True if the rule depends on the fit, directly or through a ladder. Such a warning is raised at most once between
-    /// two orders, and without an event when the first fit raises it.
+    /// True if the rule depends on the fit (the learned model and statistics), directly or through a ladder. Such a
+    /// warning is raised at most once between two orders, and without an event when the first fit raises it.
     package let readsFit: Bool
     /// Bit n is set if the rule names ladder n.
     package let namedLadders: UInt8

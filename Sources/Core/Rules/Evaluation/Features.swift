@@ -1,7 +1,8 @@
-// The inputs of a rule: one customer's features at one point in time, and the constants that all rules share.
+// The inputs of a rule: one customer's features (values such as recency and spend) at one point in time, and the
+// constants that all rules share. A window is a period that a rule looks back over, as in `orders(90d)`.
 import Model
 
-/// The state of one customer at one point in time, as rules see it. The engine fills it in.
+/// The values of one customer at one point in time that rules can read. The engine fills them in.
 package struct Features {
     /// The time of the evaluation, in ms since 1970.
     package var time: Int64
@@ -26,12 +27,13 @@ package struct Features {
     package var activity1: Double = -1
     package var activityAt: Int64 = 0
 
-    /// Bit n is set if warning n has an open episode. Only queries read this.
+    /// Bit n is set if warning n has been raised and not yet resolved. Only queries read this.
     package var openWarnings: UInt32 = 0
 
     /// The totals of each window, by window index.
     package var windows: UnsafeMutablePointer<WindowValues>
-    /// For each ladder decided so far, the index of the rung's name in `Ruleset.texts`.
+    /// For each ladder (segmentation) evaluated so far, the index in `Ruleset.texts` of the name of the customer's rung
+    /// (segment).
     package var rungStringIDs: UnsafeMutablePointer<Int32>
     /// The scorer, loaded with this customer. It is nil if the ruleset has none, and all scores are then absent.
     package var scorer: UnsafeMutablePointer<Scorer>?

@@ -1,11 +1,12 @@
-// Finds unreachable rungs. A rung is hidden if a higher rung matches every customer that it would match.
+// Finds the rungs (segments) of a ladder (segmentation) that no customer can reach. A customer is on the first rung
+// whose rule holds, so a rung is unreachable if an earlier one matches every customer that it would match.
 import Model
 
 extension Ladder {
-    /// The index of each hidden rung, with the index of the rung that hides it.
+    /// The index of each unreachable rung, with the index of the earlier rung that takes its customers.
     ///
-    /// Only top-level comparisons of an integer feature with a constant are analysed. Some hidden rungs are therefore
-    /// missed, but every rung that is reported really is hidden.
+    /// Only top-level comparisons of an integer feature with a constant are analysed. Some unreachable rungs are
+    /// therefore missed, but every rung that is reported really is unreachable.
     package var hiddenRungs: [(rung: Int, by: Int)] {
         compiled.indices.compactMap { rung in
             let required = compiled[rung].bounds(joinedBy: .and)

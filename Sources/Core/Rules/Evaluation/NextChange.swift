@@ -1,5 +1,6 @@
-// Computes the next time at which a rule's result can change if the customer does nothing. The engine sets its timers
-// from this, which is how inactivity can trigger an event.
+// Evaluates a rule and computes the next time at which its result can change if the customer does nothing. The engine
+// sets its timers from this, which is how inactivity can trigger an event. A feature is a value that rules read: some
+// grow with time (`recency`), some decay (`activity`), and some cover a window of days (`orders(90d)`).
 import Model
 
 /// The current result of a rule, and how long it is guaranteed to last if no purchase or refund arrives.

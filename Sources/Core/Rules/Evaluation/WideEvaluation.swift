@@ -1,10 +1,11 @@
-// Evaluates and solves comparisons whose numbers may overflow Int128, using wide numbers (WideExact.swift).
+// Evaluates the comparisons in a rule whose numbers may overflow Int128, and computes when their results change. These
+// "wide" comparisons use arbitrary-precision numbers (WideExact.swift), which are stored as 64-bit limbs.
 //
-// The checker marks such comparisons by setting `Node.wideLimbs`. No other comparison uses wide numbers.
+// The type checker marks such comparisons by setting `Node.wideLimbs`. No other comparison uses wide numbers.
 
 extension RuleCode {
-    /// The equivalent of `order` for a wide comparison. It is never inlined, because every other comparison would then
-    /// reserve its large stack buffer too.
+    /// Returns the sign of the left side minus the right side, or nil if a side has no value. It is never inlined,
+    /// because every other comparison would then reserve its large stack buffer too.
     @inline(never)
     func wideOrder(_ comparison: UnsafePointer<Node>, _ features: Features) -> Int? {
         withArena(comparison) { arena in
@@ -58,8 +59,8 @@ extension RuleCode {
         }
     }
 
-    /// The equivalent of `crossing` for a wide comparison. It solves for the time-varying feature by undoing each
-    /// operation, from the outermost inwards.
+    /// Returns the time at which the result of a wide comparison next changes. It solves for the time-varying feature
+    /// by undoing each operation, from the outermost inwards.
     func wideCrossing(
         _ comparison: UnsafePointer<Node>, _ features: Features, _ constants: RuleConstants
     ) -> Int64 {

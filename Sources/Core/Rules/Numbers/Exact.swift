@@ -1,5 +1,5 @@
-// Exact arithmetic for most rules. The size of each rational is bounded when the rule is compiled, so no operation can
-// overflow.
+// Rational arithmetic in Int128, which most rules are evaluated with. The size of each rational is bounded when the
+// rule is compiled, so no operation can overflow. A value is "absent" if it is undefined, as after a division by zero.
 
 /// The rational `numerator / denominator`. The denominator is positive, or 0 if the value is absent.
 ///
@@ -20,7 +20,7 @@ package struct Exact: Sendable {
     @inline(__always)
     package init(_ value: Int64) { self.init(numerator: Int128(value), denominator: 1) }
 
-    /// nil stands for an absent value.
+    /// Creates a value from a number of millionths, or an absent value from nil.
     init(millionths: Int64?) {
         self = millionths.map { Exact(numerator: Int128($0), denominator: 1_000_000) } ?? .absent
     }

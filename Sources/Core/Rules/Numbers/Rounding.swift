@@ -1,5 +1,5 @@
-// Rounds exact values to integers of a small unit, half to even. The results are only reported and never used for a
-// decision.
+// Rounds the rational values of rules to integers of a small unit, such as millionths, half to even. The results are
+// only reported, and never affect whether a rule holds.
 
 extension Exact {
     /// Returns the value times `scale`, or nil if it is absent or its magnitude exceeds Int64.max.
@@ -40,8 +40,8 @@ extension Exact {
 }
 
 extension WideExact {
-    /// The equivalent of `Exact.rounded`. It needs no more arena memory than one operation, which the checker has
-    /// allowed for.
+    /// Returns the value times `scale`, or nil if it is absent or out of range. It needs no more arena memory than one
+    /// operation, which the type checker has allowed for.
     func rounded(scale: Int64, _ arena: inout WideArena) -> Int64? {
         if isAbsent { return nil }
         let magnitude = WideInteger.product(

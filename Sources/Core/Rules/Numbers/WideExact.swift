@@ -1,5 +1,5 @@
-// Exact arithmetic for rules whose numbers may overflow Int128. It mirrors Exact.swift, with as many bits as the rule
-// can need.
+// Arbitrary-precision rational arithmetic for rules whose numbers may overflow Int128. It has the same operations as
+// Exact.swift. A value is "absent" if it is undefined, as after a division by zero.
 
 /// The rational `numerator / denominator`. The denominator is positive, or 0 if the value is absent.
 struct WideExact {

@@ -1,9 +1,10 @@
-// The type checker. It works out each node's type, its size in bits and whether it changes with time, and rejects
-// invalid rules with the offset and the reason.
+// The type checker of the rule language. It works out each syntax node's type, its size in bits and whether it changes
+// with time, and rejects invalid rules with the byte offset and the reason. A feature is a per-customer value that
+// rules read, such as `recency`.
 import Model
 
 /// Values of up to this many bits are computed in Int128, which leaves one bit for the sign and one for the carry of a
-/// sum. A node that may need more is marked as wide.
+/// sum. A node that may need more is marked as "wide", and is computed with arbitrary precision.
 private let maxNarrowBits = 126
 
 extension Parser {

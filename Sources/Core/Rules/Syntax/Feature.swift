@@ -1,4 +1,4 @@
-// The features that a rule can read, and one descriptor for each of them.
+// Lists the features, which are the per-customer values that a rule can read, and describes the properties of each.
 import Model
 
 /// A value that rfmd computes for each customer and that rules refer to by name (docs/rules.md).
@@ -87,7 +87,7 @@ package enum Feature: UInt8, Sendable, CaseIterable {
     package static let names = Feature.allCases.map(\.descriptor.name)
 }
 
-/// The unit in which a feature is shown to users. The cockpit serves the raw values to its page.
+/// The unit in which a feature is shown to users. The cockpit (the web UI) sends these raw values to the browser.
 package enum FeatureUnit: String, Sendable, CaseIterable {
     /// A number of orders.
     case orders
@@ -144,10 +144,10 @@ package struct FeatureDescriptor: Sendable {
         case calendar
     }
 
-    /// What the value is computed from, besides the customer's events.
+    /// The data from which the value is computed, besides the customer's events.
     package enum Source: Sendable {
         case events
-        /// The fit's churn model. The value is absent without one.
+        /// The churn model that was fitted to the shop's customers. The value is absent without one.
         case model
         /// The cut points of the scores, and the orders in their window.
         case scores

@@ -74,7 +74,7 @@ package struct Node: Sendable {
         case warned
         // Values.
         case constant, feature, negate, add, subtract, multiply, divide
-        /// The name of the rung that the customer has on an earlier ladder.
+        /// The name of the customer's rung (segment) on a ladder (segmentation) that was evaluated earlier.
         case ladder
     }
 
@@ -110,7 +110,8 @@ package struct Node: Sendable {
     var cost: UInt8 = 0
     /// True for a number literal, which the checker may convert to money.
     var isLiteral = false
-    /// True for `always` or `never` if the fit settles the condition. Its neighbours then need not be evaluated.
+    /// True for an `always` or `never` node whose result follows from whether a churn model has been fitted. The
+    /// compiler folds it into the surrounding `!`, `&&` or `||`.
     var isSettledByFit = false
     var numeratorBits = 0
     var denominatorBits = 0

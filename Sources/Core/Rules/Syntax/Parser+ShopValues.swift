@@ -1,8 +1,9 @@
-// Parses the values that are the same for all customers: the fit's horizon, its population statistics, and today's date.
+// Parses the values in a rule that are the same for all customers: today's date, and the values of the fit. The fit is
+// learned from the shop's customers, and holds population statistics and a churn model with its prediction horizon.
 import Model
 
 extension Parser {
-    /// The names that `parseShopValue` accepts.
+    /// The names that `parseFitValue` accepts.
     static let shopValueNames = ["horizon", "fitted", "percentile", "mean"]
 
     /// Compiles a value of the fit to a constant. Returns nil if `name` is not such a value.
@@ -43,7 +44,8 @@ extension Parser {
         guard try consume("(") else {
             throw RuleProblem(offset: opening, message: "'\(name)' needs a value, as in \(usage)")
         }
-        // The fitter evaluates the expression as a query. It leaves nothing behind in this rule, not even its windows.
+        // The expression is evaluated separately, as a query, when the fit is computed. The parser's state is therefore
+        // restored afterwards, including the list of windows.
         let start = token.offset
         let outer = (scope, nodes, comparisons, reads)
         scope.query = QueryScope(warnings: [], retentionDays: Limits.orderRetentionDays, statistics: [])
@@ -77,7 +79,7 @@ extension Parser {
     }
 
     /// Parses a comparison such as `today >= 2026-11-15`, or `today >= 11-15` for every year. Both sides become
-    /// integers in which the digits follow each other, such as 20261115 or 1115.
+    /// integers of the form YYYYMMDD or MMDD.
     mutating func parseDateComparison() throws(RuleProblem) -> Int32 {
         let start = token.offset
         try advance()

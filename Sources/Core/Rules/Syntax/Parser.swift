@@ -1,4 +1,6 @@
-// Parses a rule into nodes. The operators and their precedence are those of CEL, and docs/rules.md lists the features.
+// Parses a rule, such as `orders(90d) >= 5`, into a syntax tree. The operators and their precedence are those of CEL. A
+// rule can read features (per-customer values, listed in docs/rules.md), the customer's rung (segment) on a ladder
+// (segmentation), and the fit (the churn model and statistics learned from the shop's customers).
 import Model
 
 /// The names that a rule may use, and the indexes that they compile to.
@@ -51,7 +53,7 @@ struct QueryScope {
     var statistics: [String]
 }
 
-/// What a rule reads besides the customer's own events.
+/// The inputs that a rule reads besides the customer's own events.
 struct RuleReads {
     var model = false
     var scores = false
@@ -306,7 +308,7 @@ struct Parser {
         return try feature(known, window: window, offset: offset)
     }
 
-    /// Parses `warned("overdue")`, which is true if the customer has an open episode of that warning.
+    /// Parses `warned("overdue")`, which is true if that warning has been raised for the customer and not yet resolved.
     private mutating func parseWarned(_ names: [String], offset: Int) throws(RuleProblem) -> Int32 {
         let opening = token.offset
         guard try consume("("), case .text(let name) = token.kind else {

@@ -13,7 +13,7 @@ package struct RuleText: Sendable, Equatable {
         case percentile(String)
     }
 
-    /// The names of the values that come from the fit and are the same for all customers.
+    /// The names of the values that are learned from the shop's data (the fit) and are the same for all customers.
     package static let fitValueNames = Parser.shopValueNames
 
     /// The pieces of the rule. Joined together, they give its full text.
@@ -23,7 +23,7 @@ package struct RuleText: Sendable, Equatable {
 
     package static func == (one: RuleText, other: RuleText) -> Bool { one.parts == other.parts }
 
-    /// `text` must be a valid rule.
+    /// Splits `text`, which must be a valid rule.
     package init(_ text: String) {
         let bytes = Array(text.utf8)
         var (lexer, tokens): (Lexer, [(kind: Token.Kind, range: Range<Int>)]) = (Lexer(text), [])
@@ -65,7 +65,7 @@ package struct RuleText: Sendable, Equatable {
         return CalendarDate(String(decoding: date, as: UTF8.self)) == nil ? nil : date.indices
     }
 
-    /// The names that the rule uses, such as features and ladders.
+    /// The identifiers that the rule uses, such as `recency` or the name of a segmentation.
     package var names: Set<String> {
         Set(
             tokens.compactMap {
