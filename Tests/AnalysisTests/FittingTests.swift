@@ -161,11 +161,13 @@ import Testing
         let shop = try TestShop(orders, today: start + 15, shards: 3, rules: TestShop.rules(warnings, ladders: ladders))
         let moves = Moves(shop.engines, rules: try TestShop.rules(warnings, ladders: ladders, fit: shop.fit()))
         #expect(moves.sorted.map { "\($0.move.from ?? "") \($0.move.to) \($0.customers)" } == ["recent top 10"])
-        #expect(moves.customers == 50 && moves.moved == 10 && moves.largestShare == 0.2 && moves.silentWarnings == 25)
+        #expect(
+            moves.customers == 50 && moves.moved == 10 && moves.largestShare == 0.2
+                && moves.warningsRaisedWithoutEvent == 25)
 
         // Neither visitors nor a change that only affects warnings may hide how much a fit changes.
         var diluted = moves
-        (diluted.customers, diluted.visitors) = (500, 450)
+        (diluted.customers, diluted.customersWithoutOrder) = (500, 450)
         #expect(diluted.largestShare == 0.2)
         let warned = Moves(shop.engines, rules: try TestShop.rules(["spend_total > 0.1"], ladders: ladders))
         #expect(warned.moved == 0 && warned.largestShare == 0.8)

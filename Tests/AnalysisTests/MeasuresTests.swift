@@ -40,7 +40,7 @@ private func isClose(_ value: Double?, _ expected: Double) -> Bool { value.map {
 
     @Test func separationIsAShareOfTheGiniCoefficient() {
         func separation(_ placed: [Int], _ revenue: [Double] = [0, 0, 10, 30]) -> Separation {
-            Separation(names: ["a", "b", "c"], placed: placed, revenue: revenue)
+            Separation(names: ["a", "b", "c"], rungIndices: placed, revenue: revenue)
         }
         // Over single customers the coefficient is 5/8. Over {0, 0} and {10, 30} it is 1/2, and with the last three
         // customers on one rung it is 1/4.

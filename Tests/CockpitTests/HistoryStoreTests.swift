@@ -83,7 +83,7 @@ import Testing
         #expect(try store.moves(on: "tier", after: after) == expected)
         for (move, count) in expected {
             let customerIDs = try store.customers(
-                on: "tier", after: after, from: move.from.map { .rung($0) } ?? .nowhere, to: move.to)
+                on: "tier", after: after, from: move.from.map { .rung($0) } ?? .noRung, to: move.to)
             #expect(
                 customerIDs.count == count && customerIDs == customerIDs.sorted { $0.lexicographicallyPrecedes($1) })
         }

@@ -411,7 +411,7 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
         #expect(read(json) == DecodedText("order c7 e1 o1 1795428000000 11419 counts - 1000"))
         let decoder = RecordDecoder(.native(topic: "t"), money: euro)
         _ = Array(json.utf8).withUnsafeBytes { decoder.decode($0) }
-        #expect(decoder.event.pointee.isForeign && decoder.paid.pointee.units == 12345)
+        #expect(decoder.event.pointee.isForeignCurrency && decoder.paid.pointee.units == 12345)
     }
 
     @Test func aTombstoneIsSkipped() { #expect(read(nil as [UInt8]?) == DecodedText("skipped")) }

@@ -85,7 +85,7 @@ import Testing
 
     private static func version() -> Version {
         var mapping = Mapping.segment(topic: "web")
-        mapping.clickDeduplication = 600_000
+        mapping.clickDeduplicationMilliseconds = 600_000
         var custom = Mapping(
             topic: "pos", kindSource: .constant("sale"), kinds: ["sale": .purchase],
             fields: [.eventID: .pointers(["/id", "/x"]), .currency: .constant("")], timeUnit: .microseconds,
@@ -143,7 +143,7 @@ import Testing
             ("exponent", { $0.money.exponent = 3 }),
             ("rate", { $0.money.rates["USD"]?.rate.coefficient += 1 }),
             ("same_order", { $0.mappings[0].addsToOrder.toggle() }),
-            ("click_dedup", { $0.mappings[0].clickDeduplication += 1 }),
+            ("click_dedup", { $0.mappings[0].clickDeduplicationMilliseconds += 1 }),
             ("field", { $0.mappings[0].fields[.amount] = .constant("1") }),
             ("kind", { $0.mappings[3].kinds["sale"] = .click }), ("unit", { $0.mappings[0].timeUnit = .seconds }),
             ("amounts", { $0.mappings[0].amountsAreInMinorUnits = true }),

@@ -44,7 +44,8 @@ import Testing
             heldBack: FitRecord(fit, publishedAt: fit.asOf, heldBackShare: 3_400), needsModel: true)
         let metrics = DaemonMetrics(
             workers: [worker], intake: intake, isReady: true,
-            settings: .init(memoryLimit: 1 << 30, bytesPerShard: 1 << 29, snapshotEvery: 300_000), fits: fits,
+            settings: .init(memoryLimit: 1 << 30, bytesPerShard: 1 << 29, snapshotIntervalMilliseconds: 300_000),
+            fits: fits,
             now: 1_796_083_200_000,
             monotonicNow: 1_000_000)
         return metrics.text

@@ -88,7 +88,7 @@ import Worker
     @Test func theServiceFitsInTheBackground() throws {
         try load(customers: 110)
         let cockpit = cockpit()
-        cockpit.fitPrivatelyIfDue()
+        cockpit.refreshDisplayFitIfDue()
         try wait(for: "the private fit") { try cockpit.displayFit().fit?.model != nil }
     }
 
@@ -97,10 +97,10 @@ import Worker
         let cockpit = cockpit(onDemand: true)
         let display = try cockpit.displayFit()
         var fit = try #require(display.fit)
-        #expect(display.isPrivate && display.missingModelReason == nil && display.rules.scorer != nil)
+        #expect(display.isDisplayOnly && display.missingModelReason == nil && display.rules.scorer != nil)
         fit.customers = 7
         try load(customers: 110, fit: fit)
-        #expect(try cockpit.displayFit().fit == fit && !cockpit.displayFit().isPrivate)
+        #expect(try cockpit.displayFit().fit == fit && !cockpit.displayFit().isDisplayOnly)
     }
 
     @Test func aFitNeedsEveryShard() throws {

@@ -15,7 +15,7 @@ import Worker
     private static func preparation() throws -> TopicPreparation {
         TopicPreparation(
             inputs: ["in"], sources: [], eventPartitions: 12, outputs: outputs,
-            ladders: [LadderSource(name: "tier", rungs: [])], snapshotEvery: 1,
+            ladders: [LadderSource(name: "tier", rungs: [])], snapshotIntervalMilliseconds: 1,
             admin: try KafkaAdmin(ClientOptions(bootstrap: "", group: "g", instance: "i")))
     }
 
@@ -25,7 +25,7 @@ import Worker
     {
         let preparation = try TopicPreparationTests.preparation()
         defer { preparation.admin.close() }
-        let specifications = preparation.specifications(.init(partitions: 3, largestInput: 1_048_588), [:])
+        let specifications = preparation.specifications(.init(partitions: 3, maxInputMessageBytes: 1_048_588), [:])
         #expect(specifications.map(\.name) == ["rfm.tier-changes", "warnings", "letters", "journal", "versions"])
         for topic in specifications {
             let defaults = ["cleanup.policy": policy, "retention.ms": "604800000", "retention.bytes": "-1"]

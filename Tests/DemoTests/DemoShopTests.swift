@@ -82,7 +82,8 @@ import Testing
 
     @Test func shopSendsRecordsAndWatcherReportsEvents() throws {
         let shop = try DemoShop(
-            duration: 500, inputTopic: "shop.events", watched: DemoShopTests.watched, others: [("rfm.versions", 1)])
+            duration: 500, inputTopic: "shop.events", eventTopics: DemoShopTests.watched,
+            otherTopics: [("rfm.versions", 1)])
         var shown: [String] = []
         try shop.run(isCancelled: { false }, show: { shown.append($0) })
         #expect(shop.sent.events > 100 && shop.sent.endOffsets.reduce(0, +) == Int64(shop.sent.events))
@@ -145,7 +146,7 @@ import Testing
 
     @Test func cancelledDemoStopsSending() throws {
         let shop = try DemoShop(
-            duration: 3_600_000, inputTopic: "shop.events", watched: DemoShopTests.watched, others: [])
+            duration: 3_600_000, inputTopic: "shop.events", eventTopics: DemoShopTests.watched, otherTopics: [])
         var remaining = 3
         try shop.run(
             isCancelled: {

@@ -60,7 +60,7 @@ import Testing
             order(1, now, .open), order(1, now, .muted), order(1, now, Entry.Flags(rawValue: 1 << 9)),
             Entry(.warning, key: 1, time: now, value: 0, flags: .refunded),
             Entry(.warning, key: 1, time: now, value: 0, flags: Entry.Flags(rawValue: 1 << 15)),
-            Entry(.seen, key: 1, time: now, value: 1), Entry(.pendingRefund, key: 1, time: now, value: 1),
+            Entry(.appliedEvent, key: 1, time: now, value: 1), Entry(.pendingRefund, key: 1, time: now, value: 1),
             Entry(.click, key: 1, time: now, value: 1),
         ]
         for (number, other) in others.enumerated() {
@@ -105,7 +105,7 @@ import Testing
             if epoch != nil { other.contents.insert(.packed) }
             copy.place(bytes, epoch: epoch, &other)
             withUnsafeMutablePointer(to: &other) { other in
-                #expect(areSame(copy.withOpenEntries(other) { Array(copy.entries(of: other)) }, entries))
+                #expect(areSame(copy.withUnpackedEntries(other) { Array(copy.entries(of: other)) }, entries))
                 copy.withStoredEntries(of: other) { restoredBytes, restoredEpoch in
                     #expect(bytes.elementsEqual(restoredBytes) && epoch == restoredEpoch)
                 }
@@ -151,7 +151,7 @@ import Testing
             if expectedEntries[customer].count > 40 { stepsWithManyEntries += 1 }
             let other = random.int(0...customers - 1)
             let block = (rows[other].entries, rows[other].entrySizeClass, rows[other].contents)
-            let read = store.withOpenEntries(rows + other) { Array(store.entries(of: rows + other)) }
+            let read = store.withUnpackedEntries(rows + other) { Array(store.entries(of: rows + other)) }
             #expect(EntryStoreTests.areSame(read, expectedEntries[other]), "seed \(seed), step \(step)")
             #expect(block == (rows[other].entries, rows[other].entrySizeClass, rows[other].contents))
             if step % 8 == 0 {

@@ -50,7 +50,7 @@ import Testing
             if step % 250 == 249 { engine = try engine.restored(rules: rules) }
             try #require(purchaseDays(engine) == Set(orders.values.map(zone.day)).count, "step \(step)")
             let row = engine.table.row(0)
-            let risk = engine.store.withOpenEntries(row) {
+            let risk = engine.store.withUnpackedEntries(row) {
                 if engine.store.summary(of: row) != nil { summarisedSteps += 1 }
                 return engine.features(0, row, at: now).score(.baseRisk)
             }
@@ -138,12 +138,12 @@ import Testing
             "more days than orders": section([4, 0, 0, 0]),
         ]
         for (name, sections) in invalid {
-            #expect(throws: Engine.DamagedState.self, "\(name)") { try restore(header, customer(sections)) }
+            #expect(throws: Engine.CorruptState.self, "\(name)") { try restore(header, customer(sections)) }
         }
         for missing in 1...14 {
-            #expect(throws: Engine.DamagedState.self) { try restore(header, Array(customers.dropLast(missing))) }
+            #expect(throws: Engine.CorruptState.self) { try restore(header, Array(customers.dropLast(missing))) }
         }
-        #expect(throws: Engine.DamagedState.self) { try restore(header + valid, customers) }
+        #expect(throws: Engine.CorruptState.self) { try restore(header + valid, customers) }
     }
 
     // MARK: Long windows

@@ -55,7 +55,7 @@ import Testing
         #expect(engine.stateBytes < 1 << 20, "\(engine.stateBytes) bytes after the header alone")
         try chunks[0].withUnsafeBytes { try engine.restoreCustomers($0) }
         #expect(engine.stateBytes < 1 << 20, "\(engine.stateBytes) bytes after one customer")
-        #expect(throws: Engine.DamagedState.self) { try engine.finishRestore() }
+        #expect(throws: Engine.CorruptState.self) { try engine.finishRestore() }
     }
 
     /// Customers may arrive in any order. Those whose ordinals are far ahead are deferred until the others catch up.
@@ -72,7 +72,7 @@ import Testing
         let engineWithDuplicate = Engine(rules: RestoreTests.rules, hashKey: 7)
         try header.withUnsafeBytes { try engineWithDuplicate.restoreHeader($0, oldRules: nil) }
         let last = try #require(chunks.last)
-        #expect(throws: Engine.DamagedState.self) {
+        #expect(throws: Engine.CorruptState.self) {
             for chunk in [last] + chunks { try chunk.withUnsafeBytes { try engineWithDuplicate.restoreCustomers($0) } }
             try engineWithDuplicate.finishRestore()
         }
@@ -110,7 +110,7 @@ import Testing
         all.wait()
         #expect(taskCount >= 5)
         if hasDuplicateIDs {
-            #expect(throws: Engine.DamagedState.self) { try restored.finishRestore() }
+            #expect(throws: Engine.CorruptState.self) { try restored.finishRestore() }
             return
         }
         try restored.finishRestore()
@@ -160,7 +160,7 @@ import Testing
         func expectRefused(_ comment: Comment, _ change: (inout [UInt8]) -> Void) {
             var changed = bytes
             change(&changed)
-            #expect(throws: Engine.DamagedState.self, comment) { try restore(changed) }
+            #expect(throws: Engine.CorruptState.self, comment) { try restore(changed) }
         }
         expectRefused("an unknown part flag") { $0[partsOffset] |= 16 }
         expectRefused("an earlier epoch") {
@@ -212,10 +212,10 @@ import Testing
         try restore(header)
         var noClock = header
         for index in 0..<9 { noClock[index] = 0 }
-        #expect(throws: Engine.DamagedState.self, "a customer without a clock") { try restore(noClock) }
+        #expect(throws: Engine.CorruptState.self, "a customer without a clock") { try restore(noClock) }
         var manyVersions = header
         RestoreTests.replace(&manyVersions, at: 13, with: UInt64.max)
-        #expect(throws: Engine.DamagedState.self, "the next version number would overflow") {
+        #expect(throws: Engine.CorruptState.self, "the next version number would overflow") {
             try restore(manyVersions)
         }
     }

@@ -211,7 +211,7 @@ import Testing
         var array = SegmentedArray<Entry>(shift: 18)
         defer { array.deallocate() }
         var prefaultRanges: [UnsafeRawBufferPointer] = []
-        array.takePagesToPrefault(PrefaultRequest.Lead(divisor: 16, maxBytes: 16 << 20), into: &prefaultRanges)
+        array.takePagesToPrefault(PrefaultRequest.Policy(divisor: 16, maxBytes: 16 << 20), into: &prefaultRanges)
         #expect(prefaultRanges.isEmpty, "a small array must not prefault pages")
         var count = 0
         while array.bytes < 200 << 20 {
@@ -219,7 +219,7 @@ import Testing
             array.grow(toHold: count)
             array[count - 1] = Entry(.order, key: UInt64(count), time: 0, value: 0)
             let before = prefaultRanges.count
-            array.takePagesToPrefault(PrefaultRequest.Lead(divisor: 16, maxBytes: 16 << 20), into: &prefaultRanges)
+            array.takePagesToPrefault(PrefaultRequest.Policy(divisor: 16, maxBytes: 16 << 20), into: &prefaultRanges)
             for pages in prefaultRanges[before...] {
                 #expect(pages.count > 0 && pages.count % hugePageBytes == 0)
                 #expect(UInt(bitPattern: pages.baseAddress) % UInt(hugePageBytes) == 0)

@@ -54,9 +54,9 @@ import Testing
         let now: Int64 = 1_770_000_000_000
         StateTests.purchase("o1", at: now).apply(to: engine)
         let row = engine.table.row(0)
-        let order = engine.store.withOpenEntries(row) { engine.store.entries(of: row)[0].key }
+        let order = engine.store.withUnpackedEntries(row) { engine.store.entries(of: row)[0].key }
         StateTests.fill(engine, upTo: Limits.entriesPerCustomer - 1) {
-            Entry(.seen, key: UInt64($0), time: now - 500 * StateTests.day, value: Int64(bitPattern: order))
+            Entry(.appliedEvent, key: UInt64($0), time: now - 500 * StateTests.day, value: Int64(bitPattern: order))
         }
         let refund = Event(
             kind: .refund, customer: "c1", id: "r1", order: "o1", occurredAt: now - 500 * StateTests.day, amount: 1)
@@ -71,8 +71,8 @@ import Testing
         let now: Int64 = 1_770_000_000_000
         StateTests.purchase("o1", at: now).apply(to: engine)
         let row = engine.table.row(0)
-        let order = Int64(bitPattern: engine.store.withOpenEntries(row) { engine.store.entries(of: row)[0].key })
-        StateTests.fill(engine, upTo: 9) { Entry(.seen, key: UInt64($0), time: now, value: order) }
+        let order = Int64(bitPattern: engine.store.withUnpackedEntries(row) { engine.store.entries(of: row)[0].key })
+        StateTests.fill(engine, upTo: 9) { Entry(.appliedEvent, key: UInt64($0), time: now, value: order) }
         #expect(StateTests.purchase("o2", at: now + 399 * StateTests.day).apply(to: engine) == .accepted)
         #expect(row.pointee.entryCount == 10)
         #expect(StateTests.purchase("o3", at: now + 400 * StateTests.day).apply(to: engine) == .accepted)
@@ -163,7 +163,7 @@ import Testing
         for length in stride(from: 0, to: bytes.count, by: 7) {
             let copy = Engine(rules: engine.rules, hashKey: 7)
             try copy.restoreHeader(header.bytes, oldRules: nil)
-            #expect(throws: Engine.DamagedState.self, "truncated at \(length)") {
+            #expect(throws: Engine.CorruptState.self, "truncated at \(length)") {
                 try Array(bytes[..<length]).withUnsafeBytes { try copy.restoreCustomers($0) }
                 try copy.finishRestore()
             }
@@ -171,6 +171,6 @@ import Testing
         let copy = Engine(rules: engine.rules, hashKey: 7)
         try copy.restoreHeader(header.bytes, oldRules: nil)
         try bytes.withUnsafeBytes { try copy.restoreCustomers($0) }
-        #expect(throws: Engine.DamagedState.self) { try bytes.withUnsafeBytes { try copy.restoreCustomers($0) } }
+        #expect(throws: Engine.CorruptState.self) { try bytes.withUnsafeBytes { try copy.restoreCustomers($0) } }
     }
 }

@@ -43,7 +43,7 @@ private struct DecoderCheck {
                 .currency: .constant("USD"), .occurredAt: .pointers(["/a~1b/~0ts"]), .status: .constant("counts"),
                 .returned: .pointers(["/order/back"]),
             ], timeUnit: .milliseconds)
-        custom.clickDeduplication = 1_000
+        custom.clickDeduplicationMilliseconds = 1_000
         return [
             .native(topic: "t"), .cloudEvents(topic: "t"), .segment(topic: "t"), .debezium(topic: "t"), custom,
             inUnit(.seconds), inUnit(.microseconds),

@@ -53,7 +53,7 @@ private struct MappingCheck {
                   status: { at: /status, counts: [paid], gone: [null], pending: ["*"] }
                   occurred_at: [/created_at, { at: timestamp, unit: ms }]
             """
-        return ([custom] + ReadyFormats.names.map { "  - { topic: \($0), format: \($0), intake: true }" }).flatMap(
+        return ([custom] + BuiltInFormats.names.map { "  - { topic: \($0), format: \($0), intake: true }" }).flatMap(
             sources)
     }()
 

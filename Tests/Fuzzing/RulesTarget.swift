@@ -56,7 +56,7 @@ private struct RulesCheck {
         var result = (holds: false, until: Int64.max)
         var holds = false
         customer.withScoredFeatures(at: now, scope: scope) { features, constants in
-            let outlook = compiled.outlook(features, constants)
+            let outlook = compiled.evaluate(features, constants)
             result = (outlook.holds, outlook.until)
             holds = compiled.holds(features, constants)
         }

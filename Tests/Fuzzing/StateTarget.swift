@@ -80,7 +80,7 @@ struct StateCheck {
 
     private func restore(
         _ engine: Engine, _ header: UnsafeRawBufferPointer, _ customers: UnsafeRawBufferPointer
-    ) throws(Engine.DamagedState) {
+    ) throws(Engine.CorruptState) {
         try engine.restoreHeader(header, oldRules: knowsOldRules ? StateCheck.oldRules : nil)
         try engine.restoreCustomers(customers)
         try engine.finishRestore()

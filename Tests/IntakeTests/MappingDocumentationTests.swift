@@ -22,9 +22,9 @@ import Testing
     }
 
     @Test func everyFormatHasADescription() {
-        #expect(ReadyFormats.names.count >= 11)
-        for name in ReadyFormats.names {
-            #expect(ReadyFormats.summary(name).count > 20 && ReadyFormats.file(name)?.first == 0x23, "\(name)")
+        #expect(BuiltInFormats.names.count >= 11)
+        for name in BuiltInFormats.names {
+            #expect(BuiltInFormats.summary(name).count > 20 && BuiltInFormats.file(name)?.first == 0x23, "\(name)")
         }
     }
 

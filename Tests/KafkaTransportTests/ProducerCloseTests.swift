@@ -56,7 +56,7 @@ import Worker
     private func commitToBothPartitions(_ producer: TransactionalProducer) throws -> CommitOutcome {
         let messages = [0, 1].map { OutputMessage(topic: 0, partition: $0, key: nil, value: 0..<1, headers: 0) }
         try [UInt8(1)].withUnsafeBytes {
-            try producer.produce(MessageRun(topics: ["t"], bytes: $0, messages: messages, headers: [[]]))
+            try producer.produce(MessageChunk(topics: ["t"], bytes: $0, messages: messages, headers: [[]]))
         }
         let membership = ConsumerMembership(rd_kafka_consumer_group_metadata_new("shop"))
         return try producer.commit(

@@ -69,7 +69,7 @@ import Worker
             defer { bytes.deallocate() }
             bytes.copyBytes(from: deadLetter)
             try producer.produce(
-                MessageRun(topics: ["t"], bytes: UnsafeRawBufferPointer(bytes), messages: [message], headers: [[]]))
+                MessageChunk(topics: ["t"], bytes: UnsafeRawBufferPointer(bytes), messages: [message], headers: [[]]))
         }
         try produce()
         #expect(try producer.commit(.none) == .retry)

@@ -71,7 +71,7 @@ import Testing
         EffectTests.write(kind, hasScores: hasScores, to: buffer)
         for length in 0..<buffer.count {
             var reader = ByteReader(UnsafeRawBufferPointer(rebasing: buffer.bytes[..<length]))
-            #expect(throws: ByteReader.Damaged.self, "truncated at \(length)") { _ = try reader.readEffect() }
+            #expect(throws: ByteReader.CorruptDataError.self, "truncated at \(length)") { _ = try reader.readEffect() }
         }
     }
 }

@@ -13,7 +13,7 @@ import Testing
         try bytes.withUnsafeBytes { bytes in
             var found: [Tag: UInt8] = [:]
             var reader = ByteReader(bytes)
-            try reader.readSections { (tag: Tag, contents) throws(ByteReader.Damaged) in
+            try reader.readSections { (tag: Tag, contents) throws(ByteReader.CorruptDataError) in
                 found[tag] = try contents.read(UInt8.self)
             }
             return found
@@ -40,7 +40,11 @@ import Testing
             "unread contents": [1, 0, 2, 0, 0, 0, 7, 7], "too little contents": [1, 0, 0, 0, 0, 0] + second,
             "length beyond the end": [1, 0, 255, 255, 255, 255, 7],
         ]
-        for (name, bytes) in invalid { #expect(throws: ByteReader.Damaged.self, "\(name)") { try read(bytes) } }
-        for length in 1..<first.count { #expect(throws: ByteReader.Damaged.self) { try read(Array(first[..<length])) } }
+        for (name, bytes) in invalid {
+            #expect(throws: ByteReader.CorruptDataError.self, "\(name)") { try read(bytes) }
+        }
+        for length in 1..<first.count {
+            #expect(throws: ByteReader.CorruptDataError.self) { try read(Array(first[..<length])) }
+        }
     }
 }

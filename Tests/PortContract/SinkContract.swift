@@ -38,7 +38,7 @@ struct ContractTransaction {
                 key: part(record.key), value: part(record.value), headers: 0, timestamp: record.timestamp,
                 isTracked: tracked.contains(number))
             try sink.produce(
-                MessageRun(topics: topics, bytes: buffer.bytes, messages: [message], headers: [record.headers]))
+                MessageChunk(topics: topics, bytes: buffer.bytes, messages: [message], headers: [record.headers]))
             let length = buffer.count
             buffer.removeAll()
             buffer.append(contentsOf: [UInt8](repeating: 0xFF, count: length))

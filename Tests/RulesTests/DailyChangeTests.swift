@@ -50,7 +50,7 @@ import Testing
             let rule = try CompiledRule(text, scope: &scope)
             var previous: Bool?
             for _ in 0..<8 where now != .max {
-                let outlook = customer.withScoredFeatures(at: now, scope: scope, rule.outlook)
+                let outlook = customer.withScoredFeatures(at: now, scope: scope, rule.evaluate)
                 let wrongDays = customer.withScoredFeatures(at: now, scope: scope) { features, constants in
                     var later = features
                     let lastDay = zone.day(of: min(outlook.until - 1, now + 300 * day))

@@ -39,7 +39,7 @@ import Testing
             windows[window].oldestDay = 20_000
         }
         var features = Features(
-            time: Limits.latestTime, day: 84_005, dayEndsAt: Limits.latestTime + 86_400_000, dayGoesBack: false,
+            time: Limits.latestTime, day: 84_005, dayEndsAt: Limits.latestTime + 86_400_000, dateMovesBackwards: false,
             windows: windows,
             rungStringIDs: rungStringIDs)
         features.ordersTotal = 1 << 32
@@ -52,7 +52,7 @@ import Testing
         defer { withExtendedLifetime(shared) {} }
         let constants = shared.constants
         // The outlook is the rule's current result, and the earliest time at which that can change.
-        let outlook = compiled.outlook(features, constants)
+        let outlook = compiled.evaluate(features, constants)
         #expect(outlook.holds == compiled.holds(features, constants))
         // Every one of these rules is a single comparison.
         let measured = compiled.conditions.map { $0.measure(compiled.code, features, constants).holds }

@@ -68,11 +68,11 @@ import Testing
         }
     }
 
-    private func outlook(of text: String, _ customer: Customer, at time: Int64) throws -> Outlook {
+    private func outlook(of text: String, _ customer: Customer, at time: Int64) throws -> RuleResult {
         var scope = scope()
         let rule = try CompiledRule(text, scope: &scope)
-        var result = Outlook(holds: false, until: .max, dependsOnClicks: false)
-        customer.withScoredFeatures(at: time, scope: scope) { result = rule.outlook($0, $1) }
+        var result = RuleResult(holds: false, until: .max, dependsOnClicks: false)
+        customer.withScoredFeatures(at: time, scope: scope) { result = rule.evaluate($0, $1) }
         return result
     }
 

@@ -20,6 +20,6 @@ import Testing
         let ladder = LadderSource(name: "a", rungs: rungs + [.init(name: "rest", rule: nil)])
         let ruleset = try Ruleset(
             ladders: [ladder], warnings: [], zone: .utc, currencyExponent: 2, halfLives: [604_800_000, 2_419_200_000])
-        #expect(ruleset.ladders[0].hiddenRungs.map(\.rung) == hidden)
+        #expect(ruleset.ladders[0].unreachableRungs.map(\.rung) == hidden)
     }
 }

@@ -32,9 +32,9 @@ import Testing
         let compiled = try CompiledRule(rule.text, scope: &scope)
         var now = start
         for _ in 0..<6 {
-            var result = Outlook(holds: false, until: .max, dependsOnClicks: false)
+            var result = RuleResult(holds: false, until: .max, dependsOnClicks: false)
             customer.withFeatures(at: now, scope: scope) { features, constants in
-                result = compiled.outlook(features, constants)
+                result = compiled.evaluate(features, constants)
                 #expect(result.holds == compiled.holds(features, constants), "seed \(seed): \(rule.text)")
             }
             let end = result.until == .max ? now + 800 * NextChangeTests.day : result.until
@@ -73,8 +73,8 @@ import Testing
             let rule = generator.condition()
             var scope = scope()
             guard let compiled = try? CompiledRule(rule.text, scope: &scope) else { continue }
-            var outlook = Outlook(holds: false, until: .max, dependsOnClicks: true)
-            customer.withFeatures(at: now, scope: scope) { outlook = compiled.outlook($0, $1) }
+            var outlook = RuleResult(holds: false, until: .max, dependsOnClicks: true)
+            customer.withFeatures(at: now, scope: scope) { outlook = compiled.evaluate($0, $1) }
             if outlook.dependsOnClicks { continue }
             independentRules += 1
             let end = min(outlook.until, now + 400 * NextChangeTests.day)
@@ -144,8 +144,8 @@ import Testing
             customer.lastEvent = now - 5
             var scope = scope()
             let compiled = try CompiledRule(rule, scope: &scope)
-            var outlook = Outlook(holds: false, until: .max, dependsOnClicks: false)
-            customer.withFeatures(at: now, scope: scope) { outlook = compiled.outlook($0, $1) }
+            var outlook = RuleResult(holds: false, until: .max, dependsOnClicks: false)
+            customer.withFeatures(at: now, scope: scope) { outlook = compiled.evaluate($0, $1) }
             let change = outlook.until
             try #require(change != .max, "\(rule)")
             for (sampleTime, expected) in [(change - 1, outlook.holds), (change, !outlook.holds)] {
@@ -175,7 +175,7 @@ import Testing
         var scope = scope()
         let compiled = try CompiledRule(rule, scope: &scope)
         customer.withFeatures(at: now, scope: scope) { features, constants in
-            #expect(compiled.outlook(features, constants).dependsOnClicks == !areIgnored, "\(rule)")
+            #expect(compiled.evaluate(features, constants).dependsOnClicks == !areIgnored, "\(rule)")
         }
     }
 
@@ -195,7 +195,7 @@ import Testing
         var scope = scope()
         let compiled = try CompiledRule(rule, scope: &scope)
         customer.withFeatures(at: 1_761_000_000_000, scope: scope) {
-            #expect(compiled.outlook($0, $1).until == .max, "\(rule)")
+            #expect(compiled.evaluate($0, $1).until == .max, "\(rule)")
         }
     }
 

@@ -43,7 +43,7 @@ func expectProblem(_ marked: String, _ message: String, sourceLocation: SourceLo
         let customer = Customer(zone: .utc)
         customer.withFeatures(at: 0, scope: scope) { features, constants in
             #expect(compiled.holds(features, constants) == expected, "\(rule)")
-            #expect(compiled.outlook(features, constants).until == .max)
+            #expect(compiled.evaluate(features, constants).until == .max)
         }
     }
 

@@ -41,8 +41,8 @@ import Testing
         let compiled = try CompiledRule(rule.text, scope: &scope)
         let comparison = compiled.code.nodes[compiled.code.root]
         for _ in 0..<4 {
-            var result = Outlook(holds: false, until: .max, dependsOnClicks: false)
-            customer.withFeatures(at: now, scope: scope) { result = compiled.outlook($0, $1) }
+            var result = RuleResult(holds: false, until: .max, dependsOnClicks: false)
+            customer.withFeatures(at: now, scope: scope) { result = compiled.evaluate($0, $1) }
             let end = result.until == .max ? now + 800 * WideTests.day : result.until
             let neighbours = [now, now + 1, now + 2, end - 3, end - 2, end - 1].filter { $0 >= now && $0 < end }
             let between = (0..<40).map { _ in generator.random.int64(now...end - 1) }
@@ -100,8 +100,8 @@ import Testing
         customer.lastEvent = now - 7
         var scope = scope()
         let compiled = try CompiledRule(text, scope: &scope)
-        var result = Outlook(holds: false, until: .max, dependsOnClicks: false)
-        customer.withFeatures(at: now, scope: scope) { result = compiled.outlook($0, $1) }
+        var result = RuleResult(holds: false, until: .max, dependsOnClicks: false)
+        customer.withFeatures(at: now, scope: scope) { result = compiled.evaluate($0, $1) }
         #expect((filled.holds(customer, at: now) == .yes) == result.holds)
         if result.until < .max, compiled.code.nodes[compiled.code.root].windows == 0, !other.decays {
             #expect((filled.holds(customer, at: result.until - 1) == .yes) == result.holds)

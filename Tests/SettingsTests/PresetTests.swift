@@ -36,7 +36,7 @@ import Testing
         #expect(named.validationWarnings.filter { $0.key.hasPrefix("ladders") }.map(\.message) == [])
         for rung in named.version.ladders.flatMap(\.rungs) {
             #expect(rung.labels.keys.sorted() == ["en", "zh"], "\(rung.name)")
-            #expect(rung.rank != nil || name == PresetFiles.standard, "\(rung.name)")
+            #expect(rung.rank != nil || name == PresetFiles.defaultName, "\(rung.name)")
         }
     }
 
@@ -109,7 +109,7 @@ import Testing
     @Test func theFitSectionIsNotPartOfTheRulesVersion() throws {
         let configuration = try load("fit: { horizon: 13w, every: 7d, max_moved: 5 % }")
         let fit = configuration.settings.fit
-        #expect(fit.horizon == 91 && fit.interval == 7 * 86_400_000 && fit.maxMoved == 5)
+        #expect(fit.horizon == 91 && fit.interval == 7 * 86_400_000 && fit.maxMovedPercent == 5)
         #expect(try configuration.version.digest == load("").version.digest)
     }
 

@@ -68,7 +68,7 @@ package struct Customer {
         let end = dayEnd(after: now)
         var features = Features(
             time: now, day: zone.day(of: now), dayEndsAt: end,
-            dayGoesBack: zone.day(of: end) < zone.day(of: now),
+            dateMovesBackwards: zone.day(of: end) < zone.day(of: now),
             windows: windows, rungStringIDs: texts)
         features.ordersTotal = Int64(orders.count)
         features.spendTotal = orders.reduce(0) { $0 + $1.amount }

@@ -48,9 +48,9 @@ extension Customer {
     /// Compiles `rule`, loosened by `margin` thousandths, and evaluates it.
     package func outlook(
         of rule: String, margin: Int64 = LadderSource.noMargin, at now: Int64, scope: RuleScope = fittedScope()
-    ) throws -> Outlook {
+    ) throws -> RuleResult {
         var scope = scope
         let compiled = try CompiledRule(rule, margin: margin, scope: &scope)
-        return withScoredFeatures(at: now, scope: scope, compiled.outlook)
+        return withScoredFeatures(at: now, scope: scope, compiled.evaluate)
     }
 }

@@ -141,7 +141,7 @@ import Worker
         let header = ByteBuffer()
         engine.beginSnapshot(into: header)
         engine.endSnapshot()
-        #expect(throws: Engine.DamagedState.self) { try withoutOldRules.restoreHeader(header.bytes, oldRules: nil) }
+        #expect(throws: Engine.CorruptState.self) { try withoutOldRules.restoreHeader(header.bytes, oldRules: nil) }
         try compare(engine, script, seed, rules: EngineRoundTripTests.laterRules, oldRules: EngineRoundTripTests.rules)
     }
 

@@ -115,7 +115,7 @@ import Testing
             bounds: BatchBounds(), inputs: [], clock: TrustedClock(), storage: storage,
             executors: ThreadExecutorFactory(),
             observe: { event in events.withLock { $0.append(event) } }, reader: daemon,
-            versions: VersionCache(source: ""), progress: {}, pause: {}, tick: {})
+            versions: VersionCache(source: ""), progress: {}, pause: {}, feedWatchdog: {})
         try body(FollowedShard(0, context), storage)
         return events.withLock { $0 }
     }

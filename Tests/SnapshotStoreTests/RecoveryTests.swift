@@ -274,7 +274,7 @@ import Testing
             inputs: Set(version.mappings.map(\.topic)), clock: TrustedClock(), storage: storage,
             executors: ThreadExecutorFactory(),
             observe: { observer.observe($0, worker: 0) }, reader: log, versions: versions, progress: {}, pause: {},
-            tick: {})
+            feedWatchdog: {})
         let recoveryInputs = ShardRecoveryInputs(index: 0, committed: [:], journal: journal, retained: nil)
         return ShardRecovery(context, options, recoveryInputs, randomID: { Digest(high: 3, low: 4) })
     }

@@ -46,7 +46,7 @@ import Testing
         func initialize(cancelled: @escaping () -> Bool) throws(TransportFailure) {
             while readerPolls.value < 3 && !cancelled() { usleep(1_000) }
         }
-        func produce(_ run: MessageRun) { wrapped.produce(run) }
+        func produce(_ run: MessageChunk) { wrapped.produce(run) }
         func commit(_ inputs: InputOffsets) -> CommitOutcome { wrapped.commit(inputs) }
         func abort(_ inputs: InputOffsets) { wrapped.abort(inputs) }
         func waitForMarkers() {}

@@ -97,8 +97,8 @@ import Testing
 
     @Test func aSlowReaderCannotBringBackAnOlderFit() {
         let catalog = FitCatalog()
-        catalog.offer(published(record(1), record(2)))
-        catalog.offer(published(record(1)))
+        catalog.updateIfNewer(published(record(1), record(2)))
+        catalog.updateIfNewer(published(record(1)))
         #expect(catalog.current?.records.first == record(2))
     }
 }

@@ -21,7 +21,7 @@ final class RecordingSink: TransactionSink {
 
     func initialize(cancelled: @escaping () -> Bool) {}
 
-    func produce(_ run: MessageRun) {
+    func produce(_ run: MessageChunk) {
         runBytes.append(run.bytes.count)
         recorded += run.messages.map { message in
             RecordedMessage(

@@ -60,7 +60,7 @@ import Testing
             executors: ThreadExecutorFactory(), observe: { _ in }, reader: Reader(),
             versions: VersionCache(source: "s"),
             progress: {},
-            pause: { _ = now.milliseconds.add(1_000, ordering: .relaxed) }, tick: {})
+            pause: { _ = now.milliseconds.add(1_000, ordering: .relaxed) }, feedWatchdog: {})
         do throws(RecoveryError) {
             _ = try context.range(of: TopicPartition(topic: "gone", partition: 0))
             Issue.record("the request should have failed, because the topic does not exist")

@@ -22,7 +22,7 @@ import Worker
             isTracked: number % 11 == 0)
     }
 
-    private static func write(_ numbers: Range<Int>, to run: RunWriter) throws {
+    private static func write(_ numbers: Range<Int>, to run: MessageWriter) throws {
         for number in numbers {
             let message = message(number)
             #expect(run.nextMessageIndex == number - numbers.lowerBound)
@@ -37,7 +37,7 @@ import Worker
     @Test func messagesArriveInOrderWithBoundedMemory() throws {
         let sink = RecordingSink()
         sink.outcomes = [.committed(offsets: [1]), .committed(offsets: [2])]
-        let run = RunWriter(sink, sharedHeaders: [[RunWriterTests.shared]])
+        let run = MessageWriter(sink, sharedHeaders: [[RunWriterTests.shared]])
         try RunWriterTests.write(0..<2_000, to: run)
         #expect(sink.recorded.count > 1_900, "full runs are flushed before the commit")
         #expect(try run.commit(.none) == .committed(offsets: [1]))
@@ -55,7 +55,7 @@ import Worker
     @Test func resetDiscardsUnflushedMessages() throws {
         let sink = RecordingSink()
         sink.outcomes = [.committed(offsets: [])]
-        let run = RunWriter(sink, sharedHeaders: [[RunWriterTests.shared]])
+        let run = MessageWriter(sink, sharedHeaders: [[RunWriterTests.shared]])
         try RunWriterTests.write(1..<4, to: run)
         run.reset()
         #expect(try run.commit(.none) == .committed(offsets: []))
@@ -64,14 +64,14 @@ import Worker
 
     @Test func smallMessagesAreFlushedByCount() throws {
         let sink = RecordingSink()
-        let run = RunWriter(sink)
+        let run = MessageWriter(sink)
         for _ in 0..<10_000 { try run.add(topic: run.topicIndex("a"), partition: 0, key: nil, value: nil) }
         #expect(sink.recorded.count >= 9_000 && sink.runBytes.count < 100)
     }
 
     @Test func bufferOfAHugeMessageIsReleased() throws {
         let sink = RecordingSink()
-        let run = RunWriter(sink)
+        let run = MessageWriter(sink)
         let before = ObjectIdentifier(run.bytes)
         try run.add(topic: run.topicIndex("a"), partition: 0, key: nil, value: [UInt8](repeating: 7, count: 200 << 10))
         #expect(ObjectIdentifier(run.bytes) == before, "a buffer of normal size is reused")

@@ -69,7 +69,7 @@ import Testing
     /// The clock is not steady just after start-up, or while a jump is unconfirmed.
     @Test func clockBecomesSteadyAfterASettlingPeriod() {
         let time = Mutex((real: Self.now, monotonic: Int64(0)))
-        let clock = TrustedClock(settleTime: 30_000, sources: { time.withLock { $0 } })
+        let clock = TrustedClock(settleMilliseconds: 30_000, sources: { time.withLock { $0 } })
         let advance = { (milliseconds: Int64, jump: Int64) in
             time.withLock { $0 = ($0.real + milliseconds + jump, $0.monotonic + milliseconds) }
             _ = clock.now()

@@ -30,18 +30,18 @@ package final class DemoShop {
     /// Starts the broker and creates all topics. `duration` is in milliseconds. `eventTopics` lists the topics of
     /// rfmd's events. `otherTopics` lists the other topics that rfmd writes, with their partition counts.
     package init(
-        duration: Int64, partitions: Int32 = 4, inputTopic: String, watched: [String],
-        others: [(name: String, partitions: Int32)],
+        duration: Int64, partitions: Int32 = 4, inputTopic: String, eventTopics: [String],
+        otherTopics: [(name: String, partitions: Int32)],
         seed: UInt64 = 1
     ) throws(DemoFailure) {
         self.duration = duration
         self.partitions = partitions
         self.inputTopic = inputTopic
         cluster = try MockCluster()
-        try cluster.createTopics([inputTopic] + watched, partitions: partitions)
-        for (name, partitions) in others { try cluster.createTopics([name], partitions: partitions) }
+        try cluster.createTopics([inputTopic] + eventTopics, partitions: partitions)
+        for (name, partitions) in otherTopics { try cluster.createTopics([name], partitions: partitions) }
         producer = try DemoProducer(cluster, topic: inputTopic, partitions: partitions)
-        watcher = try DemoWatcher(cluster, topics: watched, partitions: partitions)
+        watcher = try DemoWatcher(cluster, topics: eventTopics, partitions: partitions)
         generator = ShopperGenerator(
             seed: seed, shoppers: DemoShop.shoppers(duration: duration),
             start: DemoShop.start(endingAt: Clock.wall, after: duration))

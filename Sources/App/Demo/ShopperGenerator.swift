@@ -31,10 +31,10 @@ package struct ShopperGenerator: Sendable {
         var browsePercent: Int64
         var arrivalDay: Int64
         /// The day on which the shopper stops buying.
-        var fadeDay: Int64
+        var churnDay: Int64
         /// The day on which the shopper starts buying again.
         var returnDay: Int64
-        var nextPurchase: Int64
+        var nextPurchaseDay: Int64
         var lastOrder: (id: String, amount: Int64)?
     }
 
@@ -66,18 +66,18 @@ package struct ShopperGenerator: Sendable {
         let arrivalDay = random.chance(percent: 60) ? random.number(0...2) : random.number(3...60)
         var shopper = Shopper(
             name: name, daysBetweenPurchases: 20, amount: 15...80, browsePercent: 35, arrivalDay: arrivalDay,
-            fadeDay: .max, returnDay: .max,
-            nextPurchase: arrivalDay)
+            churnDay: .max, returnDay: .max,
+            nextPurchaseDay: arrivalDay)
         switch random.number(1...10) {
         case 1...3:
             (shopper.daysBetweenPurchases, shopper.amount, shopper.browsePercent) = (random.number(2...5), 90...320, 80)
         case 4...6: (shopper.daysBetweenPurchases, shopper.amount) = (random.number(6...12), 40...150)
         case 7...9: (shopper.daysBetweenPurchases, shopper.amount) = (random.number(15...30), 10...60)
-        default: shopper.nextPurchase = .max
+        default: shopper.nextPurchaseDay = .max
         }
         if random.chance(percent: 60) {
-            shopper.fadeDay = arrivalDay + random.number(12...70)
-            if random.chance(percent: 50) { shopper.returnDay = shopper.fadeDay + random.number(18...50) }
+            shopper.churnDay = arrivalDay + random.number(12...70)
+            if random.chance(percent: 50) { shopper.returnDay = shopper.churnDay + random.number(18...50) }
         }
         return shopper
     }
@@ -86,19 +86,20 @@ package struct ShopperGenerator: Sendable {
     package mutating func nextDay() -> [DemoRecord] {
         var records: [DemoRecord] = []
         for index in shoppers.indices where shoppers[index].arrivalDay <= day {
-            let isAway = day >= shoppers[index].fadeDay && day < shoppers[index].returnDay
-            browse(index, isAway: isAway, &records)
-            if day >= shoppers[index].nextPurchase && !isAway { buy(index, &records) }
+            let hasChurned = day >= shoppers[index].churnDay && day < shoppers[index].returnDay
+            browse(index, hasChurned: hasChurned, &records)
+            if day >= shoppers[index].nextPurchaseDay && !hasChurned { buy(index, &records) }
         }
         day += 1
         // Swift's sort is stable, so records with the same time keep their order.
         return records.sorted { $0.occurredAt < $1.occurredAt }
     }
 
-    private mutating func browse(_ index: Int, isAway: Bool, _ records: inout [DemoRecord]) {
+    private mutating func browse(_ index: Int, hasChurned: Bool, _ records: inout [DemoRecord]) {
         let shopper = shoppers[index]
         // Browsing does not stop at once. It dies down within two weeks of the last purchase.
-        let browsePercent = isAway ? shopper.browsePercent / (2 + (day - shopper.fadeDay) / 3) : shopper.browsePercent
+        let browsePercent =
+            hasChurned ? shopper.browsePercent / (2 + (day - shopper.churnDay) / 3) : shopper.browsePercent
         if !random.chance(percent: browsePercent) { return }
         for _ in 0..<random.number(1...3) {
             let id = newID()
@@ -131,7 +132,7 @@ package struct ShopperGenerator: Sendable {
         }
         if random.once(in: 120) { records.append(bad(shopper.name, at: at)) }
         shoppers[index].lastOrder = ("o-\(id)", cents)
-        shoppers[index].nextPurchase = day + max(1, shopper.daysBetweenPurchases + random.number(-1...1))
+        shoppers[index].nextPurchaseDay = day + max(1, shopper.daysBetweenPurchases + random.number(-1...1))
     }
 
     /// Returns an invalid record, such as a faulty till might send.

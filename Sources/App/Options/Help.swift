@@ -45,8 +45,8 @@ package enum Help {
         let options = command.options + [Option("help", letter: "h", help: "print this help")]
         let labelWidth = options.map { label($0, separator: ", ").count }.max() ?? 0
         for option in options {
-            let fallback = option.fallback.map { " (default: \($0))" } ?? ""
-            text += row(label(option, separator: ", "), option.help + fallback, labelWidth: labelWidth)
+            let defaultText = option.defaultText.map { " (default: \($0))" } ?? ""
+            text += row(label(option, separator: ", "), option.help + defaultText, labelWidth: labelWidth)
         }
         return text
     }
@@ -139,7 +139,7 @@ package enum Help {
             let short = option.letter.map { ", \\-\($0)" } ?? ""
             let argument = option.argument.map { " \($0)" } ?? ""
             text += ".TP\n.B \\-\\-\(option.name)\(short)\(argument)\n\(roff(capitalized(option.help))).\n"
-            if let fallback = option.fallback { text += "Default: \(roff(fallback)).\n" }
+            if let defaultText = option.defaultText { text += "Default: \(roff(defaultText)).\n" }
         }
         return text
     }

@@ -7,19 +7,19 @@ package struct Option: Sendable {
     /// The placeholder for the option's value, such as `FILE`. It is nil for a flag.
     package var argument: String?
     /// The default value as help shows it. The parser does not apply it.
-    package var fallback: String?
+    package var defaultText: String?
     package var help: String
     package var isRequired: Bool
 
     init(
-        _ name: String, _ argument: String? = nil, letter: Character? = nil, fallback: String? = nil,
+        _ name: String, _ argument: String? = nil, letter: Character? = nil, defaultText: String? = nil,
         isRequired: Bool = false,
         help: String
     ) {
         self.name = name
         self.letter = letter
         self.argument = argument
-        self.fallback = fallback
+        self.defaultText = defaultText
         self.help = help
         self.isRequired = isRequired
     }
@@ -88,12 +88,12 @@ package enum OptionTable {
 
     /// Returns the option that names the configuration file. Commands differ only in its default and its description.
     private static func configOption(
-        fallback: String? = nil, isRequired: Bool = false, help: String = "the configuration file"
+        defaultText: String? = nil, isRequired: Bool = false, help: String = "the configuration file"
     ) -> Option {
-        Option("config", "FILE", letter: "c", fallback: fallback, isRequired: isRequired, help: help)
+        Option("config", "FILE", letter: "c", defaultText: defaultText, isRequired: isRequired, help: help)
     }
 
-    private static let config = configOption(fallback: defaultConfig)
+    private static let config = configOption(defaultText: defaultConfig)
     private static let state = Option(
         "state", "FILE", help: "query this file, written by 'rfmd replay --state NAME.snapshot', instead of the daemon")
     private static let input = Option(
@@ -153,7 +153,7 @@ package enum OptionTable {
                 demo shop in the cockpit until Ctrl-C.
                 """,
             options: [
-                Option("duration", "TIME", fallback: "20s", help: "how long to run, such as 20s or 2m"),
+                Option("duration", "TIME", defaultText: "20s", help: "how long to run, such as 20s or 2m"),
                 Option("stay", help: "serve the cockpit even if the output is not a terminal"),
                 Option("json", help: "print the summary as JSON"),
             ]),
@@ -206,7 +206,7 @@ package enum OptionTable {
                 ),
                 Option("dry-run", help: "print the report, and write nothing"),
                 configOption(
-                    fallback: "\(defaultConfig), if it exists",
+                    defaultText: "\(defaultConfig), if it exists",
                     help:
                         "the configuration file; its time zone and currency apply unless the files or options specify them"
                 ),
@@ -300,10 +300,10 @@ package enum OptionTable {
                 config,
                 Option("sort", "VALUE", help: "sort by this value, such as recency, or -spend(90d) for largest first"),
                 Option(
-                    "limit", "N", fallback: "20, or all with --csv and --json", help: "print at most N customers"),
+                    "limit", "N", defaultText: "20, or all with --csv and --json", help: "print at most N customers"),
                 Option("sum", "VALUE", help: "also print the sum of this value, such as spend(90d)"),
                 Option("moved", "DAYS", help: "only customers who changed rung within this period, such as 30d"),
-                Option("on", "LADDER", fallback: "the first", help: "with --moved, the ladder to look at"),
+                Option("on", "LADDER", defaultText: "the first", help: "with --moved, the ladder to look at"),
                 Option(
                     "from", "RUNG",
                     help: "with --moved, the rung they left; 'none' selects new customers, and 'any' all others"),
@@ -420,14 +420,14 @@ package enum OptionTable {
                 The last three use the broker at --bootstrap, or start one from KAFKA_HOME.
                 """,
             options: [
-                Option("customers", "N", fallback: "1000000", help: "the number of customers"),
+                Option("customers", "N", defaultText: "1000000", help: "the number of customers"),
                 Option(
-                    "events", "N", fallback: "4000000",
+                    "events", "N", defaultText: "4000000",
                     help:
                         "the number of events after each customer's initial orders; for latency, the number of events to time, for at most 8 seconds"
                 ),
                 Option("bootstrap", "HOST:PORT", help: "the broker for end-to-end, latency and asked"),
-                Option("rate", "N", fallback: "40000", help: "events per second, for latency and asked"),
+                Option("rate", "N", defaultText: "40000", help: "events per second, for latency and asked"),
                 Option("json", help: "print the results as JSON"),
             ], operands: "engine|decode|workers|snapshot|restore|deadlines|questions|fit|end-to-end|latency|asked...",
             operandCount: 0...11),

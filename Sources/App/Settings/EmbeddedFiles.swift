@@ -9,7 +9,7 @@ package protocol EmbeddedFiles {
 }
 
 /// The mapping files for known shops and systems.
-package enum ReadyFormats: EmbeddedFiles {
+package enum BuiltInFormats: EmbeddedFiles {
     package static let folder = "Formats"
     /// RudderStack uses the same event format as Segment.
     package static let aliases = ["rudderstack": "segment"]
@@ -20,7 +20,7 @@ package enum PresetFiles: EmbeddedFiles {
     package static let folder = "Presets"
     package static let aliases: [String: String] = [:]
     /// The preset that applies if the configuration names none.
-    package static let standard = "four-tier"
+    package static let defaultName = "four-tier"
 }
 
 private let suffix = ".yaml"

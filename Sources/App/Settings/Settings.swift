@@ -71,10 +71,10 @@ package struct InputSettings: Sendable {
     package var fields: [String: FieldSource] = [:]
     /// One of rfc3339, utc, s, ms and us.
     package var timeUnit: String?
-    package var amountsAreMinor = false
+    package var amountsAreInMinorUnits = false
     package var addsToOrder = false
     /// The deduplication window for clicks, in milliseconds.
-    package var clickDeduplication: Int64 = 0
+    package var clickDeduplicationMilliseconds: Int64 = 0
 }
 
 package struct TimeSettings: Sendable {

@@ -26,8 +26,8 @@ package final class Engine {
     var table: CustomerTable
     var store = EntryStore()
     var wheel = DeadlineWheel()
-    var prefetchQueue = Lookahead()
-    var headcount = Headcount()
+    var prefetchQueue = PrefetchQueue()
+    var customerCounters = CustomerCounters()
 
     package internal(set) var rules: Ruleset
     var names: RuleNames
@@ -41,7 +41,7 @@ package final class Engine {
     var fireCursor = 0
 
     /// The foreign currencies of the orders, each with the exchange rate that applied when the order was read.
-    var paidRates: [PaidRate] = []
+    var paidRates: [ExchangeRate] = []
     /// The ordinal of the next customer to prune when the state is low on space (see StateSize).
     var pruneCursor = 0
 
@@ -70,7 +70,7 @@ package final class Engine {
 
     /// The last two results of `day(at:)`. Two are cached because events and timers often fall on different days.
     private var today = DaySpan.none
-    private var otherDay = DaySpan.none
+    private var otherCachedDay = DaySpan.none
     /// Scratch buffers that every decision reuses.
     let windowValues: UnsafeMutablePointer<WindowValues>
     let rungStringIDs: UnsafeMutablePointer<Int32>
@@ -90,9 +90,9 @@ package final class Engine {
         var day: Int64
         var startsAt: Int64
         var endsAt: Int64
-        var goesBack: Bool
+        var dateMovesBackwards: Bool
 
-        static let none = DaySpan(day: 0, startsAt: 0, endsAt: 0, goesBack: false)
+        static let none = DaySpan(day: 0, startsAt: 0, endsAt: 0, dateMovesBackwards: false)
     }
 
     /// The progress of re-evaluating all customers under a new rules version.
@@ -102,7 +102,7 @@ package final class Engine {
         var clock: Int64
         var oldRules: Ruleset
         var oldNames: RuleNames
-        var bringsFirstFit: Bool
+        var introducesFirstFit: Bool
     }
 
     /// Creates an empty engine. `rules` and `limits` come from a rules version. `hashKey`, `emitFrom` and `rebuiltUpTo`
@@ -135,7 +135,7 @@ package final class Engine {
         store.deallocate()
         wheel.deallocate()
         prefetchQueue.deallocate()
-        headcount.deallocate()
+        customerCounters.deallocate()
         windowValues.deallocate()
         rungStringIDs.deallocate()
         scorer?.deallocate()
@@ -228,17 +228,17 @@ package final class Engine {
         return lookUpDay(at: timestamp)
     }
 
-    func resetDayCache() { (today, otherDay) = (.none, .none) }
+    func resetDayCache() { (today, otherCachedDay) = (.none, .none) }
 
     @inline(never)
     private func lookUpDay(at timestamp: Int64) -> DaySpan {
-        swap(&today, &otherDay)
+        swap(&today, &otherCachedDay)
         if timestamp >= today.startsAt && timestamp < today.endsAt { return today }
         let zone = rules.constants.zone
         let day = zone.day(of: timestamp)
         let next = zone.nextChange(reaching: day + 1, after: timestamp) ?? .max
         let back = zone.nextChange(reaching: day, after: timestamp) ?? .max
-        today = DaySpan(day: day, startsAt: timestamp, endsAt: min(next, back), goesBack: back < next)
+        today = DaySpan(day: day, startsAt: timestamp, endsAt: min(next, back), dateMovesBackwards: back < next)
         return today
     }
 }

@@ -190,7 +190,7 @@ public final class ByteBuffer {
 /// Reads the bytes that a `ByteBuffer` wrote. They may be corrupt, so every read is bounds-checked.
 public struct ByteReader {
     /// The error for a value that is truncated or out of range.
-    public struct Damaged: Error {
+    public struct CorruptDataError: Error {
         public var offset: Int
 
         @inlinable public init(offset: Int) { self.offset = offset }
@@ -206,32 +206,34 @@ public struct ByteReader {
     @inlinable public var remaining: Int { bytes.count - at }
 
     @inlinable @inline(__always)
-    public mutating func read<T: FixedWidthInteger & BitwiseCopyable>(_ type: T.Type = T.self) throws(Damaged) -> T {
-        guard remaining >= MemoryLayout<T>.size else { throw Damaged(offset: offset) }
+    public mutating func read<T: FixedWidthInteger & BitwiseCopyable>(_ type: T.Type = T.self) throws(CorruptDataError)
+        -> T
+    {
+        guard remaining >= MemoryLayout<T>.size else { throw CorruptDataError(offset: offset) }
         let value = bytes.loadUnaligned(fromByteOffset: offset, as: T.self)
         at += MemoryLayout<T>.size
         return T(littleEndian: value)
     }
 
-    public mutating func readDigest() throws(Damaged) -> Digest {
+    public mutating func readDigest() throws(CorruptDataError) -> Digest {
         Digest(high: try read(), low: try read())
     }
 
     @inlinable @inline(__always)
-    public mutating func readBytes(_ length: Int) throws(Damaged) -> UnsafeRawBufferPointer {
-        guard length >= 0, remaining >= length else { throw Damaged(offset: offset) }
+    public mutating func readBytes(_ length: Int) throws(CorruptDataError) -> UnsafeRawBufferPointer {
+        guard length >= 0, remaining >= length else { throw CorruptDataError(offset: offset) }
         defer { at += length }
         return UnsafeRawBufferPointer(rebasing: bytes[offset..<offset + length])
     }
 
-    public mutating func readLengthPrefixed() throws(Damaged) -> UnsafeRawBufferPointer {
+    public mutating func readLengthPrefixed() throws(CorruptDataError) -> UnsafeRawBufferPointer {
         try readBytes(Int(try read(UInt32.self)))
     }
 
-    public mutating func readString() throws(Damaged) -> String {
+    public mutating func readString() throws(CorruptDataError) -> String {
         let start = offset
         guard let text = String(validating: try readLengthPrefixed(), as: UTF8.self) else {
-            throw Damaged(offset: start)
+            throw CorruptDataError(offset: start)
         }
         return text
     }

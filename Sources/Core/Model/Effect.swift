@@ -118,13 +118,13 @@ extension ByteBuffer {
 
 extension ByteReader {
     /// Reads the effect at the current offset.
-    public mutating func readEffect() throws(Damaged) -> Effect {
+    public mutating func readEffect() throws(CorruptDataError) -> Effect {
         let start = offset
         let kindAndFlag: UInt8 = try read()
         guard let kind = EffectKind(rawValue: kindAndFlag & ~EffectKind.hasScoresFlag),
             let cause = Cause(rawValue: try read())
         else {
-            throw Damaged(offset: start)
+            throw CorruptDataError(offset: start)
         }
         let rung: UInt8 = try read()
         let windowCount: UInt8 = try read()
@@ -145,7 +145,7 @@ extension ByteReader {
     }
 
     @inline(__always)
-    private mutating func readDistance(for kind: EffectKind) throws(Damaged) -> EffectDistance {
+    private mutating func readDistance(for kind: EffectKind) throws(CorruptDataError) -> EffectDistance {
         switch kind {
         case .rungChanged, .downgradePending: return try readDistance()
         case .warningRaised, .warningResolved, .downgradeWithdrawn: return .none
@@ -153,7 +153,7 @@ extension ByteReader {
     }
 
     @inline(__always)
-    private mutating func readShortString() throws(Damaged) -> UnsafeRawBufferPointer {
+    private mutating func readShortString() throws(CorruptDataError) -> UnsafeRawBufferPointer {
         try readBytes(Int(try read(UInt16.self)))
     }
 }

@@ -75,11 +75,11 @@ extension ByteBuffer {
 }
 
 extension ByteReader {
-    mutating func readDistance() throws(Damaged) -> EffectDistance {
+    mutating func readDistance() throws(CorruptDataError) -> EffectDistance {
         EffectDistance(next: try readConditions(), previous: try readConditions())
     }
 
-    private mutating func readConditions() throws(Damaged) -> EffectConditions {
+    private mutating func readConditions() throws(CorruptDataError) -> EffectConditions {
         EffectConditions(bytes: try readBytes(Int(try read(UInt16.self)) * EffectConditions.stride))
     }
 }

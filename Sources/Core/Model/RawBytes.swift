@@ -4,7 +4,7 @@ extension UnsafeRawBufferPointer {
     /// Returns true if both buffers hold the same bytes. It is `public` because it runs for every record, and `package`
     /// functions are not inlined into other modules (docs/development/decisions/0003).
     @inlinable @inline(__always)
-    public func isSame(as other: UnsafeRawBufferPointer) -> Bool {
+    public func hasSameBytes(as other: UnsafeRawBufferPointer) -> Bool {
         guard count == other.count else { return false }
         var at = 0
         while at + 8 <= count {

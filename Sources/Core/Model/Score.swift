@@ -51,7 +51,7 @@ extension ByteBuffer {
 }
 
 extension ByteReader {
-    mutating func readScores() throws(Damaged) -> EffectScores? {
+    mutating func readScores() throws(CorruptDataError) -> EffectScores? {
         try readBytes(Score.allCases.count * 8).baseAddress.map { EffectScores(bytes: $0) }
     }
 }

@@ -20,15 +20,15 @@ extension ByteReader {
     /// Reads sections up to the end of the bytes. `body` must read all of each section's contents.
     package mutating func readSections<Tag: RawRepresentable<UInt16>>(
         _ body: (Tag, inout ByteReader) throws(Damaged) -> Void
-    ) throws(Damaged) {
+    ) throws(CorruptDataError) {
         var previous: UInt16 = 0
         while remaining > 0 {
-            let damaged = Damaged(offset: offset)
+            let corruptData = CorruptDataError(offset: offset)
             let number: UInt16 = try read()
-            guard number > previous, let tag = Tag(rawValue: number) else { throw damaged }
+            guard number > previous, let tag = Tag(rawValue: number) else { throw corruptData }
             var contents = ByteReader(try readLengthPrefixed())
             try body(tag, &contents)
-            guard contents.remaining == 0 else { throw damaged }
+            guard contents.remaining == 0 else { throw corruptData }
             previous = number
         }
     }

@@ -29,8 +29,8 @@ package struct LadderSource: Sendable, Equatable {
     package var margin: Int64
 
     package static let noMargin: Int64 = 1_000
-    package static let margins: ClosedRange<Int64> = noMargin...10_000
-    package static let graces: ClosedRange<Int64> = 0...400 * 86_400_000
+    package static let marginRange: ClosedRange<Int64> = noMargin...10_000
+    package static let graceRange: ClosedRange<Int64> = 0...400 * 86_400_000
 
     package init(name: String, rungs: [Rung], grace: Int64 = 0, margin: Int64 = noMargin) {
         (self.name, self.rungs, self.grace, self.margin) = (name, rungs, grace, margin)

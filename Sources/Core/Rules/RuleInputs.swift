@@ -7,7 +7,7 @@ package struct RuleInputs: Sendable, Equatable {
     package private(set) var readsFit = false
     /// The longest time window plus the downgrade grace periods, in days. Older orders matter only through their
     /// totals.
-    package private(set) var days: Int64 = 0
+    package private(set) var lookbackDays: Int64 = 0
 
     /// Collects the inputs of `compiled` and of the ladders that they refer to. `grace` is in ms.
     fileprivate init(_ compiled: [CompiledRule], grace: Int64, _ rules: Ruleset) {
@@ -19,15 +19,15 @@ package struct RuleInputs: Sendable, Equatable {
             if names.contains(where: { clickFeatures.contains(String($0)) }) { readsClicks = true }
             if reads.model || reads.scores || !reads.statistics.isEmpty { readsFit = true }
             for (index, window) in rules.windows.enumerated() where rule.windows & 1 << UInt32(index) != 0 {
-                days = max(days, Int64(window))
+                lookbackDays = max(lookbackDays, Int64(window))
             }
             for ladder in rules.ladders.indices where reads.ladders & 1 << ladder != 0 {
                 let other = rules.inputs(of: rules.ladders[ladder])
                 (readsClicks, readsFit) = (readsClicks || other.readsClicks, readsFit || other.readsFit)
-                days = max(days, other.days)
+                lookbackDays = max(lookbackDays, other.lookbackDays)
             }
         }
-        days += (grace + 86_399_999) / 86_400_000
+        lookbackDays += (grace + 86_399_999) / 86_400_000
     }
 }
 

@@ -41,7 +41,7 @@ package final class Ladder: Sendable {
         self.loosened = loosened
         self.source = source
         self.compiled = compiled
-        code = LadderCode(source, compiled, keeping: loosened, texts)
+        code = LadderCode(source, compiled, loosened: loosened, texts)
     }
 
     deinit { code.deallocate() }

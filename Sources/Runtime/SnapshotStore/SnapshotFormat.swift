@@ -67,8 +67,10 @@ enum SnapshotFormat {
             let found: UInt64 = try reader.read()
             let version: UInt32 = try reader.read()
             let checksum: UInt32 = try reader.read()
-            guard found == magic else { throw ByteReader.Damaged(offset: 0) }
-            guard checksum == SnapshotFormat.checksum(bytes), version > 0 else { throw ByteReader.Damaged(offset: 8) }
+            guard found == magic else { throw ByteReader.CorruptDataError(offset: 0) }
+            guard checksum == SnapshotFormat.checksum(bytes), version > 0 else {
+                throw ByteReader.CorruptDataError(offset: 8)
+            }
             if version > SnapshotFormat.version { return .newer(version) }
             if version < SnapshotFormat.oldestVersion { return .older(version) }
             return .current
@@ -81,7 +83,7 @@ enum SnapshotFormat {
             let digestedBytes = UnsafeRawBufferPointer(rebasing: header.dropLast(digestBytes))
             var digestReader = ByteReader(UnsafeRawBufferPointer(rebasing: header.suffix(digestBytes)))
             let digest = try digestReader.readDigest()
-            guard digest == Digest(of: digestedBytes) else { throw ByteReader.Damaged(offset: 0) }
+            guard digest == Digest(of: digestedBytes) else { throw ByteReader.CorruptDataError(offset: 0) }
             var reader = ByteReader(digestedBytes)
             _ = try reader.readBytes(fixedHeaderBytes)
             let batch: UInt64 = try reader.read()
@@ -91,7 +93,7 @@ enum SnapshotFormat {
             var topics: [String] = []
             for _ in 0..<(try reader.read(UInt32.self)) { topics.append(try reader.readString()) }
             let record = [UInt8](try reader.readLengthPrefixed())
-            guard reader.remaining == 0 else { throw ByteReader.Damaged(offset: reader.offset) }
+            guard reader.remaining == 0 else { throw ByteReader.CorruptDataError(offset: reader.offset) }
             return (
                 SnapshotIdentity(
                     group: group, topics: topics, shard: shard, batch: batch, chain: chain, journalRecord: record),
@@ -159,7 +161,7 @@ struct SnapshotFooter: Equatable {
             guard magic == SnapshotFormat.footerMagic, try reader.readDigest() == expectedDigest,
                 fileBytes == UInt64(size)
             else {
-                throw ByteReader.Damaged(offset: 0)
+                throw ByteReader.CorruptDataError(offset: 0)
             }
         } catch {
             throw Corruption(reason: "the end of the snapshot is missing", offset: size - bytes.count + error.offset)

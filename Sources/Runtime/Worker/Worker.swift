@@ -13,10 +13,10 @@ final class WorkerControl: Sendable {
     let nextVersion = Mailbox<Version>()
     /// Reloaded options for reading the sources. Only the intake uses them.
     let nextIntakeOptions = Mailbox<IntakeOptions>()
-    let board: StatusBoard
+    let statusStore: StatusStore
     let ending = Mutex<WorkerEnding?>(nil)
 
-    init(clock: TrustedClock) { board = StatusBoard(clock: clock) }
+    init(clock: TrustedClock) { statusStore = StatusStore(clock: clock) }
 
     /// True once the worker has recovered shards in this process. `--rebuild` does not cover a loss that happens after
     /// that.
@@ -33,7 +33,7 @@ final class WorkerControl: Sendable {
     func pause(_ milliseconds: Int64, _ clock: TrustedClock) {
         let until = clock.elapsed() + milliseconds
         while clock.elapsed() < until && !stopRequested {
-            board.tick()
+            statusStore.feedWatchdog()
             clock.sleep(20)
         }
     }
@@ -69,9 +69,9 @@ package final class Worker: Sendable {
         control.nextVersion.put(version)
     }
 
-    package var status: WorkerStatus { control.board.status }
+    package var status: WorkerStatus { control.statusStore.status }
     /// The time since the worker's thread last showed progress, in ms. The watchdog checks it.
-    package var sinceTick: Int64 { control.board.sinceTick }
+    package var millisecondsSinceProgress: Int64 { control.statusStore.millisecondsSinceProgress }
     /// The reason why the worker ended, or nil while it is running.
     package var ending: WorkerEnding? { control.ending.withLock { $0 } }
 
@@ -87,7 +87,7 @@ package final class Worker: Sendable {
             let startedAt = ports.clock.elapsed()
             let (failure, hadUncommittedWork) = runSession()
             if let ending = ending(of: failure, hadUncommittedWork: hadUncommittedWork) {
-                control.board.update { $0.phase = .ended }
+                control.statusStore.update { $0.phase = .ended }
                 control.ending.withLock { $0 = ending }
                 return
             }
@@ -95,7 +95,7 @@ package final class Worker: Sendable {
                 preconditionFailure("only a transport failure can lead to a new session")
             }
             let delay = backoff.next(afterSessionOf: ports.clock.elapsed() - startedAt)
-            control.board.update {
+            control.statusStore.update {
                 $0.totals.recoveries += 1
                 $0.phase = .starting
                 $0.shards = []

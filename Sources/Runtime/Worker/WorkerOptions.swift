@@ -57,10 +57,10 @@ package struct BatchBounds: Sendable {
     package var maxBufferedRecords = Limits.recordsWaiting
     package var recordBytesPerSlice = Limits.recordBytesPerSlice
     package var maxBufferedBytes = Limits.recordBytesWaiting
-    package var slices = Limits.slicesPerBatch
-    package var records = Limits.recordsPerBatch
-    package var effectBytes = Limits.effectBytesPerBatch
-    package var milliseconds = Limits.batchMilliseconds
+    package var maxSlices = Limits.slicesPerBatch
+    package var maxRecords = Limits.recordsPerBatch
+    package var maxEffectBytes = Limits.effectBytesPerBatch
+    package var maxAgeMilliseconds = Limits.batchMilliseconds
     package var recordsPerFullIteration = Limits.recordsPerFullIteration
     package var lingerMilliseconds = Limits.batchGrowMilliseconds
     package var commitMilliseconds = Limits.commitMilliseconds

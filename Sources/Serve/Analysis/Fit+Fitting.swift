@@ -15,7 +15,7 @@ extension Fit {
         _ source: Source, rules: Ruleset, covering others: [Ruleset] = [], currency: String, horizon: Int64? = nil,
         population: Population? = nil
     ) throws(Source.Failure) {
-        let census = try Census(source, rules: rules)
+        let census = try PopulationCounts(source, rules: rules)
         let population =
             if let population { population } else {
                 try Population(source, census, rules: rules, sampleSize: Population.sampleSize)

@@ -16,7 +16,9 @@ package struct FitReport: Sendable, Equatable {
 
     package var encoded: [UInt8] {
         let (buffer, fit) = (ByteBuffer(capacity: 2_048), fit.encoded)
-        for number in [moves.customers, moves.moved, moves.silentWarnings, fit.count] { buffer.append(Int64(number)) }
+        for number in [moves.customers, moves.moved, moves.warningsRaisedWithoutEvent, fit.count] {
+            buffer.append(Int64(number))
+        }
         buffer.append(contentsOf: fit)
         for (move, customers) in moves.sorted {
             for name in [move.ladder, move.from ?? "", move.to] { buffer.appendLengthPrefixed(name) }
@@ -28,10 +30,12 @@ package struct FitReport: Sendable, Equatable {
     /// Decodes the output of `encoded`. Returns nil for anything else.
     package init?(encoded bytes: UnsafeRawBufferPointer) {
         var reader = ByteReader(bytes)
-        func number() throws(ByteReader.Damaged) -> Int { Int(try reader.read(Int64.self)) }
+        func number() throws(ByteReader.CorruptDataError) -> Int { Int(try reader.read(Int64.self)) }
         do {
             moves = Moves()
-            (moves.customers, moves.moved, moves.silentWarnings) = (try number(), try number(), try number())
+            (moves.customers, moves.moved, moves.warningsRaisedWithoutEvent) = (
+                try number(), try number(), try number()
+            )
             let length = try number()
             guard length >= 0, let fit = Fit(encoded: try reader.readBytes(length)) else { return nil }
             self.fit = fit

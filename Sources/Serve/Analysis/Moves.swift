@@ -17,11 +17,11 @@ package struct Moves: Sendable, Equatable {
     package var moved = 0
     package var counts: [Move: Int] = [:]
     /// The number of warnings that the shop's first fit would raise without emitting an event.
-    package var silentWarnings = 0
+    package var warningsRaisedWithoutEvent = 0
     /// The number of customers for whom a warning would be raised or resolved with an event.
-    package var warned = 0
+    package var customersWithWarningEvent = 0
     /// The number of customers without an order.
-    package var visitors = 0
+    package var customersWithoutOrder = 0
 
     package init() {}
 
@@ -33,9 +33,9 @@ package struct Moves: Sendable, Equatable {
             customers += part.customers
             moved += part.moved
             counts.merge(part.counts, uniquingKeysWith: +)
-            silentWarnings += part.silentWarnings
-            warned += part.warned
-            visitors += part.visitors
+            warningsRaisedWithoutEvent += part.warningsRaisedWithoutEvent
+            customersWithWarningEvent += part.customersWithWarningEvent
+            customersWithoutOrder += part.customersWithoutOrder
         }
     }
 
@@ -44,9 +44,9 @@ package struct Moves: Sendable, Equatable {
         customers = reader.customerCount
         for ordinal in 0..<customers {
             let change = reader.change(of: ordinal)
-            silentWarnings += change.silentWarnings
-            if change.warnings > 0 { warned += 1 }
-            if !change.hasOrder { visitors += 1 }
+            warningsRaisedWithoutEvent += change.mutedWarnings
+            if change.warnings > 0 { customersWithWarningEvent += 1 }
+            if !change.hasOrder { customersWithoutOrder += 1 }
             var hasMoved = false
             for (index, rungs) in change.rungs.enumerated() where rungs.before != rungs.after {
                 let from = rungs.before < 0 ? reader.rung(of: ordinal, on: index) : rules.texts[Int(rungs.before)]
@@ -76,6 +76,9 @@ package struct Moves: Sendable, Equatable {
     /// 0 to 1. Customers without an order are left out, because no fit affects them and they can outnumber buyers many
     /// times.
     package var largestShare: Double {
-        min(1, Double(max(warned, ladders.map(\.moved).max() ?? 0)) / Double(max(1, customers - visitors)))
+        min(
+            1,
+            Double(max(customersWithWarningEvent, ladders.map(\.moved).max() ?? 0))
+                / Double(max(1, customers - customersWithoutOrder)))
     }
 }

@@ -22,11 +22,11 @@ package struct Population: Sendable {
     package init<Source: CustomerSource>(
         _ source: Source, rules: Ruleset, sampleSize: Int = Population.sampleSize
     ) throws(Source.Failure) {
-        try self.init(source, try Census(source, rules: rules), rules: rules, sampleSize: sampleSize)
+        try self.init(source, try PopulationCounts(source, rules: rules), rules: rules, sampleSize: sampleSize)
     }
 
     init<Source: CustomerSource>(
-        _ source: Source, _ census: Census, rules: Ruleset, sampleSize: Int
+        _ source: Source, _ census: PopulationCounts, rules: Ruleset, sampleSize: Int
     ) throws(Source.Failure) {
         let (query, sample) = (Query(against: rules), Sample(sampleSize, of: census.customers))
         let parts = try source.scan { engine, _ -> [(hash: UInt64, orders: CustomerOrders)] in
@@ -63,7 +63,7 @@ package struct Population: Sendable {
 }
 
 /// The counts that are needed before a sample can be taken. They cover every customer.
-struct Census: Sendable {
+struct PopulationCounts: Sendable {
     /// The latest time that an engine has reached, in ms.
     private(set) var time = Int64.min
     /// The number of customers who ordered within `Statistic.populationDays`.
@@ -75,7 +75,7 @@ struct Census: Sendable {
         let query = Query(against: rules.withoutRules(fit: nil))
         let now = try source.scan { $1 }.compactMap(\.self).max() ?? 0
         time = now
-        for part in try source.scan({ engine, _ in Census(CustomerReader(engine, query, at: now)) }) {
+        for part in try source.scan({ engine, _ in PopulationCounts(CustomerReader(engine, query, at: now)) }) {
             recentCustomers += part.recentCustomers
             newCustomers.merge(part.newCustomers, uniquingKeysWith: +)
         }

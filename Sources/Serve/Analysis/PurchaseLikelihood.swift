@@ -16,7 +16,7 @@ package struct PurchaseLikelihood {
     /// The distinct patterns with their numbers of customers, in the order of their first occurrence.
     private var patterns: [(pattern: Pattern, customers: Double)] = []
     /// Element j is the number of customers with at least j repeat purchases.
-    private var reaching: [Double]
+    private var customersByMinRepeats: [Double]
 
     /// The variables are the logarithms of r, alpha, a and b relative to these values, towards which the penalty pulls.
     private static let prior: SIMD4<Double> = [1, 30, 1, 1]
@@ -34,9 +34,11 @@ package struct PurchaseLikelihood {
             }
             patterns[index].customers += 1
         }
-        reaching = Array(repeating: 0, count: Int(patterns.map(\.pattern.repeats).max() ?? 0) + 1)
-        for (pattern, customers) in patterns { reaching[Int(pattern.repeats)] += customers }
-        for repeats in reaching.indices.dropLast().reversed() { reaching[repeats] += reaching[repeats + 1] }
+        customersByMinRepeats = Array(repeating: 0, count: Int(patterns.map(\.pattern.repeats).max() ?? 0) + 1)
+        for (pattern, customers) in patterns { customersByMinRepeats[Int(pattern.repeats)] += customers }
+        for repeats in customersByMinRepeats.indices.dropLast().reversed() {
+            customersByMinRepeats[repeats] += customersByMinRepeats[repeats + 1]
+        }
     }
 
     /// Returns the most likely parameters, in days. The penalty keeps them finite in a shop where, for example, nobody
@@ -70,7 +72,7 @@ package struct PurchaseLikelihood {
         var (likelihood, slope) = (0.0, SIMD4<Double>.zero)
         // The ratios of gamma functions are products with one factor for each purchase. Summing their logarithms stays
         // precise when the parameters are large.
-        for (repeats, customers) in reaching.enumerated() {
+        for (repeats, customers) in customersByMinRepeats.enumerated() {
             let j = Double(repeats)
             likelihood -= customers * log1p(a / (b + j))
             slope[2] -= customers / (a + b + j)
@@ -84,13 +86,13 @@ package struct PurchaseLikelihood {
             let x = Double(pattern.repeats)
             let (untilLast, untilNow) = (alpha + Double(pattern.span), alpha + Double(pattern.age))
             let (logNow, silence) = (log(untilNow), log(untilNow / untilLast))
-            let gone = Logistic(logOdds: log(a / (b + x)) + (r + x) * silence)
-            likelihood += customers * (r * logAlpha - (r + x) * logNow + gone.lossIfFalse)
-            let exposure: Double = (1 - gone.probability) / untilNow + gone.probability / untilLast
-            slope[0] += customers * (logAlpha - logNow + gone.probability * silence)
+            let dropout = Logistic(logOdds: log(a / (b + x)) + (r + x) * silence)
+            likelihood += customers * (r * logAlpha - (r + x) * logNow + dropout.lossIfFalse)
+            let exposure: Double = (1 - dropout.probability) / untilNow + dropout.probability / untilLast
+            slope[0] += customers * (logAlpha - logNow + dropout.probability * silence)
             slope[1] += customers * (r / alpha - (r + x) * exposure)
-            slope[2] += customers * gone.probability / a
-            slope[3] -= customers * gone.probability / (b + x)
+            slope[2] += customers * dropout.probability / a
+            slope[3] -= customers * dropout.probability / (b + x)
         }
         let (distance, gradient) = ((point * point).sum(), slope * SIMD4<Double>(r, alpha, a, b))
         return (penalty * distance / 2 - likelihood, penalty * point - gradient)

@@ -11,7 +11,7 @@ extension Statistic {
 
     /// Returns the value of each statistic by name. `rules` must have the model if a statistic reads it.
     static func values<Source: CustomerSource>(
-        of statistics: Set<Statistic>, _ source: Source, _ census: Census, rules: Ruleset
+        of statistics: Set<Statistic>, _ source: Source, _ census: PopulationCounts, rules: Ruleset
     ) throws(Source.Failure) -> [String: Decimal?] {
         var values = Dictionary(statistics.map { ($0.name, Decimal?.none) }) { first, _ in first }
         let sample = Sample(sampleSize, of: census.recentCustomers)

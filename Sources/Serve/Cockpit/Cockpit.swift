@@ -65,7 +65,7 @@ package final class Cockpit: Sendable {
     let followUpStore: FollowUpStore?
     let customerListCache = ResultCache<CustomerList>()
     let followUpCache = ResultCache<FollowUpList>()
-    let effectCache = ResultCache<FollowUpEffect?>(freshAge: 600_000)
+    let followUpEffectCache = ResultCache<FollowUpEffect?>(freshAge: 600_000)
 
     package init(_ shards: FollowedShards, _ options: Options, followUpStore: FollowUpStore? = nil) {
         (self.shards, self.options, self.followUpStore) = (shards, options, followUpStore)

@@ -4,7 +4,7 @@ import CSQLite
 package struct DatabaseFailure: Error, Equatable, Sendable {
     package var text: String
     /// Whether the file is corrupt or is not a database.
-    package var isDamaged = false
+    package var isCorrupt = false
 }
 
 /// An SQLite connection. Only one thread may use it at a time.
@@ -56,7 +56,7 @@ package final class Database {
     private func failure(_ code: Int32) -> DatabaseFailure {
         DatabaseFailure(
             text: String(cString: sqlite3_errmsg(pointer)),
-            isDamaged: [SQLITE_CORRUPT, SQLITE_NOTADB].contains(code & 0xFF))
+            isCorrupt: [SQLITE_CORRUPT, SQLITE_NOTADB].contains(code & 0xFF))
     }
 
     /// Executes one or more statements that have no parameters.

@@ -112,11 +112,11 @@ extension HistoryStore {
 
     /// Selects customers by the rung they were on before they moved.
     package enum Origin: Hashable, Sendable {
-        case anywhere
+        case unrestricted
         /// The customer was on no rung, and so is new.
-        case nowhere
+        case noRung
         /// The customer was on some rung, and so is not new.
-        case somewhere
+        case anyRung
         case rung(String)
     }
 
@@ -132,9 +132,9 @@ extension HistoryStore {
             for (customer, net) in try state.netMoves(ladder, after: after, until: .max) where net.from != net.to {
                 let matchesOrigin =
                     switch from {
-                    case .anywhere: true
-                    case .somewhere: net.from != 0
-                    case .nowhere, .rung: net.from == fromRungID
+                    case .unrestricted: true
+                    case .anyRung: net.from != 0
+                    case .noRung, .rung: net.from == fromRungID
                     }
                 guard matchesOrigin, to == nil || net.to == toRungID else { continue }
                 try state.database.run("SELECT name FROM customers WHERE id = ?", .number(customer)) {

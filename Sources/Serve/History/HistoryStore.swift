@@ -49,7 +49,7 @@ package final class HistoryStore: Sendable {
         self.limits = limits
         let database: Database
         do throws(DatabaseFailure) { database = try HistoryStore.open(path) } catch {
-            guard error.isDamaged else { throw error }
+            guard error.isCorrupt else { throw error }
             rename(path, "\(path).damaged")
             for suffix in ["-wal", "-shm"] { unlink(path + suffix) }
             database = try HistoryStore.open(path)
@@ -179,12 +179,12 @@ extension HistoryStore.State {
             let known = versions[change.version] ?? (change.at, 0)
             versions[change.version] = (min(known.at, change.at), known.customers + moved)
         }
-        for (rulesVersion, seen) in versions {
+        for (rulesVersion, totals) in versions {
             try database.run(
                 """
                 INSERT INTO versions VALUES (?, ?, ?)
                 ON CONFLICT DO UPDATE SET at = min(at, excluded.at), customers = customers + excluded.customers
-                """, .text(rulesVersion), .number(seen.at), .number(seen.customers))
+                """, .text(rulesVersion), .number(totals.at), .number(totals.customers))
         }
         for (flow, count) in flows {
             try database.run(
@@ -193,14 +193,14 @@ extension HistoryStore.State {
                 ON CONFLICT DO UPDATE SET customers = customers + excluded.customers
                 """, .number(flow.day), .number(flow.ladder), .number(flow.from), .number(flow.to), .number(count))
         }
-        for (hour, seen) in batch.hours {
+        for (hour, totals) in batch.hours {
             try database.run(
                 """
                 INSERT INTO hours VALUES (?, ?, ?, ?, ?)
                 ON CONFLICT DO UPDATE SET count = count + excluded.count, last = max(last, excluded.last)
                 """, .number(hour.number), .text(hour.name), .number(hour.isDeadLetterReason ? 1 : 0),
-                .number(seen.count),
-                .number(seen.last))
+                .number(totals.count),
+                .number(totals.last))
         }
         for (partition, offset) in batch.offsets {
             try database.run(

@@ -7,7 +7,7 @@ import Model
 /// times increase with the record number.
 struct Workload: Sendable {
     let customers: Int
-    var ordersEach = 4
+    var ordersPerCustomer = 4
     /// The number of days over which the initial orders are spread.
     var orderDays: Int64 = 60
     /// The day on which the mixed events begin, counted from the start of the workload.
@@ -25,8 +25,8 @@ struct Workload: Sendable {
     static let recordBytes = 200
     static let idBytes = 16
 
-    var mixedFrom: Int { ordersEach * customers }
-    var count: Int { mixedFrom + mixed }
+    var firstMixedEvent: Int { ordersPerCustomer * customers }
+    var count: Int { firstMixedEvent + mixed }
 
     struct Event {
         var isPurchase: Bool
@@ -37,10 +37,10 @@ struct Workload: Sendable {
 
     @inline(__always)
     func event(_ number: Int) -> Event {
-        if number < mixedFrom {
+        if number < firstMixedEvent {
             // Cycle through the customers, so that each customer's orders are spread over the period and are not
             // applied one after another.
-            let step = max(1, orderDays * CivilTime.millisecondsPerDay / Int64(mixedFrom + 1))
+            let step = max(1, orderDays * CivilTime.millisecondsPerDay / Int64(firstMixedEvent + 1))
             return Event(isPurchase: true, customer: number % customers, time: Workload.start + step * Int64(number))
         }
         var generator = SplitMix64(seed: UInt64(number))
@@ -48,7 +48,7 @@ struct Workload: Sendable {
         let mixedStart = Workload.start + mixedDay * CivilTime.millisecondsPerDay
         return Event(
             isPurchase: random & 7 == 0, customer: Int(((random >> 32) &* UInt64(customers)) >> 32),
-            time: mixedStart + CivilTime.millisecondsPerDay * Int64(number - mixedFrom) / Int64(max(1, mixed)))
+            time: mixedStart + CivilTime.millisecondsPerDay * Int64(number - firstMixedEvent) / Int64(max(1, mixed)))
     }
 }
 

@@ -91,8 +91,10 @@ public enum Simulation {
             _ = runScheduler(until: healedAt + scheduler.random.int64(0...4_000)) { false }
             workload.stop()
             let limit = healedAt + maxCatchUpMilliseconds
-            let caughtUp = runScheduler(until: limit) { faults.hasRefused || !faults.mustRefuse && isCaughtUp }
-            if faults.hasRefused { return finish(refused: true) }
+            let caughtUp = runScheduler(until: limit) {
+                faults.hasRefusedToStart || !faults.mustRefuseToStart && isCaughtUp
+            }
+            if faults.hasRefusedToStart { return finish(refused: true) }
             if !caughtUp {
                 return report("not caught up \(scheduler.now - healedAt) ms after the last fault: \(progressSummary)")
             }
@@ -135,8 +137,8 @@ public enum Simulation {
                 idlePeriods += 1
                 startedAt = scheduler.now
                 _ = runScheduler(until: startedAt + world.options.agreement + Run.idleMilliseconds) { false }
-                let hasSettled = runScheduler(until: limit) { faults.hasRefused || isCaughtUp }
-                if faults.hasRefused {
+                let hasSettled = runScheduler(until: limit) { faults.hasRefusedToStart || isCaughtUp }
+                if faults.hasRefusedToStart {
                     finish(refused: true)
                     return false
                 }

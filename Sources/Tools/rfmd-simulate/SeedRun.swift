@@ -18,7 +18,7 @@ enum SeedRun {
     static func runAsChildProcess(_ options: SimulateOptions) -> Int32 {
         var failed = 0
         var statistics = Statistics()
-        for seed in options.first..<options.first + options.count {
+        for seed in options.firstSeed..<options.firstSeed + options.seedCount {
             TrapHandler.setCurrentSeed(seed, options.mutation)
             let outcome = Simulation.run(seed, mutation: options.mutation)
             statistics.add(outcome.statistics)
@@ -53,13 +53,13 @@ enum SeedRun {
 
         init(_ options: SimulateOptions) {
             self.options = options
-            progress = Mutex(Progress(next: options.first))
+            progress = Mutex(Progress(next: options.firstSeed))
         }
 
         private func nextPart() -> Range<UInt64>? {
             progress.withLock { progress in
                 if let part = progress.pendingParts.popLast() { return part }
-                let end = options.first + options.count
+                let end = options.firstSeed + options.seedCount
                 if progress.next >= end || progress.problem != nil { return nil }
                 let part = progress.next..<min(end, progress.next + seedsPerPart)
                 progress.next = part.upperBound
@@ -166,9 +166,9 @@ enum SeedRun {
         }
         let elapsed = seconds() - startedAt
         print(statistics.summary)
-        let tenths = Int(Double(options.count) / max(elapsed, 0.001) * 10)
+        let tenths = Int(Double(options.seedCount) / max(elapsed, 0.001) * 10)
         print("\(Int(elapsed * 10) / 10) s, \(tenths / 10).\(tenths % 10) seeds per second")
-        print("\(options.count - UInt64(failed)) passed, \(failed) failed")
+        print("\(options.seedCount - UInt64(failed)) passed, \(failed) failed")
         return failed == 0 ? 0 : 1
     }
 

@@ -5,8 +5,8 @@ import Simulator
 
 /// The command-line options.
 struct SimulateOptions {
-    var first: UInt64 = 1
-    var count: UInt64 = 100
+    var firstSeed: UInt64 = 1
+    var seedCount: UInt64 = 100
     var singleSeed: UInt64?
     var mutation: Mutation?
     var findsMutations = false
@@ -45,8 +45,8 @@ enum SimulateCommand {
 
     private static func set(_ option: String, _ value: String, _ options: inout SimulateOptions) -> Bool {
         switch (option, UInt64(value)) {
-        case ("--first", let number?): options.first = number
-        case ("--seeds", let number?): options.count = number
+        case ("--first", let number?): options.firstSeed = number
+        case ("--seeds", let number?): options.seedCount = number
         case ("--seed", let number?): options.singleSeed = number
         case ("--jobs", let number?) where number > 0 && number < 1_000: options.jobs = Int(number)
         case ("--mutation", _):
@@ -78,7 +78,7 @@ enum SimulateCommand {
         var missed = 0
         for mutation in Mutation.allCases {
             var found: Outcome?
-            for seed in options.first..<options.first + options.count where found == nil {
+            for seed in options.firstSeed..<options.firstSeed + options.seedCount where found == nil {
                 TrapHandler.setCurrentSeed(seed, mutation)
                 let outcome = Simulation.run(seed, mutation: mutation)
                 if !outcome.passed { found = outcome }
@@ -86,7 +86,7 @@ enum SimulateCommand {
             if let found {
                 print("\(mutation.rawValue): seed \(found.seed): \(found.violations.first?.prefix(160) ?? "")")
             } else {
-                print("\(mutation.rawValue): not found in \(options.count) seeds")
+                print("\(mutation.rawValue): not found in \(options.seedCount) seeds")
                 missed += 1
             }
         }

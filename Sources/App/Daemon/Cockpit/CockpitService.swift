@@ -74,7 +74,7 @@ final class CockpitService {
         nextMaintenanceAt = TrustedClock.monotonic() + 1_000
         listeners.poll()
         monitor.sample()
-        cockpit.fitPrivatelyIfDue()
+        cockpit.refreshDisplayFitIfDue()
         cockpit.saveDailyAggregatesIfDue()
     }
 

@@ -44,10 +44,10 @@ final class DaemonMonitor: Sendable {
         report.minutes = state.withLock { $0.minutes }
         do throws(WebClient.Failure) {
             let metrics = ScrapedMetrics(try fetch("/metrics"))
-            let problems = try fetch("/readyz?verbose").split(separator: "\n").filter { $0.hasPrefix("[-]") }
+            let failedChecks = try fetch("/readyz?verbose").split(separator: "\n").filter { $0.hasPrefix("[-]") }
             report.address = address
             report.version = metrics.version
-            report.problems = problems.map { String($0.dropFirst(3)) }
+            report.failedChecks = failedChecks.map { String($0.dropFirst(3)) }
             let now = Double(TrustedClock.systemClocks().real) / 1_000
             let snapshots = metrics.all("snapshot_last_success_timestamp_seconds")
             report.metrics = [
@@ -62,9 +62,9 @@ final class DaemonMonitor: Sendable {
                 guard let index = Int32(shard.label) else { continue }
                 report.shards[index] = DaemonReport.Shard(
                     lagRecords: metrics["lag_records", shard.label], lagSeconds: metrics["lag_seconds", shard.label],
-                    snapshotSeconds: snapshots.first { $0.label == shard.label }.map { now - $0.value })
+                    snapshotAgeSeconds: snapshots.first { $0.label == shard.label }.map { now - $0.value })
             }
-        } catch { report.problem = error.text }
+        } catch { report.fetchError = error.text }
         return report
     }
 

@@ -14,7 +14,7 @@ final class FollowerStarter {
     /// The partition count of each topic, or nil until the journal exists.
     private(set) var partitions: [String: Int32]?
     /// The time between attempts, in milliseconds.
-    private static let retryInterval: Int64 = 1_000
+    private static let retryIntervalMilliseconds: Int64 = 1_000
 
     init(_ configuration: Configuration, reportFolder: String, _ log: FollowerLog) {
         var client = ClientOptions(configuration, instance: "\(configuration.instance)-cockpit")
@@ -40,6 +40,6 @@ final class FollowerStarter {
                 }
             } catch { shards.wait(for: error.text) }
         } catch { shards.wait(for: "no response from the brokers: \(error.text)") }
-        nextAttemptAt = TrustedClock.monotonic() + FollowerStarter.retryInterval
+        nextAttemptAt = TrustedClock.monotonic() + FollowerStarter.retryIntervalMilliseconds
     }
 }

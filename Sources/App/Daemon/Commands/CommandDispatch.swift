@@ -48,7 +48,7 @@ private func dispatch(_ arguments: [String]) -> Int32 {
 private func run(_ invocation: Invocation) -> Int32 {
     switch invocation.command {
     case "validate": return ValidateCommand.run(invocation)
-    case "formats": return EmbeddedFilesCommand<ReadyFormats>.run(invocation)
+    case "formats": return EmbeddedFilesCommand<BuiltInFormats>.run(invocation)
     case "presets": return EmbeddedFilesCommand<PresetFiles>.run(invocation)
     case "run": return RunCommand.run(invocation)
     case "reload": return ReloadCommand.run(invocation)

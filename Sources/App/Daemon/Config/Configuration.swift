@@ -196,7 +196,7 @@ package struct Configuration {
     private var unreachableRungWarnings: [(location: FileLocation, key: String, message: String)] {
         settings.ladders.flatMap { written -> [(location: FileLocation, key: String, message: String)] in
             guard let ladder = rules.ladders.first(where: { $0.source.name == written.name.value }) else { return [] }
-            return ladder.hiddenRungs.map { hidden in
+            return ladder.unreachableRungs.map { hidden in
                 let (rung, above) = (written.rungs[hidden.rung], written.rungs[hidden.by])
                 return (
                     rung.when?.location ?? rung.location, "ladders.\(written.name.value).\(rung.name)",
@@ -237,10 +237,10 @@ package struct Configuration {
             for value in values { mapping.kinds[mapping.normalisedKind(value.value)] = Mapping.Kind(name: name) }
         }
         for field in Field.allCases { if let at = input.fields[field.name] { mapping.fields[field] = source(at) } }
-        mapping.amountsAreInMinorUnits = input.amountsAreMinor
+        mapping.amountsAreInMinorUnits = input.amountsAreInMinorUnits
         if let unit = input.timeUnit.flatMap(TimeUnit.init(rawValue:)) { mapping.timeUnit = unit }
         mapping.addsToOrder = input.addsToOrder
-        mapping.clickDeduplication = input.clickDeduplication
+        mapping.clickDeduplicationMilliseconds = input.clickDeduplicationMilliseconds
         return mapping
     }
 
@@ -372,21 +372,23 @@ private struct ConfigurationValidator {
         where Ruleset.reservedNames.contains(ladder.name.value) || own.contains(ladder.name.value) {
             add(ladder.name.location, ladder.name.key, "the name '\(ladder.name.value)' is taken")
         }
-        var seen: [String: String] = [:]
+        var topicUses: [String: String] = [:]
         // Topics that are not configured get default names, and other topics must not collide with those either.
         let defaults = outputs.allOutputs(ladders: ladders, hasIntake: hasIntake)
-        for (key, topic) in defaults where settings.outputs.topics[key] == nil { seen[topic] = "the topic of \(key)" }
+        for (key, topic) in defaults where settings.outputs.topics[key] == nil {
+            topicUses[topic] = "the topic of \(key)"
+        }
         for input in settings.inputs {
-            if let other = seen[input.topic.value], other != "an input" {
+            if let other = topicUses[input.topic.value], other != "an input" {
                 add(input.topic.location, input.topic.key, "'\(input.topic.value)' is already \(other)")
             }
-            seen[input.topic.value] = "an input"
+            topicUses[input.topic.value] = "an input"
         }
         for (key, topic) in settings.outputs.topics.sorted(by: { $0.key < $1.key }) {
-            if let other = seen[topic.value] {
+            if let other = topicUses[topic.value] {
                 add(topic.location, "outputs.topics.\(key)", "'\(topic.value)' is already \(other)")
             }
-            seen[topic.value] = "the topic of \(key)"
+            topicUses[topic.value] = "the topic of \(key)"
         }
     }
 

@@ -75,13 +75,13 @@ enum FitFile {
         }
         let parameter = { number($0, in: ChurnModel.parameterRange) }
         let weight = { number($0, in: ChurnModel.weightRange) }
-        let silenceWeight = {
+        let inactivityWeight = {
             number($0, in: 0...ChurnModel.weightRange.upperBound, ": the risk must not fall while a customer is silent")
         }
         return ChurnModel(
             horizon: Int64(document.horizon ?? 1), r: parameter("r"), alpha: parameter("alpha"), a: parameter("a"),
             b: parameter("b"), meanSpend: parameter("mean_spend"), intercept: weight("w0"),
-            weights: [silenceWeight("w1"), silenceWeight("w2"), weight("w3"), weight("w4")])
+            weights: [inactivityWeight("w1"), inactivityWeight("w2"), weight("w3"), weight("w4")])
     }
 
     private static func statistics(_ document: FitDocument, _ problems: Problems) -> [String: Decimal?] {

@@ -34,7 +34,7 @@ struct KafkaRequirements {
 
     private var topicLines: [String] {
         // Settings that depend on the broker are not shown.
-        let specifications = topics.specifications(partitions: 0, largestInput: 0, [:])
+        let specifications = topics.specifications(partitions: 0, maxInputMessageBytes: 0, [:])
         let defaultPartitions = configuration.eventPartitions ?? TopicPreparation.defaultPartitions
         let partitionsText = configuration.directInputs.first.map { "as \($0)" } ?? String(defaultPartitions)
         let rows = specifications.map { topic in
@@ -55,7 +55,7 @@ struct KafkaRequirements {
         let server = ShellText.word(kafka.bootstrap)
         let principal = ShellText.word("User:\(user)")
         let outputs = topics.outputs
-        let ownTopics = topics.specifications(partitions: 0, largestInput: 0, [:]).map(\.name)
+        let ownTopics = topics.specifications(partitions: 0, maxInputMessageBytes: 0, [:]).map(\.name)
         let intakeTopics = topics.hasIntake ? [outputs.events, outputs.intake] : []
         // This defines a shell function and not a variable, because the shell does not interpret quotes in a variable's
         // value.

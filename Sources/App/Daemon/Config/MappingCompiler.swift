@@ -39,7 +39,7 @@ final class MappingCompiler {
         var mapping = SourceMapping(topic: input.topic.value, shop: shop, events: events, money: money)
         let layers = [intake.inlineMapping, intake.format].compactMap { $0 }
         mapping.eventPaths = compiler.paths(layers.first { !$0.each.isEmpty }?.each ?? [])
-        mapping.namesAreLoose = layers.lazy.compactMap(\.namesAreLoose).first ?? false
+        mapping.namesAreLoose = layers.lazy.compactMap(\.matchesNamesLoosely).first ?? false
         mapping.testConditions = (layers.lazy.compactMap(\.testConditions).first ?? []).map(compiler.conditions)
         mapping.backfillConditions = (layers.lazy.compactMap(\.backfillConditions).first ?? []).map(compiler.conditions)
         mapping.dateZone = calendar
@@ -167,7 +167,7 @@ final class MappingCompiler {
             switch written.origin {
             case .at(let writtenPaths): if let writtenPath = writtenPaths.first { reportMissingUnit(writtenPath) }
             case .sum(let writtenPaths, _): if let writtenPath = writtenPaths.first { reportMissingUnit(writtenPath) }
-            case .constant, .join, .owner, .nobody: break
+            case .constant, .join, .customerOfOrder, .noCustomer: break
             }
         }
         return written
@@ -187,7 +187,7 @@ final class MappingCompiler {
         options.zone = written.unit == "utc" ? .utc : usesInputZone ? zone : written.zone.flatMap(zone) ?? zone
         options.isLocal = written.zone != nil && !usesInputZone
         options.isLocalIfSchemaless = usesInputZone && zone != nil
-        options.subtractedMilliseconds = written.earlier ?? 0
+        options.subtractedMilliseconds = written.subtractedMilliseconds ?? 0
         options.decimalScale = written.scale
         options.decimalSeparator = written.decimal?.utf8.first
         options.isInMinorUnits = written.unit == "minor"
@@ -217,8 +217,8 @@ final class MappingCompiler {
             }
             return paths.isEmpty ? nil : .sum(paths, quantityMember: times.map { MemberName($0.value.utf8) }, options)
         case .join(let writtenPaths): return .join(paths(writtenPaths))
-        case .owner: return .customerOfOrder
-        case .nobody: return .anonymous
+        case .customerOfOrder: return .customerOfOrder
+        case .noCustomer: return .anonymous
         }
     }
 

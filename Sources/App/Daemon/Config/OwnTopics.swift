@@ -15,7 +15,7 @@ struct OwnTopics {
     /// Returns the topics to create. The settings that `TopicPreparation.ownTopicProblem` checks are explicit, so they
     /// do not depend on the brokers' defaults.
     func specifications(
-        partitions: Int32, largestInput: Int, _ brokers: [String: String]
+        partitions: Int32, maxInputMessageBytes: Int, _ brokers: [String: String]
     ) -> [TopicSpecification] {
         let baseSettings = [("message.timestamp.type", "LogAppendTime"), ("cleanup.policy", "delete")]
         let events = outputs.eventTopics(ladders: ladders).sorted()
@@ -23,7 +23,7 @@ struct OwnTopics {
             TopicSpecification(
                 name: outputs.deadLetters, partitions: partitions,
                 configuration: baseSettings + [
-                    ("max.message.bytes", String(largestInput + Limits.deadLetterMarginBytes))
+                    ("max.message.bytes", String(maxInputMessageBytes + Limits.deadLetterMarginBytes))
                 ]),
             TopicSpecification(
                 name: outputs.journal, partitions: partitions,

@@ -16,7 +16,7 @@ struct DaemonMetrics {
         /// `limits.bytes_per_shard`, or nil if it is not set.
         var bytesPerShard: Int?
         /// The snapshot interval in milliseconds.
-        var snapshotEvery: Int64
+        var snapshotIntervalMilliseconds: Int64
         /// When the configuration was loaded, in milliseconds since the Unix epoch.
         var loadedAt = TrustedClock.systemClocks().real
         /// Whether a newer configuration was rejected.
@@ -179,7 +179,7 @@ struct DaemonMetrics {
         ) { Double($0.unsavedSince.map { max(0, monotonicNow - $0) } ?? 0) / 1_000 }
         metrics.add(
             "rfmd_snapshot_interval_seconds", .gauge, "How often snapshots are written (snapshots.every).",
-            Double(settings.snapshotEvery) / 1_000)
+            Double(settings.snapshotIntervalMilliseconds) / 1_000)
         metrics.add(
             "rfmd_snapshot_failures_total", .counter, "Snapshots that could not be written.",
             Double(StatusLine.sum(workers).1.snapshotFailures))
@@ -225,6 +225,6 @@ extension DaemonMetrics.Settings {
     init(_ configuration: Configuration) {
         self.init(
             memoryLimit: MemoryLimit.bytes(), bytesPerShard: configuration.version.limits.bytes,
-            snapshotEvery: configuration.settings.snapshots.interval)
+            snapshotIntervalMilliseconds: configuration.settings.snapshots.interval)
     }
 }

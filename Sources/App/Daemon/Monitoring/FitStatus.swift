@@ -81,5 +81,5 @@ extension FitStatus {
 
 extension FitRecord {
     /// The share of customers that a held-back fit would move, from 0 to 1.
-    var movedRatio: Double? { heldBackShare.map { Double($0) / Double(FitRecord.wholeShare) } }
+    var movedRatio: Double? { heldBackShare.map { Double($0) / Double(FitRecord.shareDenominator) } }
 }

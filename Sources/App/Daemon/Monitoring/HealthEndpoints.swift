@@ -11,10 +11,10 @@ final class HealthEndpoints: Sendable {
     private let service = Mutex<Service?>(nil)
     private let settings: Mutex<DaemonMetrics.Settings>
     /// A loop that has not completed an iteration for this many milliseconds fails the liveness check.
-    private let stallLimit: Int64
+    private let stallLimitMilliseconds: Int64
 
-    init(stallLimit: Int64, _ configuration: Configuration) {
-        self.stallLimit = stallLimit
+    init(stallLimitMilliseconds: Int64, _ configuration: Configuration) {
+        self.stallLimitMilliseconds = stallLimitMilliseconds
         settings = Mutex(DaemonMetrics.Settings(configuration))
     }
 
@@ -51,8 +51,8 @@ final class HealthEndpoints: Sendable {
     }
 
     private func livenessChecks(_ service: Service?) -> [HealthCheck] {
-        let stall = service?.longestStall ?? 0
-        return [.init("loops", stall < stallLimit ? nil : "a loop has been stalled for \(stall / 1_000) s")]
+        let stall = service?.longestStallMilliseconds ?? 0
+        return [.init("loops", stall < stallLimitMilliseconds ? nil : "a loop has been stalled for \(stall / 1_000) s")]
     }
 
     private func readinessChecks(_ service: Service?, maxLag: Int64) -> [HealthCheck] {

@@ -26,7 +26,7 @@ final class Reload {
     private struct Attempt {
         let next: Configuration
         let step: Step
-        let deadline = TrustedClock.monotonic() + Reload.brokerTimeout
+        let deadline = TrustedClock.monotonic() + Reload.brokerTimeoutMilliseconds
     }
 
     private enum Step {
@@ -35,7 +35,7 @@ final class Reload {
     }
 
     /// How long the brokers may take to respond, in milliseconds. It is limited because the requester is waiting.
-    private static let brokerTimeout: Int64 = 20_000
+    private static let brokerTimeoutMilliseconds: Int64 = 20_000
 
     init(
         _ running: Configuration, from path: String, _ logger: Logger, _ notifier: ServiceNotifier,
@@ -63,7 +63,7 @@ final class Reload {
         let isOverdue = TrustedClock.monotonic() >= attempt.deadline
         switch attempt.step {
         case .readingFits(let watcher):
-            if watcher.hasRead { return checkFit(attempt.next) }
+            if watcher.hasCaughtUp { return checkFit(attempt.next) }
             if isOverdue { reject(["no broker responds: cannot read the fit that the new rules need"]) }
         case .preparingTopics(let admin, let lookup):
             admin.poll()

@@ -15,7 +15,7 @@ import Worker
 
 struct RunCommand {
     private let configuration: Configuration
-    private let rebuilds: Bool
+    private let allowsRebuild: Bool
     private let logger: Logger
     private let notifier: ServiceNotifier
     private let startup: StartupNotifier
@@ -23,18 +23,18 @@ struct RunCommand {
     private let reload: Reload
 
     /// A loop that has not completed an iteration for this many milliseconds counts as stalled.
-    static let stallLimit: Int64 = 20_000
+    static let stallLimitMilliseconds: Int64 = 20_000
     static let timeoutExtensionSeconds: UInt64 = 60
 
     static func run(_ invocation: Invocation) -> Int32 {
         let path = invocation.value("config") ?? OptionTable.defaultConfig
         guard let configuration = loadConfiguration(path) else { return ExitCode.configuration }
-        return RunCommand(configuration, from: path, rebuilds: invocation.flags.contains("rebuild")).run()
+        return RunCommand(configuration, from: path, allowsRebuild: invocation.flags.contains("rebuild")).run()
     }
 
-    private init(_ configuration: Configuration, from path: String, rebuilds: Bool) {
+    private init(_ configuration: Configuration, from path: String, allowsRebuild: Bool) {
         self.configuration = configuration
-        self.rebuilds = rebuilds
+        self.allowsRebuild = allowsRebuild
         let logger = Logger()
         self.logger = logger
         notifier = ServiceNotifier()
@@ -60,22 +60,22 @@ struct RunCommand {
         configuration.logWarnings(to: logger)
         do throws(Stop) {
             if let problem = ProcessSetup.checkResourceLimits() { throw .failed(problem) }
-            let health = HealthEndpoints(stallLimit: RunCommand.stallLimit, configuration)
+            let health = HealthEndpoints(stallLimitMilliseconds: RunCommand.stallLimitMilliseconds, configuration)
             let server = try listen(health)
             defer { withExtendedLifetime(server) {} }
             ProcessSetup.keepFreedMemory()
             let storage = try makeSnapshotStorage(client.instance)
             let (topics, cluster) = try prepareTopics(client)
             for warning in topics.warnings { logger.warning(warning.code, warning.message) }
-            client.maxRecordBytes = topics.largestInput
-            client.maxBatchBytes = topics.largestBatch
+            client.maxRecordBytes = topics.maxInputMessageBytes
+            client.maxBatchBytes = topics.maxBatchBytes
             MemoryLimit.logBudget(configuration.version.limits, partitions: Int(topics.partitions), logger)
             let environment = Service.Environment(
                 client: client, outputs: configuration.outputs, cluster: cluster, partitions: topics.partitions,
                 sourcePartitions: topics.sourcePartitions,
-                messageBytes: min(max(topics.largestInput, 1 << 20), Limits.unconfirmedKilobytes << 10)
+                messageBytes: min(max(topics.maxInputMessageBytes, 1 << 20), Limits.unconfirmedKilobytes << 10)
                     + Limits.deadLetterMarginBytes,
-                rebuilds: rebuilds)
+                allowsRebuild: allowsRebuild)
             let service = Service(configuration, environment, storage: storage, logger: logger)
             service.start()
             health.attach(service)
@@ -204,7 +204,7 @@ struct RunCommand {
                 }
                 service.requestStop()
             }
-            let isAlive = service.longestStall < RunCommand.stallLimit
+            let isAlive = service.longestStallMilliseconds < RunCommand.stallLimitMilliseconds
             if TrustedClock.monotonic() >= nextNotifyAt {
                 nextNotifyAt = TrustedClock.monotonic() + notifyIntervalMilliseconds
                 if isAlive { notifier.watchdog() }

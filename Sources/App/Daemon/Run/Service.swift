@@ -35,7 +35,7 @@ final class Service: Sendable {
         var sourcePartitions = 0
         /// The largest message that producers expect, in bytes. They grow their buffers if a larger one arrives.
         var messageBytes: Int
-        var rebuilds: Bool
+        var allowsRebuild: Bool
     }
 
     init(_ configuration: Configuration, _ environment: Environment, storage: FileSnapshotStorage, logger: Logger) {
@@ -70,7 +70,7 @@ final class Service: Sendable {
                 version: configuration.version,
                 emitFrom: configuration.emitFrom, snapshotInterval: settings.snapshots.interval,
                 snapshotsKept: settings.snapshots.keep,
-                allowsRebuild: environment.rebuilds)
+                allowsRebuild: environment.allowsRebuild)
             options.bounds.commitMilliseconds = max(
                 Limits.commitMilliseconds, 2 * client.transactionTimeoutMilliseconds)
             options.fencingTimeoutMilliseconds = 2 * client.heartbeatMilliseconds + 1_000
@@ -138,7 +138,7 @@ final class Service: Sendable {
         var options = IntakeOptions(
             sources: configuration.sources, group: client.group, directInputs: configuration.directInputs,
             maxFuture: configuration.version.maxFuture, topics: environment.outputs, partitions: environment.partitions,
-            allowsRebuild: environment.rebuilds)
+            allowsRebuild: environment.allowsRebuild)
         options.usesWallClock = configuration.version.clockMode == .wall
         options.commitMilliseconds = max(Limits.commitMilliseconds, 2 * client.transactionTimeoutMilliseconds)
         return options
@@ -190,9 +190,9 @@ final class Service: Sendable {
     var hasFailed: Bool { allEndings.contains { $0 != nil } }
 
     /// The longest time since any loop completed an iteration, in milliseconds. Loops that have ended count as 0.
-    var longestStall: Int64 {
-        let stalls = workers.map { $0.ending == nil ? $0.sinceTick : 0 }
-        let intake = intake.map { $0.ending == nil ? $0.sinceTick : 0 }
+    var longestStallMilliseconds: Int64 {
+        let stalls = workers.map { $0.ending == nil ? $0.millisecondsSinceProgress : 0 }
+        let intake = intake.map { $0.ending == nil ? $0.millisecondsSinceProgress : 0 }
         return (stalls + [intake ?? 0]).max() ?? 0
     }
 

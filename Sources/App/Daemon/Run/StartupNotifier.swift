@@ -10,7 +10,7 @@ final class StartupNotifier {
     private var nextExtensionAt: Int64 = 0
 
     /// How long start-up waits for unreachable brokers, in milliseconds.
-    static let brokerWaitLimit: Int64 = 30_000
+    static let brokerWaitLimitMilliseconds: Int64 = 30_000
 
     init(_ notifier: ServiceNotifier) { self.notifier = notifier }
 
@@ -18,7 +18,7 @@ final class StartupNotifier {
     /// second. `now` is monotonic time in milliseconds.
     func poll(at now: Int64, brokersUnreachable: Bool) {
         unreachableSince = brokersUnreachable ? unreachableSince ?? now : nil
-        if let unreachableSince, now - unreachableSince >= StartupNotifier.brokerWaitLimit { complete() }
+        if let unreachableSince, now - unreachableSince >= StartupNotifier.brokerWaitLimitMilliseconds { complete() }
         guard !isComplete, now >= nextExtensionAt else { return }
         nextExtensionAt = now + 5_000
         notifier.extendTimeout(microseconds: RunCommand.timeoutExtensionSeconds * 1_000_000)

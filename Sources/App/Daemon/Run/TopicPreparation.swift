@@ -31,16 +31,17 @@ struct TopicPreparation: Sendable {
         var sourcePartitions = 0
         /// The largest message that any input accepts, in bytes. It is capped so that rfmd can still produce such a
         /// message with dead-letter headers added.
-        var largestInput: Int
+        var maxInputMessageBytes: Int
         /// The largest record batch that all existing output topics accept, in bytes.
-        var largestBatch = Int.max
+        var maxBatchBytes = Int.max
         var warnings: [Warning] = []
 
         /// Raises `maxInputMessageBytes` to the limit in an input topic's `configuration`, because its records may
         /// become dead letters.
-        mutating func updateLargestInput(_ configuration: [String: String]) {
+        mutating func updateMaxInputMessageBytes(_ configuration: [String: String]) {
             let largest = Int(configuration["max.message.bytes"] ?? "") ?? 1_048_588
-            largestInput = min(max(largestInput, largest), ClientOptions.maxMessageBytes - Limits.deadLetterMarginBytes)
+            maxInputMessageBytes = min(
+                max(maxInputMessageBytes, largest), ClientOptions.maxMessageBytes - Limits.deadLetterMarginBytes)
         }
     }
 
@@ -53,7 +54,7 @@ struct TopicPreparation: Sendable {
     let outputs: OutputTopics
     let ladders: [LadderSource]
     /// The snapshot interval in milliseconds.
-    let snapshotEvery: Int64
+    let snapshotIntervalMilliseconds: Int64
     let admin: KafkaAdmin
 
     static let defaultPartitions: Int32 = 12
@@ -69,7 +70,7 @@ struct TopicPreparation: Sendable {
     }
 
     private func check(_ existing: [String: Int32]) throws(TransportFailure) -> Swift.Result<Result, Problem> {
-        var result = Result(partitions: 0, largestInput: 0)
+        var result = Result(partitions: 0, maxInputMessageBytes: 0)
         for input in inputs {
             guard let partitions = existing[input] else {
                 return .failure(
@@ -87,7 +88,7 @@ struct TopicPreparation: Sendable {
                     ))
             }
             let configuration = try admin.configuration(of: input)
-            result.updateLargestInput(configuration)
+            result.updateMaxInputMessageBytes(configuration)
             if let problem = compactionProblem(input, configuration) { return .failure(.refused(problem)) }
         }
         for source in sources {
@@ -98,7 +99,7 @@ struct TopicPreparation: Sendable {
                             + "it: docs/tasks/secure.md lists the required ACLs"))
             }
             result.sourcePartitions += Int(partitions)
-            result.updateLargestInput(try admin.configuration(of: source))
+            result.updateMaxInputMessageBytes(try admin.configuration(of: source))
         }
         if inputs.isEmpty {
             // Keep the partition count of existing topics. The journal exists if these inputs used to be read directly,
@@ -135,11 +136,12 @@ struct TopicPreparation: Sendable {
             if let problem = ownTopicProblem(topic.name, configuration) { return .failure(.refused(problem)) }
             configurations[topic.name] = configuration
             guard let maxBytes = Int(configuration["max.message.bytes"] ?? "") else { continue }
-            result.largestBatch = min(result.largestBatch, maxBytes)
-            if topic.name == outputs.deadLetters, maxBytes < result.largestInput + Limits.deadLetterMarginBytes {
+            result.maxBatchBytes = min(result.maxBatchBytes, maxBytes)
+            if topic.name == outputs.deadLetters, maxBytes < result.maxInputMessageBytes + Limits.deadLetterMarginBytes
+            {
                 let message =
                     "max.message.bytes of '\(topic.name)' is \(maxBytes), so the dead letters of the largest input records would be truncated. "
-                    + "Raise it to \(result.largestInput + Limits.deadLetterMarginBytes)"
+                    + "Raise it to \(result.maxInputMessageBytes + Limits.deadLetterMarginBytes)"
                 result.warnings.append(Warning(code: .deadLetterTopicTooSmall, message: message))
             }
         }
@@ -208,10 +210,12 @@ struct TopicPreparation: Sendable {
 
     private func compactionProblem(_ input: String, _ configuration: [String: String]) -> String? {
         guard configuration["cleanup.policy"]?.contains("compact") ?? false else { return nil }
-        if let lag = Int64(configuration["min.compaction.lag.ms"] ?? ""), lag > 2 * snapshotEvery { return nil }
+        if let lag = Int64(configuration["min.compaction.lag.ms"] ?? ""), lag > 2 * snapshotIntervalMilliseconds {
+            return nil
+        }
         return
             "the input topic '\(input)' is compacted, so its records could not be read again after a crash: set its cleanup.policy to delete, "
-            + "or its min.compaction.lag.ms to more than \(2 * snapshotEvery) (twice snapshots.every)"
+            + "or its min.compaction.lag.ms to more than \(2 * snapshotIntervalMilliseconds) (twice snapshots.every)"
     }
 
     /// Returns why one of rfmd's own topics cannot be used with its current configuration, or nil if it can.
@@ -249,7 +253,7 @@ struct TopicPreparation: Sendable {
 
     func specifications(_ result: Result, _ brokers: [String: String]) -> [TopicSpecification] {
         OwnTopics(outputs: outputs, ladders: ladders, hasIntake: !sources.isEmpty).specifications(
-            partitions: result.partitions, largestInput: result.largestInput, brokers)
+            partitions: result.partitions, maxInputMessageBytes: result.maxInputMessageBytes, brokers)
     }
 }
 
@@ -259,6 +263,6 @@ extension TopicPreparation {
             inputs: configuration.directInputs, sources: configuration.sources.map(\.topic),
             eventPartitions: configuration.eventPartitions, outputs: configuration.outputs,
             ladders: configuration.version.ladders,
-            snapshotEvery: configuration.settings.snapshots.interval, admin: admin)
+            snapshotIntervalMilliseconds: configuration.settings.snapshots.interval, admin: admin)
     }
 }

@@ -20,7 +20,7 @@ struct MappingReader {
         var mapping = MappingSettings()
         mapping.location = section.location
         if let node = section.node("each") { mapping.each = recordPaths(node, section.fullKey("each"), section) }
-        mapping.namesAreLoose = section.choice("names", Names.self).map { $0 == .loose }
+        mapping.matchesNamesLoosely = section.choice("names", Names.self).map { $0 == .loose }
         mapping.zone = section.nonEmpty("zone")
         mapping.shop = section.nonEmpty("shop")
         mapping.prefix = section.nonEmpty("prefix")
@@ -172,7 +172,7 @@ struct MappingReader {
             } else if !["order", "nobody"].contains(of.value) {
                 problems.add(of.location, of.key, "'\(of.value)' must be 'order' or 'nobody'")
             }
-            origins.append(of.value == "nobody" ? .nobody : .owner)
+            origins.append(of.value == "nobody" ? .noCustomer : .customerOfOrder)
         }
         guard origins.count == 1, var source = origins.first.map(MappingSettings.Source.init) else {
             section.finish()
@@ -191,7 +191,7 @@ struct MappingReader {
         case "occurred_at", "updated_at":
             source.unit = unit(&section, ["rfc3339", "utc", "any", "s", "ms", "us", "ns", "d"])
             source.zone = section.nonEmpty("zone")
-            source.earlier = section.duration("earlier", in: 1...3_600_000)
+            source.subtractedMilliseconds = section.duration("earlier", in: 1...3_600_000)
         case "amount", "returned":
             source.unit = unit(&section, ["major", "minor"])
             source.scale = section.integer("scale", in: 0...38)
@@ -233,6 +233,6 @@ struct MappingReader {
     /// Reads a record path. JSON member names may start with a dollar sign, so a `$name` that is not an environment
     /// variable is left as it is.
     private func recordPath(_ node: YAMLNode, _ path: String, _ section: Section) -> Located<String>? {
-        section.text(of: node, key: path, keepsUnknown: true)
+        section.text(of: node, key: path, keepsUnsetVariables: true)
     }
 }

@@ -128,7 +128,7 @@ struct Section {
 
     /// Returns the string in a scalar node, with environment variables expanded. With `keepsUnsetVariables`, a `$name`
     /// that is not a variable is left as it is instead of being reported.
-    func text(of node: YAMLNode, key: String, keepsUnknown: Bool = false) -> Located<String>? {
+    func text(of node: YAMLNode, key: String, keepsUnsetVariables: Bool = false) -> Located<String>? {
         guard case .scalar(let raw, _) = node.content else {
             problems.add(node.location, key, "expected a string, found \(node.kind)")
             return nil
@@ -137,7 +137,7 @@ struct Section {
         // variables.
         if node.location.file != 0 { return Located(raw, location: node.location, locations: node.locations, key: key) }
         do {
-            let text = try Environment.expand(raw, keepsUnknown: keepsUnknown)
+            let text = try Environment.expand(raw, keepsUnsetVariables: keepsUnsetVariables)
             return Located(text, location: node.location, locations: text == raw ? node.locations : [], key: key)
         } catch {
             problems.add(node.location, key, error.message)

@@ -54,7 +54,7 @@ extension SettingsLoader {
 
     private static func reportUnknownFormat(_ format: Located<String>, _ problems: Problems) {
         let direct = InputSettings.Format.allCases.map(\.rawValue)
-        let names = direct + ReadyFormats.names.filter { !direct.contains($0) }
+        let names = direct + BuiltInFormats.names.filter { !direct.contains($0) }
         let hint = Spelling.hint(format.value, among: names)
         problems.add(
             format.location, format.key,
@@ -71,7 +71,7 @@ extension SettingsLoader {
     /// Returns the first key that a directly read input does not support, either at all or with this value.
     private static func keyRequiringIntake(_ node: YAMLNode, _ section: Section, _ format: String?) -> String? {
         if let format, InputSettings.Format(rawValue: format) == nil,
-            format.contains("/") || ReadyFormats.file(format) != nil
+            format.contains("/") || BuiltInFormats.file(format) != nil
         {
             return "format"
         }
@@ -121,7 +121,7 @@ extension SettingsLoader {
     private static func loadFormat(_ format: Located<String>, _ section: Section) -> MappingSettings? {
         let problems = section.problems
         if format.value == InputSettings.Format.mapped.rawValue { return nil }
-        if let bytes = ReadyFormats.file(format.value) { return read(bytes, "format \(format.value)", problems) }
+        if let bytes = BuiltInFormats.file(format.value) { return read(bytes, "format \(format.value)", problems) }
         guard format.value.contains("/") else {
             reportUnknownFormat(format, problems)
             return nil

@@ -7,7 +7,7 @@ extension SettingsLoader {
     static func readRules(_ root: inout Section, into settings: inout Settings) {
         let names = presetNames(&root)
         settings.preset = names.first
-        for name in names.isEmpty ? [PresetFiles.standard] : names.map(\.value) where name != "none" {
+        for name in names.isEmpty ? [PresetFiles.defaultName] : names.map(\.value) where name != "none" {
             guard let bytes = PresetFiles.file(name) else { preconditionFailure("the preset '\(name)' has no file") }
             let source = SourceText(String(decoding: bytes, as: UTF8.self))
             let file = root.problems.addFile("preset \(name)", source)

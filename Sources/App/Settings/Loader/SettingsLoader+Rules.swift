@@ -62,7 +62,11 @@ extension SettingsLoader {
                     name == "occurred_at"
                     ? ["rfc3339", "utc", "s", "ms", "us"] : name == "amount" ? ["major", "minor"] : []
                 input.fields[name] = fieldSource(&fields, name, units: units) { unit in
-                    if name == "amount" { input.amountsAreMinor = unit == "minor" } else { input.timeUnit = unit }
+                    if name == "amount" {
+                        input.amountsAreInMinorUnits = unit == "minor"
+                    } else {
+                        input.timeUnit = unit
+                    }
                 }
             }
             // These fields are accepted but not read yet, because no rule can use them.
@@ -72,7 +76,7 @@ extension SettingsLoader {
             fields.finish()
         }
         input.addsToOrder = section.choice("same_order", SameOrder.self) == .add
-        input.clickDeduplication = section.duration("click_dedup", in: 1...86_400_000 * 90) ?? 0
+        input.clickDeduplicationMilliseconds = section.duration("click_dedup", in: 1...86_400_000 * 90) ?? 0
         section.finish()
         checkMapped(input, node, path, problems)
         return input

@@ -73,11 +73,11 @@ extension SettingsLoader {
         // The name is restricted because it becomes part of a file name and of a systemd unit name.
         let name = section.required("name", at: section.location)
         if let name {
-            let isPlain = name.value.utf8.allSatisfy { byte in
+            let hasValidCharacters = name.value.utf8.allSatisfy { byte in
                 byte == 0x2D || byte == 0x5F || UInt8(ascii: "0")...UInt8(ascii: "9") ~= byte
                     || UInt8(ascii: "a")...UInt8(ascii: "z") ~= byte | 0x20
             }
-            if !isPlain {
+            if !hasValidCharacters {
                 section.problems.add(
                     name.location, section.fullKey("name"),
                     "may contain only letters, digits, - and _, such as call-today")

@@ -11,9 +11,9 @@ package struct MappingSettings: Sendable {
             case sum([Located<String>], times: Located<String>?)
             case join([Located<String>])
             /// The customer who placed the order that the event refers to.
-            case owner
+            case customerOfOrder
             /// No customer is known, and that is not an error.
-            case nobody
+            case noCustomer
         }
 
         package var origin: Origin
@@ -21,7 +21,7 @@ package struct MappingSettings: Sendable {
         package var unit: String?
         package var zone: Located<String>?
         /// The number of milliseconds to subtract from a time.
-        package var earlier: Int64?
+        package var subtractedMilliseconds: Int64?
         /// The number of decimal places in a binary-encoded decimal.
         package var scale: Int?
         /// The decimal separator, `.` or `,`.
@@ -66,7 +66,7 @@ package struct MappingSettings: Sendable {
     }
 
     package var each: [Located<String>] = []
-    package var namesAreLoose: Bool?
+    package var matchesNamesLoosely: Bool?
     package var zone: Located<String>?
     package var shop: Located<String>?
     /// A prefix that is added to order and customer ids, whichever path they are read from.

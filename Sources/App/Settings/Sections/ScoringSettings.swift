@@ -23,7 +23,7 @@ package struct FitSettings: Sendable {
     /// The age at which a fit is replaced, in milliseconds.
     package var interval: Int64 = 30 * 86_400_000
     /// The largest percentage of customers that a scheduled refit may move to another segment, in any one segmentation.
-    package var maxMoved = 20
+    package var maxMovedPercent = 20
 }
 
 extension SettingsLoader {
@@ -52,7 +52,7 @@ extension SettingsLoader {
             if text.value.hasSuffix("%"), let percent = Int(text.value.dropLast().filter { $0 != " " }),
                 (0...100).contains(percent)
             {
-                fit.maxMoved = percent
+                fit.maxMovedPercent = percent
             } else {
                 section.problems.add(text.location, text.key, "expected a whole percentage, such as 20%")
             }

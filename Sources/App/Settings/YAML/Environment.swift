@@ -8,7 +8,7 @@ enum Environment {
 
     /// Expands `$V`, `${V}`, `${V:-default}`, `${V-default}`, `${V:?error}`, `${V?error}` and `$$`. An unset variable
     /// is an error. With `keepsUnsetVariables`, an unset `$V` is left as it is.
-    static func expand(_ text: String, keepsUnknown: Bool = false) throws(Failure) -> String {
+    static func expand(_ text: String, keepsUnsetVariables: Bool = false) throws(Failure) -> String {
         guard text.contains("$") else { return text }
         var result = ""
         var rest = Substring(text)
@@ -26,7 +26,7 @@ enum Environment {
                 rest = rest[rest.index(after: end)...]
             } else {
                 let name = rest.prefix(while: isNameCharacter)
-                if keepsUnknown && variable(name) == nil {
+                if keepsUnsetVariables && variable(name) == nil {
                     result += "$"
                     continue
                 }

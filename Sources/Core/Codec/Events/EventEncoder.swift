@@ -45,10 +45,10 @@ package final class EventEncoder: Sendable {
 
     /// Returns the index of the effect's ladder or warning, which is less than `templateCount`. Ladders come first,
     /// then warnings, then `removedWarningsIndex`, and last the ladders again for their pending downgrades.
-    package func subject(of effect: Effect) -> Int {
+    package func templateIndex(of effect: Effect) -> Int {
         switch effect.kind {
         case .rungChanged: return ladderIndex(of: effect)
-        case .downgradePending, .downgradeWithdrawn: return removedWarnings + 1 + ladderIndex(of: effect)
+        case .downgradePending, .downgradeWithdrawn: return removedWarningsIndex + 1 + ladderIndex(of: effect)
         case .warningRaised:
             guard let index = warningIndex(of: effect) else {
                 preconditionFailure("the raised warning is not in this rules version")
@@ -61,7 +61,7 @@ package final class EventEncoder: Sendable {
 
     /// The template index for all warnings that this rules version has removed. Those that are still raised must be
     /// resolved with an event.
-    private var removedWarnings: Int { templates.ladders.count + templates.warnings.count }
+    private var removedWarningsIndex: Int { templates.ladders.count + templates.warnings.count }
 
     @inline(__always)
     func ladderIndex(of effect: Effect) -> Int {
@@ -78,12 +78,12 @@ package final class EventEncoder: Sendable {
         return nil
     }
 
-    package var subjectCount: Int { removedWarnings + 1 + templates.ladders.count }
+    package var templateCount: Int { removedWarningsIndex + 1 + templates.ladders.count }
 
     /// Returns the CloudEvents `type` attribute, which is `rfm.NAME.changed.v1` for a ladder.
     package func type(of effect: Effect) -> String {
         switch effect.kind {
-        case .rungChanged: templates.ladders[subject(of: effect)].type
+        case .rungChanged: templates.ladders[templateIndex(of: effect)].type
         case .warningRaised: WarningTemplate.raisedType
         case .warningResolved: WarningTemplate.resolvedType
         case .downgradePending: DowngradeTemplate.pendingType
@@ -101,31 +101,34 @@ package final class EventEncoder: Sendable {
     /// reused. The prefix must not need JSON escaping. `templateIndex` must be the result of `templateIndex(of:)` for
     /// this effect.
     package func appendStructured(
-        _ effect: Effect, subject: Int, idPrefix: [UInt8], position: Int, to buffer: ByteBuffer
+        _ effect: Effect, templateIndex: Int, idPrefix: [UInt8], position: Int, to buffer: ByteBuffer
     ) {
-        write(effect, subject, to: buffer) { $0.appendStructured(effect, $1, idPrefix, position) }
+        write(effect, templateIndex, to: buffer) { $0.appendStructured(effect, $1, idPrefix, position) }
     }
 
     package func appendStructured(_ effect: Effect, idPrefix: [UInt8], position: Int, to buffer: ByteBuffer) {
-        appendStructured(effect, subject: subject(of: effect), idPrefix: idPrefix, position: position, to: buffer)
+        appendStructured(
+            effect, templateIndex: templateIndex(of: effect), idPrefix: idPrefix, position: position, to: buffer)
     }
 
     /// Appends only the event's data, which is the record value in binary mode.
     package func appendData(_ effect: Effect, to buffer: ByteBuffer) {
-        write(effect, subject(of: effect), to: buffer) { $0.appendData(effect, $1) }
+        write(effect, templateIndex(of: effect), to: buffer) { $0.appendData(effect, $1) }
     }
 
     @inline(__always)
-    private func write(_ effect: Effect, _ subject: Int, to out: ByteBuffer, _ body: (EventJSONWriter, Int) -> Void) {
-        if subject != removedWarnings {
-            return templates.fixed.bytes.withUnsafeBytes {
-                body(EventJSONWriter(encoder: self, fixed: JSONFragmentBytes($0), out: out), subject)
+    private func write(
+        _ effect: Effect, _ templateIndex: Int, to out: ByteBuffer, _ body: (EventJSONWriter, Int) -> Void
+    ) {
+        if templateIndex != removedWarningsIndex {
+            return templates.fragments.bytes.withUnsafeBytes {
+                body(EventJSONWriter(encoder: self, fragments: JSONFragmentBytes($0), out: out), templateIndex)
             }
         }
         let removed = EventEncoder(removed: String(decoding: effect.name, as: UTF8.self), self)
-        removed.templates.fixed.bytes.withUnsafeBytes {
+        removed.templates.fragments.bytes.withUnsafeBytes {
             body(
-                EventJSONWriter(encoder: removed, fixed: JSONFragmentBytes($0), out: out),
+                EventJSONWriter(encoder: removed, fragments: JSONFragmentBytes($0), out: out),
                 removed.templates.ladders.count)
         }
     }

@@ -6,17 +6,17 @@ import Rules
 /// Writes a single event. It must not outlive the bytes that `fragments` points to.
 struct EventJSONWriter {
     let encoder: EventEncoder
-    let fixed: JSONFragmentBytes
+    let fragments: JSONFragmentBytes
     let out: ByteBuffer
 
     @inline(__always)
-    private func append(_ piece: JSONFragments.Piece) { out.append(contentsOf: fixed[piece]) }
+    private func append(_ piece: JSONFragments.Piece) { out.append(contentsOf: fragments[piece]) }
 
-    func appendStructured(_ effect: Effect, _ subject: Int, _ idPrefix: [UInt8], _ position: Int) {
+    func appendStructured(_ effect: Effect, _ templateIndex: Int, _ idPrefix: [UInt8], _ position: Int) {
         out.append(contentsOf: "{\"specversion\":\"1.0\",\"id\":\"")
         out.append(contentsOf: idPrefix)
         out.appendDecimal(Int64(position))
-        append(head(effect.kind, subject))
+        append(head(effect.kind, templateIndex))
         let customerStart = out.count
         let replacement = AttributeText.replacement(of: effect.customer)
         if let replacement { replacement.withUnsafeBytes(out.appendJSON) } else { out.appendJSON(effect.customer) }
@@ -29,22 +29,22 @@ struct EventJSONWriter {
         out.appendCopy(customerStart..<customerEnd)
         out.append(contentsOf: ",\"data\":{\"customer_id\":")
         if replacement == nil { out.appendCopy(customerStart..<customerEnd) } else { out.appendJSON(effect.customer) }
-        appendRest(effect, subject, decidedAt: timeStart..<timeEnd)
+        appendRest(effect, templateIndex, decidedAt: timeStart..<timeEnd)
         out.append(contentsOf: "}")
     }
 
-    func appendData(_ effect: Effect, _ subject: Int) {
+    func appendData(_ effect: Effect, _ templateIndex: Int) {
         out.append(contentsOf: "{\"customer_id\":")
         out.appendJSON(effect.customer)
-        appendRest(effect, subject, decidedAt: nil)
+        appendRest(effect, templateIndex, decidedAt: nil)
     }
 
     @inline(__always)
-    private func head(_ kind: EffectKind, _ subject: Int) -> JSONFragments.Piece {
+    private func head(_ kind: EffectKind, _ templateIndex: Int) -> JSONFragments.Piece {
         switch kind {
-        case .rungChanged: encoder.templates.ladders[subject].head
-        case .warningRaised: encoder.templates.warnings[subject - encoder.templates.ladders.count].raisedHead
-        case .warningResolved: encoder.templates.warnings[subject - encoder.templates.ladders.count].resolvedHead
+        case .rungChanged: encoder.templates.ladders[templateIndex].head
+        case .warningRaised: encoder.templates.warnings[templateIndex - encoder.templates.ladders.count].raisedHead
+        case .warningResolved: encoder.templates.warnings[templateIndex - encoder.templates.ladders.count].resolvedHead
         case .downgradePending: encoder.templates.downgrade.pendingHead
         case .downgradeWithdrawn: encoder.templates.downgrade.withdrawnHead
         }
@@ -52,16 +52,16 @@ struct EventJSONWriter {
 
     /// Appends the data fields that follow the customer id. `decidedAt` is the range of the buffer that already holds
     /// the decision time, if there is one.
-    private func appendRest(_ effect: Effect, _ subject: Int, decidedAt: Range<Int>?) {
+    private func appendRest(_ effect: Effect, _ templateIndex: Int, decidedAt: Range<Int>?) {
         switch effect.kind {
         case .rungChanged:
             out.append(contentsOf: ",\"from\":")
             if let from = effect.from { out.appendJSON(from) } else { out.append(contentsOf: "null") }
             out.append(contentsOf: ",\"to\":")
             out.appendJSON(effect.to)
-            appendRule(ofRung: effect.from, encoder.templates.ladders[subject])
+            appendRule(ofRung: effect.from, encoder.templates.ladders[templateIndex])
         case .warningRaised, .warningResolved:
-            append(encoder.templates.warnings[subject - encoder.templates.ladders.count].severity)
+            append(encoder.templates.warnings[templateIndex - encoder.templates.ladders.count].severity)
             out.appendJSON(effect.to)
             appendEpisode(effect)
             out.append(contentsOf: ",\"raised_at\":")
@@ -77,9 +77,9 @@ struct EventJSONWriter {
         switch effect.kind {
         case .rungChanged:
             appendDistance(
-                effect, encoder.templates.rungs[encoder.templates.ladders[subject].firstRung + Int(effect.rung)])
+                effect, encoder.templates.rungs[encoder.templates.ladders[templateIndex].firstRung + Int(effect.rung)])
         case .warningRaised, .warningResolved:
-            append(encoder.templates.warnings[subject - encoder.templates.ladders.count].rule)
+            append(encoder.templates.warnings[templateIndex - encoder.templates.ladders.count].rule)
         case .downgradePending, .downgradeWithdrawn:
             out.append(contentsOf: "}")
             if effect.kind == .downgradePending { appendPrevention(effect) }

@@ -72,7 +72,7 @@ struct WarningTemplate {
 
 /// All constant parts of the events of one rules version. It is immutable after `init`.
 struct EventTemplates {
-    private(set) var fixed = JSONFragments()
+    private(set) var fragments = JSONFragments()
     private(set) var ladders: [LadderTemplate] = []
     private(set) var rungs: [RungTemplate] = []
     private(set) var conditions: [ConditionTemplate] = []
@@ -92,14 +92,14 @@ struct EventTemplates {
         self.source = JSONFragments.json(source)
         let name = JSONFragments.json(version.short)
         beforeDecisionTime = ",\"rules_version\":\(name),\"decided_at\":"
-        self.version = fixed.add(name)
-        comparedStrings = rules.texts.map { fixed.add(JSONFragments.json($0)) }
+        self.version = fragments.add(name)
+        comparedStrings = rules.texts.map { fragments.add(JSONFragments.json($0)) }
         windows = WindowKeys(rules).keys.map { number, key in
-            (number, fixed.add(String(decoding: key, as: UTF8.self)))
+            (number, fragments.add(String(decoding: key, as: UTF8.self)))
         }
         downgrade = DowngradeTemplate(
-            pendingHead: fixed.add(head(DowngradeTemplate.pendingType)),
-            withdrawnHead: fixed.add(head(DowngradeTemplate.withdrawnType)), end: fixed.add(beforeDecisionTime))
+            pendingHead: fragments.add(head(DowngradeTemplate.pendingType)),
+            withdrawnHead: fragments.add(head(DowngradeTemplate.withdrawnType)), end: fragments.add(beforeDecisionTime))
         for ladder in rules.ladders { add(ladder) }
         for warning in rules.warnings { addWarning(warning.source.name, warning.source.rule) }
     }
@@ -124,20 +124,21 @@ struct EventTemplates {
     private mutating func addWarning(_ name: String, _ expression: String?) {
         warnings.append(
             WarningTemplate(
-                name: Array(name.utf8), raisedHead: fixed.add(head(WarningTemplate.raisedType)),
-                resolvedHead: fixed.add(head(WarningTemplate.resolvedType)),
-                severity: fixed.add(",\"warning\":\(JSONFragments.json(name)),\"severity\":"),
-                rule: fixed.add(EventTemplates.rule(["warning": name], expression) + beforeDecisionTime)))
+                name: Array(name.utf8), raisedHead: fragments.add(head(WarningTemplate.raisedType)),
+                resolvedHead: fragments.add(head(WarningTemplate.resolvedType)),
+                severity: fragments.add(",\"warning\":\(JSONFragments.json(name)),\"severity\":"),
+                rule: fragments.add(EventTemplates.rule(["warning": name], expression) + beforeDecisionTime)))
     }
 
     private mutating func add(_ ladder: Ladder) {
         let name = ladder.source.name
         let type = "rfm.\(name).changed.v1"
         let sources = ladder.source.rungs
-        let rules = sources.map { (Array($0.name.utf8), fixed.add($0.rule.map(JSONFragments.json) ?? "null")) }
+        let rules = sources.map { (Array($0.name.utf8), fragments.add($0.rule.map(JSONFragments.json) ?? "null")) }
         ladders.append(
             LadderTemplate(
-                name: Array(name.utf8), type: type, head: fixed.add(head(type)), firstRung: rungs.count, rules: rules))
+                name: Array(name.utf8), type: type, head: fragments.add(head(type)), firstRung: rungs.count,
+                rules: rules))
         // Each rule appears twice: in the distance up to its rung, and in the distance down from it. The last rung has
         // no rule.
         let ranges = sources.indices.map { add(ladder.rule(of: $0)) }
@@ -148,7 +149,7 @@ struct EventTemplates {
             // `next` and `previous` follow the order of evaluation. A customer moves to the next rung when its rule
             // starts to hold, and to the previous one when their own rung's rule stops holding.
             if index > 0, let above = sources[index - 1].rule {
-                text.rule = fixed.add(pending + EventTemplates.distanceHead(sources[index - 1].name, above))
+                text.rule = fragments.add(pending + EventTemplates.distanceHead(sources[index - 1].name, above))
                 text.next = ranges[index - 1]
                 pending = "]}"
             } else {
@@ -156,27 +157,28 @@ struct EventTemplates {
             }
             pending += ",\"previous\":"
             if index + 1 < sources.count, let own = rung.rule {
-                text.between = fixed.add(pending + EventTemplates.distanceHead(sources[index + 1].name, own))
+                text.between = fragments.add(pending + EventTemplates.distanceHead(sources[index + 1].name, own))
                 text.previous = ranges[index]
                 pending = "]}"
             } else {
                 pending += "null"
             }
-            text.end = fixed.add(pending + "}" + EventTemplates.meaning(of: index, ladder.source) + beforeDecisionTime)
+            text.end = fragments.add(
+                pending + "}" + EventTemplates.rankFields(of: index, ladder.source) + beforeDecisionTime)
             rungs.append(text)
         }
     }
 
     /// Returns the JSON fields that give a rung's rank, whether its customers count as lost, and the rungs that rank
     /// next to it.
-    private static func meaning(of rung: Int, _ ladder: LadderSource) -> String {
+    private static func rankFields(of rung: Int, _ ladder: LadderSource) -> String {
         let ranking = ladder.ranking
-        let place = ranking.firstIndex(of: rung) ?? 0
-        func name(at place: Int) -> String {
-            ranking.indices.contains(place) ? JSONFragments.json(ladder.rungs[ranking[place]].name) : "null"
+        let rankIndex = ranking.firstIndex(of: rung) ?? 0
+        func name(at rankIndex: Int) -> String {
+            ranking.indices.contains(rankIndex) ? JSONFragments.json(ladder.rungs[ranking[rankIndex]].name) : "null"
         }
-        return ",\"rank\":\(place + 1),\"lost\":\(ladder.isLost(rung)),"
-            + "\"neighbours\":{\"up\":\(name(at: place - 1)),\"down\":\(name(at: place + 1))}"
+        return ",\"rank\":\(rankIndex + 1),\"lost\":\(ladder.isLost(rung)),"
+            + "\"neighbours\":{\"up\":\(name(at: rankIndex - 1)),\"down\":\(name(at: rankIndex + 1))}"
     }
 
     private static func distanceHead(_ rung: String, _ expression: String) -> String {
@@ -191,10 +193,10 @@ struct EventTemplates {
             let unit = condition.unit.name
             conditions.append(
                 ConditionTemplate(
-                    head: fixed.add("\(separator){\"condition\":\(JSONFragments.json(text)),\"value\":"),
+                    head: fragments.add("\(separator){\"condition\":\(JSONFragments.json(text)),\"value\":"),
                     unit: condition.unit,
-                    holds: fixed.add(",\"unit\":\"\(unit)\",\"holds\":true}"),
-                    fails: fixed.add(",\"unit\":\"\(unit)\",\"holds\":false}")))
+                    holds: fragments.add(",\"unit\":\"\(unit)\",\"holds\":true}"),
+                    fails: fragments.add(",\"unit\":\"\(unit)\",\"holds\":false}")))
         }
         return start..<conditions.count
     }

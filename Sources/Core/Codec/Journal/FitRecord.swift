@@ -16,7 +16,7 @@ package struct FitRecord: Sendable, Equatable {
         (self.fit, self.publishedAt, self.heldBackShare) = (fit, publishedAt, heldBackShare)
     }
 
-    package static let wholeShare: UInt16 = 10_000
+    package static let shareDenominator: UInt16 = 10_000
     private static let format: UInt8 = 1
 
     /// The part that the keys of all fits of a consumer group have in common.
@@ -44,7 +44,7 @@ package struct FitRecord: Sendable, Equatable {
             guard try reader.read(UInt8.self) == FitRecord.format else { return nil }
             let (publishedAt, share) = (try reader.read(Int64.self), try reader.read(UInt16.self))
             guard (Limits.earliestTime...Limits.latestTime).contains(publishedAt),
-                share <= FitRecord.wholeShare || share == .max,
+                share <= FitRecord.shareDenominator || share == .max,
                 let fit = Fit(encoded: try reader.readBytes(reader.remaining))
             else { return nil }
             self.init(fit, publishedAt: publishedAt, heldBackShare: share == .max ? nil : share)

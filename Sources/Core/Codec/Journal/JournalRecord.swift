@@ -202,16 +202,16 @@ extension ByteBuffer {
 }
 
 extension ByteReader {
-    fileprivate mutating func readOffsets() throws(Damaged) -> [String: Int64] {
+    fileprivate mutating func readOffsets() throws(CorruptDataError) -> [String: Int64] {
         var offsets: [String: Int64] = [:]
         var last: String?
         for _ in 0..<(try read(UInt32.self)) {
-            let damaged = Damaged(offset: offset)
+            let corruptData = CorruptDataError(offset: offset)
             let topic = try readString()
             // Topics must be in ascending order. Otherwise the same record would have several encodings with different
             // digests.
-            if let last, !last.utf8.lexicographicallyPrecedes(topic.utf8) { throw damaged }
-            guard offsets.updateValue(try read(), forKey: topic) == nil else { throw damaged }
+            if let last, !last.utf8.lexicographicallyPrecedes(topic.utf8) { throw corruptData }
+            guard offsets.updateValue(try read(), forKey: topic) == nil else { throw corruptData }
             last = topic
         }
         return offsets

@@ -17,7 +17,9 @@ extension Version {
             zone.offsets.allSatisfy({ $0.magnitude < UInt64(day) }),
             zone.transitions.allSatisfy({ $0 >= Limits.earliestTime && $0 <= Limits.latestTime + maxDuration }),
             warnings.allSatisfy({ (0...maxDuration).contains($0.cooldown) }),
-            ladders.allSatisfy({ LadderSource.graces.contains($0.grace) && LadderSource.margins.contains($0.margin) }),
+            ladders.allSatisfy({
+                LadderSource.graceRange.contains($0.grace) && LadderSource.marginRange.contains($0.margin)
+            }),
             scores?.isValid != false, (0...Version.maxCurrencyDigits).contains(money.exponent)
         else { return false }
         for rate in money.rates.values {
@@ -39,7 +41,7 @@ extension Mapping {
         var pointers = skipPointers + backfillPointers
         for source in sources { if case .pointers(let more) = source { pointers += more } }
         return pointers.count <= Mapping.maxPointers && pointers.allSatisfy(Mapping.isPointer)
-            && (0...36_500 * CivilTime.millisecondsPerDay).contains(clickDeduplication)
+            && (0...36_500 * CivilTime.millisecondsPerDay).contains(clickDeduplicationMilliseconds)
     }
 
     /// Returns true if `text` is a valid JSON pointer (RFC 6901).

@@ -46,8 +46,8 @@ extension Version {
         if let fit { buffer.appendSection(Section.fit) { buffer.append(contentsOf: fit.encoded) } }
     }
 
-    mutating func readSections(_ reader: inout ByteReader) throws(ByteReader.Damaged) {
-        try reader.readSections { (section: Section, reader) throws(ByteReader.Damaged) in
+    mutating func readSections(_ reader: inout ByteReader) throws(ByteReader.CorruptDataError) {
+        try reader.readSections { (section: Section, reader) throws(ByteReader.CorruptDataError) in
             switch section {
             case .ladders:
                 for ladder in ladders.indices {
@@ -59,7 +59,7 @@ extension Version {
                     }
                 }
             case .scores:
-                func dimension() throws(ByteReader.Damaged) -> ScoreSettings.Dimension {
+                func dimension() throws(ByteReader.CorruptDataError) -> ScoreSettings.Dimension {
                     let (weight, cuts) = (try reader.read(Int64.self), try reader.readIntegers())
                     return .init(cuts: cuts.isEmpty ? nil : cuts, weight: weight)
                 }
@@ -70,7 +70,7 @@ extension Version {
                 scores = settings
             case .fit:
                 fit = Fit(encoded: try reader.readBytes(reader.remaining))
-                if fit == nil { throw ByteReader.Damaged(offset: 0) }
+                if fit == nil { throw ByteReader.CorruptDataError(offset: 0) }
             }
         }
     }

@@ -202,13 +202,13 @@ extension ByteBuffer {
 }
 
 extension ByteReader {
-    fileprivate mutating func readStrings() throws(Damaged) -> [String] {
+    fileprivate mutating func readStrings() throws(CorruptDataError) -> [String] {
         var texts: [String] = []
         for _ in 0..<(try read(UInt32.self)) { texts.append(try readString()) }
         return texts
     }
 
-    mutating func readIntegers() throws(Damaged) -> [Int64] {
+    mutating func readIntegers() throws(CorruptDataError) -> [Int64] {
         var values: [Int64] = []
         for _ in 0..<(try read(UInt32.self)) { values.append(try read()) }
         return values
@@ -230,7 +230,10 @@ extension Mapping {
         let optionalFlags: [Int64] =
             listsProducts ? [amountsAreInMinorUnits ? 1 : 0, 1] : amountsAreInMinorUnits ? [1] : []
         buffer.appendIntegers(
-            [addsToOrder ? 1 : 0, clickDeduplication, kindsIgnoreCase ? 1 : 0, readsCloudEventHeaders ? 1 : 0]
+            [
+                addsToOrder ? 1 : 0, clickDeduplicationMilliseconds, kindsIgnoreCase ? 1 : 0,
+                readsCloudEventHeaders ? 1 : 0,
+            ]
                 + optionalFlags)
         // For the same reason, the order fields are written only for mappings that read order updates.
         if readsOrders { append(Field.orderFields, to: buffer) }
@@ -243,8 +246,8 @@ extension Mapping {
         }
     }
 
-    fileprivate init(_ reader: inout ByteReader) throws(ByteReader.Damaged) {
-        let damaged = ByteReader.Damaged(offset: reader.offset)
+    fileprivate init(_ reader: inout ByteReader) throws(ByteReader.CorruptDataError) {
+        let corruptData = ByteReader.CorruptDataError(offset: reader.offset)
         let topic = try reader.readString()
         let kindSource = try reader.readSource()
         let names = try reader.readStrings()
@@ -259,7 +262,7 @@ extension Mapping {
         let skipPointers = try reader.readStrings()
         let skippedValues = try reader.readStrings()
         let numbers = try reader.readIntegers()
-        guard let unit = texts.first.flatMap(TimeUnit.init), (4...6).contains(numbers.count) else { throw damaged }
+        guard let unit = texts.first.flatMap(TimeUnit.init), (4...6).contains(numbers.count) else { throw corruptData }
         if kinds.values.contains(.order) {
             for field in Field.orderFields where try reader.read(UInt8.self) == 1 {
                 fields[field] = try reader.readSource()
@@ -268,7 +271,7 @@ extension Mapping {
         self.init(
             topic: topic, kindSource: kindSource, kinds: kinds, fields: fields, timeUnit: unit,
             addsToOrder: numbers[0] == 1,
-            clickDeduplication: numbers[1])
+            clickDeduplicationMilliseconds: numbers[1])
         backfillPointer = texts.count > 1 ? texts[1] : nil
         self.backfillValues = Set(backfillValues)
         self.skipPointers = skipPointers
@@ -294,7 +297,7 @@ extension ByteBuffer {
 }
 
 extension ByteReader {
-    fileprivate mutating func readSource() throws(Damaged) -> Mapping.Source {
+    fileprivate mutating func readSource() throws(CorruptDataError) -> Mapping.Source {
         let isConstant = try read(UInt8.self) == 1
         let texts = try readStrings()
         return isConstant ? .constant(texts.first ?? "") : .pointers(texts)

@@ -10,7 +10,7 @@ package struct DecodedEvent {
     /// The amount in minor units of the base currency.
     package var amount: Int64?
     /// True if `RecordDecoder.paid` holds the amount in a foreign currency, or in the currency of the refunded order.
-    package var isForeign: Bool
+    package var isForeignCurrency: Bool
     package var isBackfill: Bool
 }
 

@@ -24,7 +24,7 @@ struct KindNames {
     }
 
     func find(_ text: UnsafeRawBufferPointer) -> Mapping.Kind? {
-        for index in names.indices where names[index].text.isSame(as: text) { return names[index].kind }
+        for index in names.indices where names[index].text.hasSameBytes(as: text) { return names[index].kind }
         if ignoresCase {
             let normalised = KindNames.lowercasedAndTrimmed(text)
             return names.first { $0.text.elementsEqual(normalised) }?.kind
@@ -48,7 +48,7 @@ struct KindNames {
         for index in names.indices where names[index].text.count > length {
             let prefixLength = type.count - names[index].text.count
             guard prefixLength == 0 || prefixLength > 0 && type[prefixLength - 1] == 0x2E,
-                names[index].text.isSame(as: UnsafeRawBufferPointer(rebasing: type[prefixLength...]))
+                names[index].text.hasSameBytes(as: UnsafeRawBufferPointer(rebasing: type[prefixLength...]))
             else { continue }
             (kind, length) = (names[index].kind, names[index].text.count)
         }

@@ -64,7 +64,7 @@ package struct Mapping: Sendable, Equatable {
     package var amountsAreInMinorUnits = false
     package var addsToOrder: Bool
     /// The period for which clicks are deduplicated, in ms. 0 disables deduplication.
-    package var clickDeduplication: Int64
+    package var clickDeduplicationMilliseconds: Int64
     /// A record is backfill if its value at this pointer is in `backfillValues`. It then updates the state but emits no
     /// events. The Debezium format uses this for snapshot reads.
     package var backfillPointer: String?
@@ -82,7 +82,7 @@ package struct Mapping: Sendable, Equatable {
     package init(
         topic: String, kindSource: Source, kinds: [String: Kind], fields: [Field: Source],
         timeUnit: TimeUnit = .rfc3339,
-        addsToOrder: Bool = false, clickDeduplication: Int64 = 0
+        addsToOrder: Bool = false, clickDeduplicationMilliseconds: Int64 = 0
     ) {
         self.topic = topic
         self.kindSource = kindSource
@@ -90,7 +90,7 @@ package struct Mapping: Sendable, Equatable {
         self.fields = fields
         self.timeUnit = timeUnit
         self.addsToOrder = addsToOrder
-        self.clickDeduplication = clickDeduplication
+        self.clickDeduplicationMilliseconds = clickDeduplicationMilliseconds
     }
 
     /// Returns a kind name in the form in which names are compared.

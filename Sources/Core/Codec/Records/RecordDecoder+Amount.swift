@@ -28,12 +28,12 @@ extension RecordDecoder {
         guard let (text, isNumber) = try scalar(.returned) else { return nil }
         var refundedAmount = try decimal(text, isNumber, .returned)
         refundedAmount.coefficient = abs(refundedAmount.coefficient)
-        let (amountIsForeign, amountPaid) = (event.pointee.isForeign, paid.pointee)
-        writableEvent.pointee.isForeign = false
+        let (amountIsForeign, amountPaid) = (event.pointee.isForeignCurrency, paid.pointee)
+        writableEvent.pointee.isForeignCurrency = false
         let baseAmount = try minorUnits(
             refundedAmount, ofRefund: false, isMinor: mapping.amountsAreInMinorUnits, .returned)
-        let units = event.pointee.isForeign ? paid.pointee.units : Limits.amountMinorUnits
-        (writableEvent.pointee.isForeign, writablePaid.pointee) = (amountIsForeign, amountPaid)
+        let units = event.pointee.isForeignCurrency ? paid.pointee.units : Limits.amountMinorUnits
+        (writableEvent.pointee.isForeignCurrency, writablePaid.pointee) = (amountIsForeign, amountPaid)
         return amountIsForeign ? units : baseAmount
     }
 
@@ -106,14 +106,14 @@ extension RecordDecoder {
                 return try inUnits(money.exponent).minorUnits(exponent: money.exponent)
             }
             if isNumber { throw invalidField(.currency) }
-            if currencyName.isSame(as: text) || RecordDecoder.isSameCode(currencyName, text) {
+            if currencyName.hasSameBytes(as: text) || RecordDecoder.isSameCode(currencyName, text) {
                 return try inUnits(money.exponent).minorUnits(exponent: money.exponent)
             }
             guard let (_, rate) = rates.first(where: { RecordDecoder.isSameCode($0.name, text) }) else {
                 throw Rejection(unknownCurrency: String(decoding: text.prefix(16), as: UTF8.self), money)
             }
             let units = try inUnits(Int(rate.exponent)).minorUnits(exponent: Int(rate.exponent))
-            storePaid(Paid(units: units, rate: rate))
+            storePaid(PaidAmount(units: units, rate: rate))
             return rate.toBase(units, places: money.exponent)
         } catch let error as Rejection {
             throw .rejected(error)
@@ -130,15 +130,15 @@ extension RecordDecoder {
         let digits = isMinor ? 0 : maxDecimalPlaces
         let decimalPlaces = min(max(0, amount.scale), digits)
         let units = try amount.minorUnits(exponent: isMinor ? 0 : decimalPlaces)
-        let paid = Paid(units: units, digits: isMinor ? Paid.alreadyMinorUnits : Int32(decimalPlaces))
+        let paid = PaidAmount(units: units, digits: isMinor ? PaidAmount.alreadyMinorUnits : Int32(decimalPlaces))
         storePaid(paid)
         return paid.minorUnits(places: money.exponent)
     }
 
     /// Stores the amount in its original currency. An amount above the limit is kept only in the base currency.
-    private func storePaid(_ paid: Paid) {
+    private func storePaid(_ paid: PaidAmount) {
         if paid.units > Limits.amountMinorUnits { return }
         writablePaid.pointee = paid
-        writableEvent.pointee.isForeign = true
+        writableEvent.pointee.isForeignCurrency = true
     }
 }

@@ -8,7 +8,7 @@ extension RecordDecoder {
     /// Such a record holds the order's state at the time of the export, and there is no earlier record. Its refunded
     /// amount is dropped, because it includes later refunds. The import writes refunds that have a date as separate
     /// events.
-    package func rewindImportedOrder() {
+    package func backdateImportedOrder() {
         guard event.pointee.kind == .order, let exportedAt = orderState.pointee.updatedAt,
             event.pointee.event.elementsEqual(Array(event.pointee.order) + "@\(exportedAt)".utf8)
         else { return }

@@ -12,8 +12,8 @@ package final class RecordDecoder {
     package let event: UnsafePointer<DecodedEvent>
     let writableEvent: UnsafeMutablePointer<DecodedEvent>
     /// The amount in its original currency, if `event.isForeignCurrency` is set.
-    package let paid: UnsafePointer<Paid>
-    let writablePaid: UnsafeMutablePointer<Paid>
+    package let paid: UnsafePointer<PaidAmount>
+    let writablePaid: UnsafeMutablePointer<PaidAmount>
     /// The state of the order, if `event` is an order update.
     package let orderState: UnsafePointer<OrderState>
     let writableOrderState: UnsafeMutablePointer<OrderState>
@@ -54,7 +54,7 @@ package final class RecordDecoder {
     package private(set) var intakeNeeds: Set<IntakeNeed> = []
     private static let skippedKindBytes = 64
     let currencyName: UnsafeRawBufferPointer
-    let rates: [(name: [UInt8], rate: PaidRate)]
+    let rates: [(name: [UInt8], rate: ExchangeRate)]
     /// The most decimal places of any configured currency. A refund without a currency may have this many, because it
     /// is in the currency of its order.
     let maxDecimalPlaces: Int
@@ -110,7 +110,7 @@ package final class RecordDecoder {
         kinds = KindNames(mapping)
         currencyName = RecordDecoder.copy(money.currency)
         rates = money.rates.map {
-            (Array($0.key.utf8), PaidRate($0.key, exponent: $0.value.exponent, rate: $0.value.rate))
+            (Array($0.key.utf8), ExchangeRate($0.key, exponent: $0.value.exponent, rate: $0.value.rate))
         }
         maxDecimalPlaces = money.rates.values.reduce(money.exponent) { max($0, $1.exponent) }
         self.plan = plan
@@ -127,8 +127,8 @@ package final class RecordDecoder {
         writableEvent.initialize(
             to: DecodedEvent(
                 kind: .click, customer: empty, event: empty, order: empty, occurredAt: 0, amount: nil,
-                isForeign: false, isBackfill: false))
-        writablePaid.initialize(to: Paid(units: 0))
+                isForeignCurrency: false, isBackfill: false))
+        writablePaid.initialize(to: PaidAmount(units: 0))
         writableOrderState.initialize(to: OrderState(isVoided: false))
     }
 
@@ -292,7 +292,7 @@ package final class RecordDecoder {
             throw Rejection(.missingField, field: Field.occurredAt.name)
         }
         writableEvent.pointee.occurredAt = occurredAt
-        writableEvent.pointee.isForeign = false
+        writableEvent.pointee.isForeignCurrency = false
         writableEvent.pointee.amount = kind == .click ? nil : try amount(ofRefund: kind == .refund)
         if kind == .order {
             writableOrderState.pointee.updatedAt = try time(.updatedAt)

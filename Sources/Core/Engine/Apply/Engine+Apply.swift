@@ -23,7 +23,7 @@ extension Engine {
                 && countClickWithoutDeciding(input.occurredAt, ordinal, row, at: now)
             {
                 // This is by far the most frequent case. There is nothing to decide, so the entries are not read.
-                updateSeenTimes(input.occurredAt, row)
+                updateEventTimes(input.occurredAt, row)
                 // A new rules version or a fired timer may just have changed `due`. Without this update the wheel could
                 // fire too late, or report the customer as due in every slice although they are not.
                 wheel.update(ordinal, table.rows)
@@ -53,7 +53,7 @@ extension Engine {
         case .order: outcome = applyOrderState(input, ordinal, row, horizon)
         }
         if outcome != .duplicate {
-            updateSeenTimes(input.occurredAt, row)
+            updateEventTimes(input.occurredAt, row)
             decide(ordinal, row, at: now, cause: .event, mute: input.mute, event: input.event)
         }
         store.close(row, savedBlock)
@@ -66,7 +66,7 @@ extension Engine {
     private static let maxEntriesPerEvent = 3
 
     @inline(__always)
-    private func updateSeenTimes(_ occurredAt: Int64, _ row: UnsafeMutablePointer<CustomerRow>) {
+    private func updateEventTimes(_ occurredAt: Int64, _ row: UnsafeMutablePointer<CustomerRow>) {
         row.pointee.firstSeen = min(row.pointee.firstSeen, occurredAt)
         row.pointee.lastEvent = max(row.pointee.lastEvent, occurredAt)
     }
@@ -115,7 +115,7 @@ extension Engine {
     ) -> Bool {
         let key = orderKey(input)
         return input.addsToOrder
-            && store.withOpenEntries(row) {
+            && store.withUnpackedEntries(row) {
                 let known = max(find(.order, key, row)?.pointee.sum ?? 0, find(.paid, key, row)?.pointee.value ?? 0)
                 return known > Limits.orderMinorUnits - max(amount, input.paid?.pointee.units ?? 0)
             }
@@ -125,21 +125,25 @@ extension Engine {
     /// windows never cause a refusal, and neither does an order's foreign-currency entry.
     private func requiredEntryCount(_ row: UnsafeMutablePointer<CustomerRow>, at now: Int64) -> Int {
         var count = 0
-        forEachRetainedEntry(row, windowsHorizon(at: now)) { if !$0.isDecision && $0.kind != .paid { count += 1 } }
+        forEachRetainedEntry(row, windowsHorizon(at: now)) {
+            if !$0.isWarningOrDowngrade && $0.kind != .paid { count += 1 }
+        }
         return count
     }
 
     /// Calls `body` with every entry that `prune` would keep.
-    func forEachRetainedEntry(_ row: UnsafeMutablePointer<CustomerRow>, _ horizon: Horizon, _ body: (Entry) -> Void) {
-        store.withOpenEntries(row) {
+    func forEachRetainedEntry(
+        _ row: UnsafeMutablePointer<CustomerRow>, _ horizon: RetentionHorizon, _ body: (Entry) -> Void
+    ) {
+        store.withUnpackedEntries(row) {
             let entries = store.entries(of: row)
-            let keepsAllOrders = !entries.contains { $0.isPrimary && horizon.isExpired($0) }
+            let keepsAllOrders = !entries.contains { $0.isOrderOrPendingRefund && horizon.isExpired($0) }
             let orders = keepsAllOrders ? [] : orderTags(row) { !horizon.isExpired($0) }
             for entry in entries {
                 let isRetained =
                     switch entry.kind {
                     case .order, .pendingRefund, .click: !horizon.isExpired(entry)
-                    case .seen, .paid, .orderState: keepsAllOrders || orders.contains(entry.orderTag)
+                    case .appliedEvent, .paid, .orderState: keepsAllOrders || orders.contains(entry.orderTag)
                     case .warning, .downgrade: true
                     }
                 if isRetained { body(entry) }
@@ -150,7 +154,9 @@ extension Engine {
     /// Returns the tags (shortened order keys) of the matching orders and pending refunds.
     func orderTags(_ row: UnsafeMutablePointer<CustomerRow>, where isIncluded: (Entry) -> Bool) -> Set<UInt64> {
         var tags: Set<UInt64> = []
-        for entry in store.entries(of: row) where entry.isPrimary && isIncluded(entry) { tags.insert(entry.orderTag) }
+        for entry in store.entries(of: row) where entry.isOrderOrPendingRefund && isIncluded(entry) {
+            tags.insert(entry.orderTag)
+        }
         return tags
     }
 
@@ -229,23 +235,23 @@ extension Engine {
     }
 
     /// Returns true if this order line was already applied. A line is retained for as long as its order.
-    private func wasSeen(_ eventKey: UInt64, _ row: UnsafeMutablePointer<CustomerRow>) -> Bool {
-        find(.seen, eventKey, row) != nil
+    private func wasLineApplied(_ eventKey: UInt64, _ row: UnsafeMutablePointer<CustomerRow>) -> Bool {
+        find(.appliedEvent, eventKey, row) != nil
     }
 
     // MARK: Event kinds
 
     private func applyPurchase(
-        _ input: EngineInput, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, _ horizon: Horizon
+        _ input: EngineInput, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, _ horizon: RetentionHorizon
     ) -> Outcome {
         let now = horizon.now
         let orderKey = orderKey(input)
         let eventKey = input.addsToOrder ? eventKey(input) : 0
-        let isSeen = input.addsToOrder && wasSeen(eventKey, row)
+        let isKnownLine = input.addsToOrder && wasLineApplied(eventKey, row)
         if let order = find(.order, orderKey, row) {
             order.pointee.markRead(at: now)
             // An order update describes the whole order, so a purchase cannot add to an order that has one.
-            if isSeen || find(.latest, of: orderKey, row) != nil { return .duplicate }
+            if isKnownLine || find(.latest, of: orderKey, row) != nil { return .duplicate }
             if isReopened(order.pointee, by: input, row) {
                 reopen(order, input, row, at: now)
             } else if input.addsToOrder {
@@ -254,12 +260,12 @@ extension Engine {
                 return .duplicate
             }
         } else {
-            if isSeen || isLikelyRolledUp(input, ordinal, row) { return .duplicate }
+            if isKnownLine || isLikelyRolledUp(input, ordinal, row) { return .duplicate }
             if !addOrder(input, orderKey, ordinal, row, horizon) { return .accepted }
         }
         if input.addsToOrder {
             let line = entry(
-                .seen, key: eventKey, time: input.occurredAt, value: Int64(bitPattern: orderKey), flags: .line)
+                .appliedEvent, key: eventKey, time: input.occurredAt, value: Int64(bitPattern: orderKey), flags: .line)
             append(line, row)
         }
         return .accepted
@@ -281,7 +287,7 @@ extension Engine {
 
     /// Like the overload above, but also treats the orders that have expired under `horizon` as rolled up.
     func isLikelyRolledUp(
-        _ input: EngineInput, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, _ horizon: Horizon
+        _ input: EngineInput, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, _ horizon: RetentionHorizon
     ) -> Bool {
         if input.isBackfill { return false }
         var (first, last) = (Int64.max, Int64.min)
@@ -289,7 +295,7 @@ extension Engine {
             let rolledUp = table.rolledUpOrders(ordinal).pointee
             (first, last) = (rolledUp.first, rolledUp.last)
         }
-        store.withOpenEntries(row) {
+        store.withUnpackedEntries(row) {
             for entry in store.entries(of: row)
             where entry.kind == .order && horizon.isExpired(entry) && !entry.isFullyRefunded {
                 (first, last) = (min(first, entry.time), max(last, entry.time))
@@ -302,7 +308,7 @@ extension Engine {
     /// `horizon`. It is then rolled up instead of stored.
     private func addOrder(
         _ input: EngineInput, _ key: UInt64, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>,
-        _ horizon: Horizon
+        _ horizon: RetentionHorizon
     ) -> Bool {
         var order = entry(.order, key: key, time: input.occurredAt, value: 0)
         order.sum = input.amount ?? 0
@@ -357,7 +363,8 @@ extension Engine {
     ) -> Bool {
         guard order.isFullyRefunded,
             input.addsToOrder
-                ? order.flags.contains(.voided) : !input.event.isSame(as: input.order) && input.occurredAt > order.time
+                ? order.flags.contains(.voided)
+                : !input.event.hasSameBytes(as: input.order) && input.occurredAt > order.time
         else { return false }
         return !store.entries(of: row).contains {
             $0.isRefund && $0.orderTag == order.orderTag && $0.time >= input.occurredAt
@@ -382,11 +389,11 @@ extension Engine {
     }
 
     private func applyRefund(
-        _ input: EngineInput, _ row: UnsafeMutablePointer<CustomerRow>, _ horizon: Horizon
+        _ input: EngineInput, _ row: UnsafeMutablePointer<CustomerRow>, _ horizon: RetentionHorizon
     ) -> Outcome {
         let orderKey = orderKey(input)
         let eventKey = eventKey(input)
-        var seen = entry(.seen, key: eventKey, time: input.occurredAt, value: Int64(bitPattern: orderKey))
+        var applied = entry(.appliedEvent, key: eventKey, time: input.occurredAt, value: Int64(bitPattern: orderKey))
         // A repeated event is a duplicate even if its time has changed. Otherwise it would be deducted twice.
         if wasRefundApplied(eventKey, of: orderKey, row) { return .duplicate }
         let amount = input.amount == nil ? PendingAmount(0, .base) : pendingAmount(input)
@@ -395,13 +402,13 @@ extension Engine {
             store.summary(of: row)?.invalidateSums()
             let paidEntry = find(.paid, orderKey, row)
             var paid = paidEntry?.pointee
-            seen.deducted = input.amount == nil ? nil : units(amount, at: paid.map { paidRates[$0.rateIndex] })
+            applied.deducted = input.amount == nil ? nil : units(amount, at: paid.map { paidRates[$0.rateIndex] })
             if let returnedState = find(.hasReturned, of: orderKey, row), input.occurredAt <= returnedState.pointee.time
             {
                 // The order update's `returned` amount already includes the refunds up to that time.
                 order.pointee.flags.insert(.refunded)
             } else {
-                deduct(seen.deducted, from: &order.pointee, &paid)
+                deduct(applied.deducted, from: &order.pointee, &paid)
                 if let paidEntry, let paid { paidEntry.pointee = paid }
             }
         } else {
@@ -409,11 +416,11 @@ extension Engine {
             let pending = entry(
                 .pendingRefund, key: orderKey, time: horizon.now, value: amount.value,
                 flags: input.amount == nil ? .voided : [])
-            seen.payload = pending.pendingID
-            seen.flags.insert(.inactive)
+            applied.payload = pending.pendingID
+            applied.flags.insert(.inactive)
             append(pending, row)
         }
-        append(seen, row)
+        append(applied, row)
         return order == nil ? .unmatchedRefund : .accepted
     }
 

@@ -13,7 +13,7 @@ struct PendingAmount {
     /// The currency that `units` is in.
     enum Currency: Equatable {
         case base
-        /// The currency of the order, with this many decimal places (`Paid.digits`).
+        /// The currency of the order, with this many decimal places (`PaidAmount.digits`).
         case order(digits: Int32)
         /// A foreign currency, given as an index into `Engine.paidRates`.
         case rate(Int)
@@ -64,7 +64,7 @@ extension Engine {
 
     /// Returns the index of the amount's rate, and adds the rate if it is new. Returns nil if the amount is in the base
     /// currency, or has to be stored in it because the rate table is full.
-    func rateIndex(_ paid: UnsafePointer<Paid>?) -> Int? {
+    func rateIndex(_ paid: UnsafePointer<PaidAmount>?) -> Int? {
         guard let rate = paid?.pointee.rate, !rate.isOrderCurrency else { return nil }
         if let known = paidRates.lastIndex(of: rate) { return known }
         if paidRates.count >= Limits.paidRates { return nil }
@@ -82,7 +82,7 @@ extension Engine {
     }
 
     /// Returns the amount that this line adds to an order that was paid at `rate`, in minor units of that currency.
-    func units(_ input: EngineInput, at rate: PaidRate) -> Int64 {
+    func units(_ input: EngineInput, at rate: ExchangeRate) -> Int64 {
         if let paid = input.paid?.pointee, paid.rate.currency == rate.currency { return paid.units }
         return rate.fromBase(input.amount ?? 0, places: baseExponent)
     }
@@ -112,17 +112,17 @@ extension Engine {
     private func baseUnits(_ refund: PendingAmount) -> Int64 {
         switch refund.currency {
         case .base: refund.units
-        case .order(let digits): Paid(units: refund.units, digits: digits).minorUnits(places: baseExponent)
+        case .order(let digits): PaidAmount(units: refund.units, digits: digits).minorUnits(places: baseExponent)
         case .rate(let index): paidRates[index].toBase(refund.units, places: baseExponent)
         }
     }
 
     /// Returns the refund in minor units of the currency of an order that was paid at `rate`. A nil `rate` means the
     /// base currency.
-    func units(_ refund: PendingAmount, at rate: PaidRate?) -> Int64 {
+    func units(_ refund: PendingAmount, at rate: ExchangeRate?) -> Int64 {
         guard let rate else { return baseUnits(refund) }
         return switch refund.currency {
-        case .order(let digits): Paid(units: refund.units, digits: digits).minorUnits(places: Int(rate.exponent))
+        case .order(let digits): PaidAmount(units: refund.units, digits: digits).minorUnits(places: Int(rate.exponent))
         case .rate(let index) where paidRates[index].currency == rate.currency: refund.units
         default: rate.fromBase(baseUnits(refund), places: baseExponent)
         }

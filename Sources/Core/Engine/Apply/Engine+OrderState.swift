@@ -6,7 +6,7 @@ import Rules
 
 extension Engine {
     func applyOrderState(
-        _ input: EngineInput, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, _ horizon: Horizon
+        _ input: EngineInput, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, _ horizon: RetentionHorizon
     ) -> Outcome {
         guard let state = input.orderState?.pointee else { preconditionFailure("an order update has no order state") }
         let key = orderKey(input)
@@ -62,7 +62,7 @@ extension Engine {
         let paid = rate.map { Entry(paid: remaining.clampedToOrderLimit, rateIndex: $0.index, order: key) }
         order.flags.subtract(Entry.orderFlags)
         if refunds.hasRefund || state.isVoided { order.flags.insert(.refunded) }
-        if refunds.isFull || state.isVoided { order.flags.insert(.voided) }
+        if refunds.isFullRefund || state.isVoided { order.flags.insert(.voided) }
         order.sum = paid == nil ? remaining : input.amount ?? 0
         if let paid, refunds.hasRefund { convert(&order, paid) }
 
@@ -88,7 +88,7 @@ extension Engine {
         /// True if there was any refund, whether from a refund event or from an order update.
         var hasRefund: Bool
         /// True if a refund took the whole remainder.
-        var isFull = false
+        var isFullRefund = false
         /// True if the amount of at least one refund is unknown.
         var isAmountUnknown = false
 
@@ -100,7 +100,7 @@ extension Engine {
         mutating func add(_ deducted: Int64?, at time: Int64) {
             hasRefund = true
             if time <= until { return }
-            if let deducted { units += deducted } else { isFull = true }
+            if let deducted { units += deducted } else { isFullRefund = true }
         }
 
         mutating func addUnknownAmount(at time: Int64) {
@@ -111,8 +111,8 @@ extension Engine {
 
     /// Converts from an order's previous currency to its current one. A nil rate means the base currency.
     private struct CurrencyConversion {
-        var from: PaidRate?
-        var to: PaidRate?
+        var from: ExchangeRate?
+        var to: ExchangeRate?
         /// The number of decimal places of the base currency.
         var places: Int
 
@@ -137,7 +137,7 @@ extension Engine {
     func find(
         _ flag: Entry.Flags, of order: UInt64, _ row: UnsafeMutablePointer<CustomerRow>
     ) -> UnsafeMutablePointer<Entry>? {
-        if !row.pointee.contents.contains(.seen) { return nil }
+        if !row.pointee.contents.contains(.otherEntries) { return nil }
         let (first, count) = (store.first(of: row), Int(row.pointee.entryCount))
         func matches(_ index: Int) -> Bool {
             first[index].key == order && first[index].kind == .orderState && first[index].flags.contains(flag)

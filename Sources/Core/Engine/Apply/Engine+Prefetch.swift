@@ -5,7 +5,7 @@ import CMemory
 
 /// The customers most recently passed to `Engine.prefetchCustomer`, in groups. Cache lines that are prefetched back to
 /// back are fetched in parallel, so a group pays the latency (mostly the page table walk) only once.
-struct Lookahead {
+struct PrefetchQueue {
     /// The number of customers in a group. Must be a power of two.
     static let groupSize = 8
     /// The number of steps that a group goes through (`Engine.prefetchGroups`). Must be a power of two.
@@ -20,12 +20,12 @@ struct Lookahead {
     private var count = 0
 
     init() {
-        let capacity = Lookahead.steps * Lookahead.groupSize
+        let capacity = PrefetchQueue.steps * PrefetchQueue.groupSize
         hashes = .allocate(capacity: capacity)
         hashes.initialize(repeating: 0, count: capacity)
         customers = .allocate(capacity: capacity)
         customers.initialize(repeating: .absent, count: capacity)
-        lines = .allocate(capacity: Lookahead.groupSize * Lookahead.maxLines)
+        lines = .allocate(capacity: PrefetchQueue.groupSize * PrefetchQueue.maxLines)
     }
 
     func deallocate() {
@@ -37,9 +37,9 @@ struct Lookahead {
     /// Adds a customer's hash. Returns true if that completes a group.
     @inline(__always)
     mutating func push(_ hash: UInt64) -> Bool {
-        hashes[count & (Lookahead.steps * Lookahead.groupSize - 1)] = hash
+        hashes[count & (PrefetchQueue.steps * PrefetchQueue.groupSize - 1)] = hash
         count &+= 1
-        return count & (Lookahead.groupSize - 1) == 0
+        return count & (PrefetchQueue.groupSize - 1) == 0
     }
 
     /// Returns the hashes and the probe results of the group that has reached `step`. The most recently completed group
@@ -48,7 +48,7 @@ struct Lookahead {
     func atStep(_ step: Int)
         -> (hashes: UnsafeMutablePointer<UInt64>, customers: UnsafeMutablePointer<HashIndex.Probe>)
     {
-        let first = (count &- step * Lookahead.groupSize) & (Lookahead.steps * Lookahead.groupSize - 1)
+        let first = (count &- step * PrefetchQueue.groupSize) & (PrefetchQueue.steps * PrefetchQueue.groupSize - 1)
         return (hashes + first, customers + first)
     }
 
@@ -68,7 +68,7 @@ struct Lookahead {
 extension Engine {
     /// How many events in advance `prefetchCustomer` should be called: one group for each step, plus a few events to
     /// give the last cache lines time to arrive.
-    package static var lookahead: Int { Lookahead.steps * Lookahead.groupSize + 4 }
+    package static var lookahead: Int { PrefetchQueue.steps * PrefetchQueue.groupSize + 4 }
 
     /// Hints that an event for this customer will be applied soon. It does not change the state, and a wrong hint is
     /// harmless.
@@ -82,7 +82,7 @@ extension Engine {
     @inline(never)
     private func prefetchGroups() {
         let fourth = prefetchQueue.atStep(4).customers
-        for index in 0..<Lookahead.groupSize {
+        for index in 0..<PrefetchQueue.groupSize {
             if case .ordinal(let ordinal) = fourth[index] {
                 queueCacheLines(ordinal, mayClick: self.table.hasActivities)
             }
@@ -91,19 +91,19 @@ extension Engine {
         // Copy the table once. Otherwise it would be copied for every customer.
         let table = table
         let third = prefetchQueue.atStep(3)
-        for index in 0..<Lookahead.groupSize {
+        for index in 0..<PrefetchQueue.groupSize {
             guard case .inOverflow = third.customers[index], let ordinal = table.ordinal(matching: third.hashes[index])
             else { continue }
             third.customers[index] = .ordinal(ordinal)
             rfmd_prefetch(table.row(ordinal))
         }
         let second = prefetchQueue.atStep(2)
-        for index in 0..<Lookahead.groupSize {
+        for index in 0..<PrefetchQueue.groupSize {
             second.customers[index] = table.probe(second.hashes[index])
             if case .ordinal(let ordinal) = second.customers[index] { rfmd_prefetch(table.row(ordinal)) }
         }
         let first = prefetchQueue.atStep(1).hashes
-        for index in 0..<Lookahead.groupSize { table.prefetchBucket(first[index]) }
+        for index in 0..<PrefetchQueue.groupSize { table.prefetchBucket(first[index]) }
     }
 
     /// Prefetches the state of the next group of due customers, beginning at ordinal `start`. Returns the ordinal at
@@ -118,7 +118,7 @@ extension Engine {
     @inline(__always)
     private func nextDue(from start: Int, _ body: (Int) -> Void) -> Int {
         var at = start
-        for _ in 0..<Lookahead.groupSize {
+        for _ in 0..<PrefetchQueue.groupSize {
             guard let ordinal = wheel.due.next(from: at) else { break }
             body(ordinal)
             at = ordinal + 1
@@ -141,7 +141,7 @@ extension Engine {
         if let next = store.appendAddress(row) { prefetchQueue.add(next) }
         let bytes = store.bytes(of: row)
         // Up to three lines are already used: two for the activity and one for the next entry.
-        for line in 0..<min(Lookahead.maxLines - 3, (bytes.count + 63) >> 6) {
+        for line in 0..<min(PrefetchQueue.maxLines - 3, (bytes.count + 63) >> 6) {
             prefetchQueue.add(bytes.baseAddress! + line << 6)
         }
     }

@@ -5,7 +5,7 @@ import Rules
 
 extension Engine {
     /// The retention boundary that decides which of a customer's entries are kept at a given time.
-    struct Horizon {
+    struct RetentionHorizon {
         var now: Int64
         /// Orders and pending refunds expire if their `Entry.retentionStart` is less than this.
         var cutoff: Int64
@@ -18,7 +18,7 @@ extension Engine {
             switch entry.kind {
             case .order, .pendingRefund: entry.retentionStart < cutoff && entry.day <= lastDayBeforeWindow
             case .click: now - entry.time >= entry.value
-            case .seen, .paid, .orderState, .warning, .downgrade: false
+            case .appliedEvent, .paid, .orderState, .warning, .downgrade: false
             }
         }
 
@@ -33,23 +33,24 @@ extension Engine {
 
     /// Returns the horizon to apply now, which depends on how much of the memory budget is left.
     @inline(__always)
-    func horizon(at now: Int64) -> Horizon { isLowOnSpace ? windowsHorizon(at: now) : fullHorizon(at: now) }
+    func horizon(at now: Int64) -> RetentionHorizon { isLowOnSpace ? windowsHorizon(at: now) : fullHorizon(at: now) }
 
     /// Returns the normal horizon, which retains orders for 400 days, or longer if a window needs them.
     @inline(__always)
-    func fullHorizon(at now: Int64) -> Horizon {
+    func fullHorizon(at now: Int64) -> RetentionHorizon {
         let today = CivilTime.floorDivide(now, CivilTime.millisecondsPerDay)
         // The margin covers two cases. A local date differs from the UTC date by at most one day, and an order can
         // re-enter a window when clocks are set back across midnight.
         let days = max(Limits.orderRetentionDays, rules.longestWindow + 3)
-        return Horizon(now: now, cutoff: Entry.lowerBound(utcDay: today - Int64(days) + 1), lastDayBeforeWindow: .max)
+        return RetentionHorizon(
+            now: now, cutoff: Entry.lowerBound(utcDay: today - Int64(days) + 1), lastDayBeforeWindow: .max)
     }
 
     /// Returns the horizon that keeps only the orders that a window needs, regardless of the retention period.
-    func windowsHorizon(at now: Int64) -> Horizon {
+    func windowsHorizon(at now: Int64) -> RetentionHorizon {
         let today = day(at: now)
-        let lastDayBeforeWindow = today.day - Int64(rules.longestWindow) - (today.goesBack ? 1 : 0)
-        return Horizon(now: now, cutoff: .max, lastDayBeforeWindow: lastDayBeforeWindow)
+        let lastDayBeforeWindow = today.day - Int64(rules.longestWindow) - (today.dateMovesBackwards ? 1 : 0)
+        return RetentionHorizon(now: now, cutoff: .max, lastDayBeforeWindow: lastDayBeforeWindow)
     }
 
     /// Rolls up an order that has expired by the time it arrives. Of the days of earlier rolled-up orders only the first
@@ -80,13 +81,13 @@ extension Engine {
     }
 
     /// Removes the entries that have expired under `horizon`, and the entries attached to them.
-    func prune(_ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, _ horizon: Horizon) {
+    func prune(_ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, _ horizon: RetentionHorizon) {
         if row.pointee.entryCount == 0 { return }
         let summary = store.summary(of: row)
         if let summary, summary.earliest >= horizon.cutoff { return }
         let hasSummary = summary != nil
         var index = 0
-        var (didRemovePrimary, didRollUp) = (false, false)
+        var (didRemoveOrderOrRefund, didRollUp) = (false, false)
         var earliest = Int64.max
         var entries = store.first(of: row)
         while index < Int(row.pointee.entryCount) {
@@ -104,17 +105,17 @@ extension Engine {
                     dayScratch.insert(entry.day)
                     rollUp(ordinal, row, time: entry.time, net: entry.net)
                 }
-                if entry.isPrimary { didRemovePrimary = true }
+                if entry.isOrderOrPendingRefund { didRemoveOrderOrRefund = true }
                 remove(index, row)
                 entries = store.first(of: row)
             } else {
                 if entry.kind == .click { earliest = .min }
-                if entry.isPrimary { earliest = min(earliest, entry.retentionStart) }
+                if entry.isOrderOrPendingRefund { earliest = min(earliest, entry.retentionStart) }
                 index += 1
             }
         }
         if didRollUp { countRolledUpDays(ordinal, row) }
-        if didRemovePrimary && row.pointee.contents.contains(.seen) { pruneOrphans(row) }
+        if didRemoveOrderOrRefund && row.pointee.contents.contains(.otherEntries) { pruneOrphans(row) }
         if row.pointee.entryCount > 0 { store.summary(of: row)?.earliest = earliest }
     }
 
@@ -136,8 +137,10 @@ extension Engine {
     /// does not have to run for every event.
     func makeRoom(_ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at now: Int64) {
         var horizon = windowsHorizon(at: now)
-        let evictable = store.entries(of: row).filter { $0.isPrimary && horizon.isExpired($0) }.map(\.retentionStart)
-            .sorted()
+        let evictable = store.entries(of: row).filter { $0.isOrderOrPendingRefund && horizon.isExpired($0) }.map(
+            \.retentionStart
+        )
+        .sorted()
         guard let last = evictable.last else { return }
         let eighth = Limits.entriesPerCustomer / 8
         horizon.cutoff = (evictable.count > eighth ? evictable[eighth] : last) + 1
@@ -146,7 +149,7 @@ extension Engine {
 
     /// Prunes the next few customers in turn. It is called when the state is low on space, to drop the orders that no
     /// window needs.
-    func pruneOtherCustomers(_ horizon: Horizon) {
+    func pruneOtherCustomers(_ horizon: RetentionHorizon) {
         for _ in 0..<min(Engine.pruneBatchSize, table.count) {
             if pruneCursor >= table.count { pruneCursor = 0 }
             let row = table.row(pruneCursor)

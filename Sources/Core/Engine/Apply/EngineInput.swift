@@ -24,7 +24,7 @@ public struct EngineInput {
     public var mute: Mute
     /// The original amount if it was in a foreign currency. A refund that names no currency may also have one, in the
     /// currency of its order. It is nil if the amount is in the base currency.
-    public var paid: UnsafePointer<Paid>?
+    public var paid: UnsafePointer<PaidAmount>?
     /// The state of the order. Set only for events of kind `order`.
     public var orderState: UnsafePointer<OrderState>?
     /// True if the record is marked as backfill (header `rfm-backfill`). An unknown order then counts as new, however
@@ -38,7 +38,7 @@ public struct EngineInput {
     public init(
         kind: Kind, customer: UnsafeRawBufferPointer, event: UnsafeRawBufferPointer, order: UnsafeRawBufferPointer,
         occurredAt: Int64, amount: Int64?, addsToOrder: Bool = false, clickDeduplication: Int64 = 0,
-        mute: Mute = .none, paid: UnsafePointer<Paid>? = nil, orderState: UnsafePointer<OrderState>? = nil,
+        mute: Mute = .none, paid: UnsafePointer<PaidAmount>? = nil, orderState: UnsafePointer<OrderState>? = nil,
         isBackfill: Bool = false, isReimported: Bool = false
     ) {
         self.kind = kind

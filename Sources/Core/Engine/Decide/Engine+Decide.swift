@@ -15,7 +15,7 @@ extension Engine {
         let decision = Decision(
             ordinal: ordinal, decidedAt: now, cause: cause, mute: mute, event: event,
             recency: features.ordersTotal == 0 ? -1 : Int32(truncatingIfNeeded: features.recency))
-        var inheritance = Inheritance()
+        var inheritedCauses = InheritedCauses()
         var due = Int64.max
         var dependsOnClicks = false
         // These point into memory that `rules` owns, without reference counting. That is safe because the engine keeps
@@ -24,7 +24,7 @@ extension Engine {
         for ladder in 0..<table.ladders.count {
             let code = table.ladders[ladder]
             var placement = code.decide(features, constants)
-            var decision = inheritance.decision(forRulesNaming: code.namedLadders, decision)
+            var decision = inheritedCauses.decision(forRulesNaming: code.namedLadders, decision)
             if code.delaysDowngrades { decision = delayDowngrade(&placement, on: ladder, row, features, decision) }
             let rung = placement.rung
             due = min(due, placement.until)
@@ -33,8 +33,8 @@ extension Engine {
             let before = row.pointee.rung(ladder)
             if Int(before) != rung {
                 row.pointee.setRung(ladder, UInt8(rung))
-                inheritance.recordMove(on: ladder, decision)
-                headcount.move(on: ladder, from: before, to: UInt8(rung))
+                inheritedCauses.recordMove(on: ladder, decision)
+                customerCounters.move(on: ladder, from: before, to: UInt8(rung))
                 if decision.mute == .none {
                     emit(
                         decision, .rungChanged, name: names.ladders[ladder], from: rungName(ladder, before),
@@ -45,12 +45,12 @@ extension Engine {
         }
         for warning in 0..<table.warnings.count {
             let code = table.warnings[warning]
-            let outlook = code.rule.outlook(features, constants)
-            let decision = inheritance.decision(forRulesNaming: code.namedLadders, decision)
-            due = min(due, decideWarning(warning, code, row, outlook, features, decision))
-            if outlook.dependsOnClicks { dependsOnClicks = true }
+            let result = code.rule.evaluate(features, constants)
+            let decision = inheritedCauses.decision(forRulesNaming: code.namedLadders, decision)
+            due = min(due, decideWarning(warning, code, row, result, features, decision))
+            if result.dependsOnClicks { dependsOnClicks = true }
         }
-        headcount.moveDeadline(from: row.pointee.due, to: due)
+        customerCounters.moveDeadline(from: row.pointee.due, to: due)
         row.pointee.due = due
         row.pointee.ignoresClicks = !dependsOnClicks
     }
@@ -99,7 +99,8 @@ extension Engine {
     func features(_ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at now: Int64) -> Features {
         let today = day(at: now)
         var features = Features(
-            time: now, day: today.day, dayEndsAt: today.endsAt, dayGoesBack: today.goesBack, windows: windowValues,
+            time: now, day: today.day, dayEndsAt: today.endsAt, dateMovesBackwards: today.dateMovesBackwards,
+            windows: windowValues,
             rungStringIDs: rungStringIDs)
         let constants = rules.constants
         let windows = constants.windows

@@ -8,23 +8,23 @@ extension Engine {
     /// Records why a customer changed rung and whether that event was suppressed, so that rules that refer to the
     /// ladder inherit both within one evaluation. This matters when a grace period ends: changes in those rules then
     /// follow from the downgrade, and not from the timer.
-    struct Inheritance {
+    struct InheritedCauses {
         /// In these masks, bit n is set if the move on ladder n was caused by a new rules version, or is muted as
         /// backfill.
-        private var byVersion: UInt8 = 0
-        private var muted: UInt8 = 0
+        private var laddersMovedByVersion: UInt8 = 0
+        private var mutedLadders: UInt8 = 0
 
         @inline(__always)
         mutating func recordMove(on ladder: Int, _ decision: Decision) {
-            if decision.cause == .version { byVersion |= 1 << ladder }
-            if decision.mute == .backfill { muted |= 1 << ladder }
+            if decision.cause == .version { laddersMovedByVersion |= 1 << ladder }
+            if decision.mute == .backfill { mutedLadders |= 1 << ladder }
         }
 
         @inline(__always)
         func decision(forRulesNaming ladders: UInt8, _ decision: Decision) -> Decision {
             var inherited = decision
-            if ladders & byVersion != 0 { inherited.cause = .version }
-            if ladders & muted != 0 { inherited.mute = .backfill }
+            if ladders & laddersMovedByVersion != 0 { inherited.cause = .version }
+            if ladders & mutedLadders != 0 { inherited.mute = .backfill }
             return inherited
         }
     }
@@ -47,7 +47,7 @@ extension Engine {
         let pending = entry?.pointee
         let isDowngrade = code.isDowngrade(from: current, to: placement.rung)
         let endsAt = pending?.time ?? decision.decidedAt + code.grace
-        func announce(_ kind: EffectKind, rung: Int) {
+        func emitDowngrade(_ kind: EffectKind, rung: Int) {
             emit(
                 decision, kind, name: names.ladders[ladder], from: rungName(ladder, UInt8(current)),
                 to: names.rung(placement.rung, of: ladder), rung: rung, raisedAt: endsAt)
@@ -61,7 +61,7 @@ extension Engine {
                 append(Entry(.downgrade, key: code.key, time: endsAt, value: 0, flags: flags), row)
                 if decision.mute == .none {
                     let prevention = code.rule(preventingMoveFrom: current, to: placement.rung)
-                    announce(.downgradePending, rung: prevention.rung)
+                    emitDowngrade(.downgradePending, rung: prevention.rung)
                     appendConditions(of: prevention.rule, features, constants)
                     appendConditions(of: nil, features, constants)
                 }
@@ -74,7 +74,7 @@ extension Engine {
         remove(entry - store.first(of: row), row)
         guard isDowngrade else {
             if decision.mute == .none && !pending.flags.contains(.muted) {
-                announce(.downgradeWithdrawn, rung: placement.rung)
+                emitDowngrade(.downgradeWithdrawn, rung: placement.rung)
             }
             return decision
         }

@@ -42,10 +42,11 @@ extension Engine {
         scorer = new.allocateScorer()
         versionNumber += 1
         resetDayCache()
-        headcount.resetRungs()
+        customerCounters.resetRungs()
         guard let clock, table.count > 0 else { return }
         sweep = Sweep(
-            cursor: 0, clock: clock, oldRules: old.0, oldNames: old.1, bringsFirstFit: new.hasFirstFit(after: old.0))
+            cursor: 0, clock: clock, oldRules: old.0, oldNames: old.1, introducesFirstFit: new.hasFirstFit(after: old.0)
+        )
     }
 
     /// The time until which the longest window may lack orders, or nil if it is complete. A limit on the state can
@@ -82,7 +83,7 @@ extension Engine {
         guard let sweep else { preconditionFailure("a customer has an old rules version after the sweep") }
         row.pointee.version = UInt8(truncatingIfNeeded: versionNumber)
         translateRungs(row, sweep)
-        headcount.addRungs(of: row)
+        customerCounters.addRungs(of: row)
         let savedBlock = store.open(row)
         defer { store.close(row, savedBlock) }
         let entries = store.entries(of: row)
@@ -92,7 +93,7 @@ extension Engine {
         let mute = mute(ofDeadline: sweep.clock)
         resolveRemovedWarnings(ordinal, row, sweep, mute)
         dropObsoleteDowngrades(row)
-        isApplyingFirstFit = sweep.bringsFirstFit
+        isApplyingFirstFit = sweep.introducesFirstFit
         defer { isApplyingFirstFit = false }
         decide(ordinal, row, at: sweep.clock, cause: .version, mute: mute, event: nil)
     }

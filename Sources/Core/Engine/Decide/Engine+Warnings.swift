@@ -8,10 +8,10 @@ extension Engine {
     /// Raises or resolves one warning. Returns the time at which it must next be evaluated.
     @inline(__always)
     func decideWarning(
-        _ index: Int, _ warning: WarningCode, _ row: UnsafeMutablePointer<CustomerRow>, _ outlook: Outlook,
+        _ index: Int, _ warning: WarningCode, _ row: UnsafeMutablePointer<CustomerRow>, _ result: RuleResult,
         _ features: Features, _ decision: Decision
     ) -> Int64 {
-        let (holds, next) = (outlook.holds, outlook.until)
+        let (holds, next) = (result.holds, result.until)
         let entry = find(.warning, warning.key, row)
         var cooldownEnd = entry?.pointee.cooldownEnd(warning) ?? .min
         if let entry, entry.pointee.flags.contains(.open) {
@@ -28,12 +28,13 @@ extension Engine {
                 emitWarning(index, .warningResolved, decision, raisedAt: entry.pointee.time)
             }
         } else if holds {
-            if warning.readsFit && entry?.pointee.wasRaised(inSilenceOf: features) == true { return next }
+            if warning.readsFit && entry?.pointee.wasRaised(sinceLastOrderOf: features) == true { return next }
             if decision.decidedAt < cooldownEnd { return cooldownEnd }
             let isMuted = decision.mute == .backfill || warning.readsFit && isApplyingFirstFit
             let raise = Entry(
                 .warning, key: warning.key, time: decision.decidedAt,
-                value: warning.readsFit ? Entry.silence(of: features) : 0, flags: isMuted ? [.open, .muted] : .open)
+                value: warning.readsFit ? Entry.lastOrderMarker(of: features) : 0,
+                flags: isMuted ? [.open, .muted] : .open)
             if let entry { entry.pointee = raise } else { append(raise, row) }
             if decision.mute == .none && !isMuted {
                 emitWarning(index, .warningRaised, decision, raisedAt: decision.decidedAt)
@@ -59,16 +60,16 @@ extension Entry {
 
     /// Returns a positive number that identifies the day of the customer's last order. It is small enough for a packed
     /// entry.
-    static func silence(of features: Features) -> Int64 {
+    static func lastOrderMarker(of features: Features) -> Int64 {
         features.ordersTotal == 0 ? 1 : features.lastOrderDay + 1 << 20
     }
 
-    static let silences: ClosedRange<Int64> = 0...1 << 21
+    static let lastOrderMarkers: ClosedRange<Int64> = 0...1 << 21
 
     /// Returns true if the customer has not ordered on a later day since this warning was raised. A warning that was
     /// raised before its rule read the fit has no `lastOrderMarker`, so its time is compared instead.
-    func wasRaised(inSilenceOf features: Features) -> Bool {
-        if value != 0 { return Entry.silence(of: features) <= value }
+    func wasRaised(sinceLastOrderOf features: Features) -> Bool {
+        if value != 0 { return Entry.lastOrderMarker(of: features) <= value }
         return features.ordersTotal == 0 || features.lastOrder <= time
     }
 }

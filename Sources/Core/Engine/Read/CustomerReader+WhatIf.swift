@@ -16,7 +16,7 @@ extension CustomerReader {
         package var hasOrder = false
         /// The number of warnings that would be raised without an event, because the rules have their first fit (the
         /// model and statistics learned from the shop's customers).
-        package var silentWarnings = 0
+        package var mutedWarnings = 0
     }
 
     /// The reason why this engine could not install the query's rules, or nil if it could.
@@ -50,12 +50,12 @@ extension CustomerReader {
             change.rungs.append((before, after))
         }
         change.hasOrder = features.ordersTotal > 0
-        var raises = [Entry?](repeating: nil, count: rules.warnings.count)
+        var warningEntries = [Entry?](repeating: nil, count: rules.warnings.count)
         var openRemovedWarnings = 0
         engine.store.forEach(of: engine.table.row(ordinal)) { entry in
             guard entry.kind == .warning else { return }
             if let index = rules.warnings.firstIndex(where: { $0.key == entry.key }) {
-                raises[index] = entry
+                warningEntries[index] = entry
             } else if entry.flags.contains(.open), !entry.flags.contains(.muted) {
                 // An open warning is resolved when its rule is removed.
                 openRemovedWarnings += 1
@@ -66,13 +66,13 @@ extension CustomerReader {
             let isOpen = features.openWarnings & 1 << UInt32(index) != 0
             let holds = warning.compiled.holds(features, constants)
             // A warning that backfill raised emits no resolution and starts no cooldown.
-            let emittedAt = raises[index].flatMap { $0.flags.contains(.muted) ? nil : $0.time }
+            let emittedAt = warningEntries[index].flatMap { $0.flags.contains(.muted) ? nil : $0.time }
             let isCooldownOver = emittedAt.map { $0 + warning.source.cooldown <= timestamp } ?? true
             if isOpen && !holds && emittedAt != nil { change.warnings += 1 }
             guard !isOpen, holds, isCooldownOver else { continue }
-            if warning.readsFit && raises[index]?.wasRaised(inSilenceOf: features) == true { continue }
+            if warning.readsFit && warningEntries[index]?.wasRaised(sinceLastOrderOf: features) == true { continue }
             if warning.readsFit && rules.hasFirstFit(after: engine.rules) {
-                change.silentWarnings += 1
+                change.mutedWarnings += 1
             } else {
                 change.warnings += 1
             }

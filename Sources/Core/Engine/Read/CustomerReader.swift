@@ -85,7 +85,7 @@ package final class CustomerReader {
     package func features(_ ordinal: Int) -> Features {
         let row = engine.table.row(ordinal)
         var features = Features(
-            time: timestamp, day: day, dayEndsAt: .max, dayGoesBack: false, windows: windows,
+            time: timestamp, day: day, dayEndsAt: .max, dateMovesBackwards: false, windows: windows,
             rungStringIDs: rungStringIDs)
         windows.update(from: emptyWindows, count: windowCount)
         let hasOldVersion = row.pointee.version != UInt8(truncatingIfNeeded: engine.versionNumber)

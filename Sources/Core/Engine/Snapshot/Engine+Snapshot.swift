@@ -30,7 +30,7 @@ struct SnapshotCursor {
 
 extension Engine {
     /// The error for a state that cannot be restored. `reason` describes the problem.
-    package struct DamagedState: Error {
+    package struct CorruptState: Error {
         package var reason: String
 
         package init(reason: String) { self.reason = reason }
@@ -77,10 +77,10 @@ extension Engine {
         }
     }
 
-    private func readCursorAndRates(_ reader: inout ByteReader) throws(ByteReader.Damaged) -> Bool {
+    private func readCursorAndRates(_ reader: inout ByteReader) throws(ByteReader.CorruptDataError) -> Bool {
         pruneCursor = Int(try reader.read(UInt32.self))
         for _ in 0..<(try reader.read(UInt32.self)) {
-            let rate = PaidRate(
+            let rate = ExchangeRate(
                 currency: try reader.read(), exponent: try reader.read(), coefficient: try reader.read(),
                 scale: try reader.read())
             guard rate.isValid, !paidRates.contains(rate), paidRates.count < Limits.paidRates else { return false }
@@ -140,7 +140,7 @@ extension Engine {
         let rolledUpDays = rolledUp?.days == rolledUp?.estimatedDays ? nil : rolledUp?.days
         store.withStoredEntries(of: row) { entries, epoch in
             withUnsafeBytes(
-                of: CustomerImage(
+                of: EncodedCustomerHeader(
                     encodedOrdinal ?? ordinal, row.pointee, epoch: epoch, hasSections: rolledUpDays != nil)
             ) {
                 buffer.append(contentsOf: $0)
@@ -159,7 +159,7 @@ extension Engine {
         guard let rolledUpDays else { return }
         let lengthOffset = buffer.count
         buffer.append(UInt32(0))
-        buffer.appendSection(CustomerImage.Section.rolledUpDays) { buffer.append(rolledUpDays) }
+        buffer.appendSection(EncodedCustomerHeader.Section.rolledUpDays) { buffer.append(rolledUpDays) }
         buffer.replace(at: lengthOffset, with: UInt32(buffer.count - lengthOffset - 4))
     }
 
@@ -185,7 +185,7 @@ extension Engine {
 
     /// Restores the header that `beginSnapshot` wrote, into an engine without customers. `oldRules` is the previous
     /// rules version, which is needed if a sweep was in progress.
-    package func restoreHeader(_ bytes: UnsafeRawBufferPointer, oldRules: Ruleset?) throws(DamagedState) {
+    package func restoreHeader(_ bytes: UnsafeRawBufferPointer, oldRules: Ruleset?) throws(CorruptState) {
         do {
             var reader = ByteReader(bytes)
             let hasClock: UInt8 = try reader.read()
@@ -209,7 +209,7 @@ extension Engine {
                 // Without a clock there has never been a customer, so there can be no sweep either.
                 hasClock == 1 || clock == 0 && count == 0 && hasSweep == 0, versionNumber < 1 << 32,
                 hasSweep == 1 ? sweepClock <= clock : sweepCursor == 0 && sweepClock == 0
-            else { throw DamagedState(reason: "the header of the state is out of range") }
+            else { throw CorruptState(reason: "the header of the state is out of range") }
             self.clock = hasClock == 1 ? clock : nil
             // Advance the wheel before any customer is scheduled. Otherwise each of them would be scheduled twice.
             if hasClock == 1 { wheel.collect(upTo: clock, table.rows) }
@@ -217,30 +217,30 @@ extension Engine {
             restoring = RestoreState(expected: Int(count))
             if hasSweep == 1 {
                 guard let oldRules else {
-                    throw DamagedState(reason: "the previous rules version is needed but not known")
+                    throw CorruptState(reason: "the previous rules version is needed but not known")
                 }
                 sweep = Sweep(
                     cursor: sweepCursor, clock: sweepClock, oldRules: oldRules, oldNames: RuleNames(oldRules),
-                    bringsFirstFit: rules.hasFirstFit(after: oldRules))
+                    introducesFirstFit: rules.hasFirstFit(after: oldRules))
             }
-        } catch let error as DamagedState { throw error } catch {
-            throw DamagedState(reason: "the header of the state is cut off")
+        } catch let error as CorruptState { throw error } catch {
+            throw CorruptState(reason: "the header of the state is cut off")
         }
     }
 
     /// Restores customers that `continueSnapshot` wrote. The chunks may arrive in any order.
-    package func restoreCustomers(_ bytes: UnsafeRawBufferPointer) throws(DamagedState) {
-        var scan = CustomerScan(bytes)
-        while let customer = try scan.next() { try restore(customer) }
+    package func restoreCustomers(_ bytes: UnsafeRawBufferPointer) throws(CorruptState) {
+        var iterator = EncodedCustomerIterator(bytes)
+        while let customer = try iterator.next() { try restore(customer) }
     }
 
-    private func restore(_ customer: EncodedCustomer) throws(DamagedState) {
+    private func restore(_ customer: EncodedCustomer) throws(CorruptState) {
         let ordinal = customer.ordinal
         guard let restoring, ordinal < restoring.expected else {
-            throw DamagedState(reason: "customer \(ordinal) is out of range")
+            throw CorruptState(reason: "customer \(ordinal) is out of range")
         }
         guard !restoring.placed.contains(ordinal) else {
-            throw DamagedState(reason: "customer \(ordinal) appears twice")
+            throw CorruptState(reason: "customer \(ordinal) appears twice")
         }
         if ordinal < restoring.ordinalLimit {
             try place(customer, restoring)
@@ -251,7 +251,7 @@ extension Engine {
     }
 
     /// Adds the customers who were deferred because of their high ordinals, once all the others are in the table.
-    private func placeDeferred() throws(DamagedState) {
+    private func placeDeferred() throws(CorruptState) {
         guard let restoring, restoring.deferredCount > 0,
             restoring.placed.count + restoring.deferredCount == restoring.expected
         else { return }
@@ -262,7 +262,7 @@ extension Engine {
         try restoreCustomers(deferred.bytes)
     }
 
-    private func place(_ customer: EncodedCustomer, _ restoring: RestoreState) throws(DamagedState) {
+    private func place(_ customer: EncodedCustomer, _ restoring: RestoreState) throws(CorruptState) {
         let ordinal = customer.ordinal
         restoring.placed.grow(toHold: ordinal + 1)
         restoring.placed.insert(ordinal)
@@ -274,7 +274,7 @@ extension Engine {
         table.place(customer.id, at: ordinal)
         restoring.unindexed.append(PlacedCustomer(hash: table.hash(customer.id), ordinal: UInt32(ordinal)))
         let row = table.row(ordinal)
-        customer.image.restore(row)
+        customer.header.restore(row)
         if let rolledUp = customer.rolledUp {
             table.rolledUpOrders(ordinal).pointee = rolledUp
             latestRolledUpAt = max(latestRolledUpAt, rolledUp.last)
@@ -288,15 +288,15 @@ extension Engine {
         }
         size +=
             StateSize.customer(idLength: customer.id.count) + StateSize.slot
-            * StateSize.slots(for: Int(customer.image.entryCount))
+            * StateSize.slots(for: Int(customer.header.entryCount))
         row.pointee.queued = CustomerRow.never
         wheel.schedule(ordinal, table.rows)
-        headcount.moveDeadline(from: CustomerRow.never, to: row.pointee.due)
-        if row.pointee.version == UInt8(truncatingIfNeeded: versionNumber) { headcount.addRungs(of: row) }
+        customerCounters.moveDeadline(from: CustomerRow.never, to: row.pointee.due)
+        if row.pointee.version == UInt8(truncatingIfNeeded: versionNumber) { customerCounters.addRungs(of: row) }
     }
 
-    private static func invalidCustomer(_ ordinal: Int) -> DamagedState {
-        DamagedState(reason: "customer \(ordinal) has an invalid state")
+    private static func invalidCustomer(_ ordinal: Int) -> CorruptState {
+        CorruptState(reason: "customer \(ordinal) has an invalid state")
     }
 
     /// Returns a batch of restored customers that can be indexed while the restore continues. Usually returns nil.
@@ -309,13 +309,13 @@ extension Engine {
     }
 
     /// Ends a restore. Throws if the state is incomplete.
-    package func finishRestore() throws(DamagedState) {
+    package func finishRestore() throws(CorruptState) {
         try placeDeferred()
         guard let restoring, restoring.expected == restoring.placed.count, restoring.deferredCount == 0 else {
-            throw DamagedState(reason: "customers are missing or duplicated")
+            throw CorruptState(reason: "customers are missing or duplicated")
         }
         restoring.takeIndexingTask(self).run()
-        if restoring.index.hasDuplicateIDs { throw DamagedState(reason: "two customers have the same id") }
+        if restoring.index.hasDuplicateIDs { throw CorruptState(reason: "two customers have the same id") }
         precondition(restoring.index.count == restoring.expected, "an indexing task was handed out but not run")
         table.replaceIndex(restoring.index.take())
         self.restoring = nil

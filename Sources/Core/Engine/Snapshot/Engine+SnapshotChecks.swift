@@ -8,18 +8,18 @@ extension Engine {
     /// Validates a customer and returns the `contents` flags for their row. Returns nil if an engine with these rules
     /// could never hold such a customer, even during a sweep (the re-evaluation of all customers after a rules change).
     func checkedContents(of customer: EncodedCustomer) -> CustomerRow.Contents? {
-        let image = customer.image
-        guard let decisions = decisions(of: image.version, customer.ordinal), image.parts.isSubset(of: .all),
-            image.due == CustomerRow.never || PackedTimestamp.canRepresent(image.due),
-            Engine.isValidTime(image.firstSeen),
-            Engine.isValidTime(image.lastEvent), image.firstSeen <= image.lastEvent
+        let header = customer.header
+        guard let decisions = decisions(of: header.version, customer.ordinal), header.parts.isSubset(of: .all),
+            header.due == CustomerRow.never || PackedTimestamp.canRepresent(header.due),
+            Engine.isValidTime(header.firstSeen),
+            Engine.isValidTime(header.lastEvent), header.firstSeen <= header.lastEvent
         else { return nil }
         let ladders = decisions.ladders
         func isValidRung(_ ladder: Int, _ rung: UInt8) -> Bool {
             rung == CustomerRow.noRung || Int(rung) < (ladder < ladders.count ? ladders[ladder].rungCount : 0)
         }
-        guard isValidRung(0, image.rungs.0), isValidRung(1, image.rungs.1), isValidRung(2, image.rungs.2),
-            isValidRung(3, image.rungs.3)
+        guard isValidRung(0, header.rungs.0), isValidRung(1, header.rungs.1), isValidRung(2, header.rungs.2),
+            isValidRung(3, header.rungs.3)
         else {
             return nil
         }
@@ -76,8 +76,8 @@ extension Engine {
     /// Validates a customer's entries. Returns their kinds and the total of their orders and refunds, which fits easily
     /// in 64 bits.
     private func checkedEntries(of customer: EncodedCustomer) -> (contents: CustomerRow.Contents, sum: UInt64)? {
-        if customer.epoch == nil { return customer.image.epoch == 0 ? checkedUnpacked(customer.entries) : nil }
-        guard EntryStore.canPack(Int(customer.image.entryCount)), let found = PackedEntry.check(customer.entries)
+        if customer.epoch == nil { return customer.header.epoch == 0 ? checkedUnpacked(customer.entries) : nil }
+        guard EntryStore.canPack(Int(customer.header.entryCount)), let found = PackedEntry.check(customer.entries)
         else { return nil }
         return (found.contents.union(.packed), found.sum)
     }
@@ -107,7 +107,7 @@ extension Engine {
                 {
                     return nil
                 }
-            case .seen:
+            case .appliedEvent:
                 others += 1
                 if !Engine.isValidTime(entry.time) { return nil }
             case .click:
@@ -115,7 +115,9 @@ extension Engine {
                 if !PackedTimestamp.canRepresent(entry.time) { return nil }
             case .warning:
                 warnings += 1
-                if !PackedTimestamp.canRepresent(entry.time) || !Entry.silences.contains(entry.value) { return nil }
+                if !PackedTimestamp.canRepresent(entry.time) || !Entry.lastOrderMarkers.contains(entry.value) {
+                    return nil
+                }
             case .downgrade:
                 downgrades += 1
                 if !PackedTimestamp.canRepresent(entry.time) || entry.value != 0 { return nil }

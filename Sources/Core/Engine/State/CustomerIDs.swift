@@ -26,7 +26,7 @@ struct CustomerIDs {
     func hash(of ordinal: Int) -> UInt64 { withID(ordinal) { hash($0) } }
 
     func areSame(_ one: Int, _ other: Int) -> Bool {
-        withID(one) { id in withID(other) { id.isSame(as: $0) } }
+        withID(one) { id in withID(other) { id.hasSameBytes(as: $0) } }
     }
 
     /// Returns a view that another thread can read while the table grows. Release it with `endView`.

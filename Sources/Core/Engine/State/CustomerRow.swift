@@ -46,7 +46,7 @@ struct CustomerRow: BitwiseCopyable {
 
         static let orders = Contents(rawValue: 1 << 0)
         static let pendingRefunds = Contents(rawValue: 1 << 1)
-        static let seen = Contents(rawValue: 1 << 2)
+        static let otherEntries = Contents(rawValue: 1 << 2)
         static let clicks = Contents(rawValue: 1 << 3)
         static let warnings = Contents(rawValue: 1 << 4)
         /// The customer has clicked at least once (see Activity).
@@ -57,7 +57,7 @@ struct CustomerRow: BitwiseCopyable {
         /// The entries are packed (see PackedEntry).
         static let packed = Contents(rawValue: 1 << 7)
 
-        static let entries: Contents = [.orders, .pendingRefunds, .seen, .clicks, .warnings]
+        static let entries: Contents = [.orders, .pendingRefunds, .otherEntries, .clicks, .warnings]
     }
 
     /// The customer's next deadline in ms: the next time at which something can change without an event. The wheel may

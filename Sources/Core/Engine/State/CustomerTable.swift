@@ -93,7 +93,7 @@ struct CustomerTable {
         }
         for ordinal in index.candidates(hash) {
             let row = rows.pointer(ordinal)
-            if Int(row.pointee.idLength) == id.count && withID(ordinal, { $0.isSame(as: id) }) { return ordinal }
+            if Int(row.pointee.idLength) == id.count && withID(ordinal, { $0.hasSameBytes(as: id) }) { return ordinal }
         }
         return nil
     }
@@ -140,7 +140,7 @@ struct CustomerTable {
     }
 
     /// Appends the pages that the table will grow into next.
-    mutating func takePagesToPrefault(_ policy: PrefaultRequest.Lead, into pages: inout [UnsafeRawBufferPointer]) {
+    mutating func takePagesToPrefault(_ policy: PrefaultRequest.Policy, into pages: inout [UnsafeRawBufferPointer]) {
         rows.takePagesToPrefault(policy, into: &pages)
         index.takePagesToPrefault(policy, into: &pages)
         if hasActivities { activities.takePagesToPrefault(policy, into: &pages) }

@@ -12,7 +12,7 @@ package struct PrefaultRequest: @unchecked Sendable {
 
     /// Determines how much memory is prefaulted ahead of its use. The amount is limited so that little memory sits
     /// idle.
-    struct Lead {
+    struct Policy {
         /// The amount to prefault is the memory in use divided by this, so that a small state stays small.
         var divisor: Int
         /// The most that is prefaulted ahead for each large array, in bytes.
@@ -20,13 +20,13 @@ package struct PrefaultRequest: @unchecked Sendable {
 
         /// Returns how many bytes to prefault beyond `used`, or 0 if that would be less than a huge page.
         func bytes(beyond used: Int) -> Int {
-            let lead = min(used / divisor, maxBytes)
-            return lead < Pages.bytes ? 0 : lead
+            let bytesAhead = min(used / divisor, maxBytes)
+            return bytesAhead < HugePage.bytes ? 0 : bytesAhead
         }
 
-        static let normal = Lead(divisor: 16, maxBytes: 16 << 20)
+        static let normal = Policy(divisor: 16, maxBytes: 16 << 20)
         /// The policy during a snapshot restore, when the state grows by gigabytes within seconds.
-        static let restoring = Lead(divisor: 4, maxBytes: 64 << 20)
+        static let restoring = Policy(divisor: 4, maxBytes: 64 << 20)
     }
 
     fileprivate init(_ engine: Engine, _ pages: [UnsafeRawBufferPointer]) {
@@ -41,10 +41,10 @@ package struct PrefaultRequest: @unchecked Sendable {
 extension Engine {
     /// Returns the pages to prefault next. Usually returns nil.
     package func takePrefaultRequest() -> PrefaultRequest? {
-        let lead = restoring == nil ? PrefaultRequest.Lead.normal : .restoring
+        let policy = restoring == nil ? PrefaultRequest.Policy.normal : .restoring
         var pages: [UnsafeRawBufferPointer] = []
-        table.takePagesToPrefault(lead, into: &pages)
-        store.takePagesToPrefault(lead, into: &pages)
+        table.takePagesToPrefault(policy, into: &pages)
+        store.takePagesToPrefault(policy, into: &pages)
         return pages.isEmpty ? nil : PrefaultRequest(self, pages)
     }
 }

@@ -13,7 +13,7 @@ struct Entry: BitwiseCopyable {
         case pendingRefund
         /// An order line or a refund that was applied, kept for deduplication. `key` combines the order and event ids,
         /// `value` is the order key, and `time` is the event time.
-        case seen
+        case appliedEvent
         /// A click, kept for deduplication. `key` is the event key, `value` is the `click_dedup` setting in ms when the
         /// click was applied, and `time` is the clock then.
         case click
@@ -32,7 +32,7 @@ struct Entry: BitwiseCopyable {
 
         /// The flag for this kind in `CustomerRow.contents`.
         @inline(__always) var content: CustomerRow.Contents {
-            rawValue >= Kind.paid.rawValue ? .seen : CustomerRow.Contents(rawValue: 1 << rawValue)
+            rawValue >= Kind.paid.rawValue ? .otherEntries : CustomerRow.Contents(rawValue: 1 << rawValue)
         }
     }
 
@@ -104,7 +104,7 @@ struct Entry: BitwiseCopyable {
             switch kind {
             case .order: Entry.orderFlags
             case .pendingRefund: .voided
-            case .seen: flags.contains(.line) ? .line : [.hasAmount, .inactive]
+            case .appliedEvent: flags.contains(.line) ? .line : [.hasAmount, .inactive]
             case .orderState: [.latest, .hasReturned]
             case .click, .paid: []
             case .warning: Entry.warningFlags
@@ -190,13 +190,13 @@ struct Entry: BitwiseCopyable {
     }
 
     /// True for an entry that expires by its own date: an order or a pending refund.
-    @inline(__always) var isPrimary: Bool { kind == .order || kind == .pendingRefund }
+    @inline(__always) var isOrderOrPendingRefund: Bool { kind == .order || kind == .pendingRefund }
 
     /// True for an entry that the rules created. There are few of them, and they are stored regardless of any limit.
-    var isDecision: Bool { kind == .warning || kind == .downgrade }
+    var isWarningOrDowngrade: Bool { kind == .warning || kind == .downgrade }
 
     /// True for an entry that expires together with its order.
-    var isAttachedToOrder: Bool { kind == .seen || kind == .paid || kind == .orderState }
+    var isAttachedToOrder: Bool { kind == .appliedEvent || kind == .paid || kind == .orderState }
 
     /// For an order or a pending refund, the start of its retention period on the scale of `timeAndFlags`. It falls on
     /// the UTC day on which the entry was placed or last read.

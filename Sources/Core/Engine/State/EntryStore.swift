@@ -53,7 +53,7 @@ struct EntryStore {
     }
 
     /// Appends the pages that the store will grow into next.
-    mutating func takePagesToPrefault(_ policy: PrefaultRequest.Lead, into pages: inout [UnsafeRawBufferPointer]) {
+    mutating func takePagesToPrefault(_ policy: PrefaultRequest.Policy, into pages: inout [UnsafeRawBufferPointer]) {
         slots.takePagesToPrefault(policy, into: &pages)
     }
 
@@ -125,7 +125,7 @@ struct EntryStore {
     }
 
     /// Opens the customer's entries for reading, and runs `body`. `body` must not modify them.
-    func withOpenEntries<Result>(_ row: UnsafeMutablePointer<CustomerRow>, _ body: () -> Result) -> Result {
+    func withUnpackedEntries<Result>(_ row: UnsafeMutablePointer<CustomerRow>, _ body: () -> Result) -> Result {
         let (block, sizeClass, contents) = (row.pointee.entries, row.pointee.entrySizeClass, row.pointee.contents)
         defer {
             (row.pointee.entries, row.pointee.entrySizeClass, row.pointee.contents) = (block, sizeClass, contents)
@@ -154,7 +154,7 @@ struct EntryStore {
         of row: UnsafeMutablePointer<CustomerRow>, _ body: (_ entries: UnsafeRawBufferPointer, _ epoch: UInt8?) -> Void
     ) {
         if row.pointee.contents.contains(.packed) { return body(bytes(of: row), row.pointee.entryEpoch) }
-        withOpenEntries(row) {
+        withUnpackedEntries(row) {
             let entries = entries(of: row)
             // Entries in an in-place block stay unpacked even when few are left. A state must have only one encoding,
             // so they are packed here.

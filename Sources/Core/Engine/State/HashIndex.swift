@@ -173,7 +173,7 @@ struct HashIndex {
     }
 
     /// Appends the pages that the index will grow into next.
-    mutating func takePagesToPrefault(_ policy: PrefaultRequest.Lead, into pages: inout [UnsafeRawBufferPointer]) {
+    mutating func takePagesToPrefault(_ policy: PrefaultRequest.Policy, into pages: inout [UnsafeRawBufferPointer]) {
         buckets.takePagesToPrefault(policy, into: &pages)
     }
 

@@ -143,7 +143,7 @@ struct OrderSummary {
         setTag(index, key: entry.key)
         switch entry.kind {
         // These do not affect `earliest`: warnings and downgrades do not expire, and the others expire with their order.
-        case .warning, .downgrade, .seen, .paid, .orderState: return
+        case .warning, .downgrade, .appliedEvent, .paid, .orderState: return
         case .click: earliest = .min
         case .pendingRefund: earliest = min(earliest, entry.retentionStart)
         case .order:

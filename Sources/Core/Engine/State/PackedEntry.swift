@@ -92,7 +92,7 @@ struct PackedEntry: BitwiseCopyable {
             if payload & (1 << timeBits - 1) < 1 << UInt64(epochShift) { isInEpoch = true }
             if payload >> (timeBits + dayBits) & warningBit != 0 {
                 contents.insert(.warnings)
-                if !Entry.silences.contains(Int64(payload >> (64 - valueBits))) { return nil }
+                if !Entry.lastOrderMarkers.contains(Int64(payload >> (64 - valueBits))) { return nil }
             } else {
                 contents.insert(.orders)
                 sum += payload >> (64 - valueBits)

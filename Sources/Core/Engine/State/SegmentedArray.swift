@@ -2,11 +2,11 @@
 import CMemory
 
 /// The size of a huge page.
-enum Pages {
+enum HugePage {
     static let bytes = 1 << 21
 
     /// Rounds `bytes` up to a whole number of huge pages.
-    static func roundUp(_ bytes: Int) -> Int { (bytes + Pages.bytes - 1) & ~(Pages.bytes - 1) }
+    static func roundUp(_ bytes: Int) -> Int { (bytes + HugePage.bytes - 1) & ~(HugePage.bytes - 1) }
 }
 
 /// An array of plain values in segments of 2^`shift` elements. Elements are zero until they are written.
@@ -66,13 +66,13 @@ struct SegmentedArray<Element: BitwiseCopyable> {
     /// Appends the huge pages that this array will grow into next, once half of the memory prefaulted earlier is in
     /// use. Each page is handed out only once. After a jump in size, some may already be in use, which is harmless. An
     /// array with segments smaller than a huge page appends nothing.
-    mutating func takePagesToPrefault(_ policy: PrefaultRequest.Lead, into pages: inout [UnsafeRawBufferPointer]) {
-        let lead = policy.bytes(beyond: bytes)
-        if lead == 0 || prefaultedBytes - bytes > lead / 2 { return }
+    mutating func takePagesToPrefault(_ policy: PrefaultRequest.Policy, into pages: inout [UnsafeRawBufferPointer]) {
+        let bytesAhead = policy.bytes(beyond: bytes)
+        if bytesAhead == 0 || prefaultedBytes - bytes > bytesAhead / 2 { return }
         let stride = MemoryLayout<Element>.stride
         var from = prefaultedBytes
-        let end = Pages.roundUp((reservedCount + lead / stride) * stride)
-        if segmentBytes < Pages.bytes || from >= end { return }
+        let end = HugePage.roundUp((reservedCount + bytesAhead / stride) * stride)
+        if segmentBytes < HugePage.bytes || from >= end { return }
         prefaultedBytes = end
         map(toHold: (end + stride - 1) / stride)
         while from < end {
@@ -84,7 +84,7 @@ struct SegmentedArray<Element: BitwiseCopyable> {
     }
 
     /// Excludes the pages of the current elements from prefaulting, because they are about to be written anyway.
-    mutating func skipCurrentPages() { prefaultedBytes = max(prefaultedBytes, Pages.roundUp(bytes)) }
+    mutating func skipCurrentPages() { prefaultedBytes = max(prefaultedBytes, HugePage.roundUp(bytes)) }
 
     private var segmentBytes: Int { MemoryLayout<Element>.stride << shift }
 
@@ -92,9 +92,9 @@ struct SegmentedArray<Element: BitwiseCopyable> {
     /// with normal pages, so that a shard with few customers stays small. The rest uses huge pages to avoid page table
     /// walks.
     private func newSegment() -> UnsafeMutablePointer<Element> {
-        if segmentBytes >= Pages.bytes {
-            let small = segmentCount == 0 ? Pages.bytes : 0
-            guard let pages = rfmd_pages(segmentBytes, small) else {
+        if segmentBytes >= HugePage.bytes {
+            let normalPageBytes = segmentCount == 0 ? HugePage.bytes : 0
+            guard let pages = rfmd_pages(segmentBytes, normalPageBytes) else {
                 preconditionFailure("the system has no memory left")
             }
             return pages.bindMemory(to: Element.self, capacity: 1 << shift)
@@ -117,7 +117,7 @@ struct SegmentedArray<Element: BitwiseCopyable> {
 
     func deallocate() {
         for segment in 0..<segmentCount {
-            if segmentBytes >= Pages.bytes {
+            if segmentBytes >= HugePage.bytes {
                 rfmd_pages_free(segments[segment], segmentBytes)
             } else {
                 segments[segment].deallocate()

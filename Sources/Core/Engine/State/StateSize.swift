@@ -121,8 +121,9 @@ extension Engine {
             switch entry.kind {
             case .order: if entry.key == order { existing.hasOrder = true }
             case .pendingRefund: if entry.key == order { existing.pendingRefunds += 1 }
-            case .seen where input.kind == .refund: if entry.isRefund(event, of: order) { existing.hasEvent = true }
-            case .seen: if input.kind == .purchase && entry.key == event { existing.hasEvent = true }
+            case .appliedEvent where input.kind == .refund:
+                if entry.isRefund(event, of: order) { existing.hasEvent = true }
+            case .appliedEvent: if input.kind == .purchase && entry.key == event { existing.hasEvent = true }
             case .orderState where entry.key == order:
                 existing.orderStates += 1
                 if entry.flags.contains(.latest) { existing.latest = entry.time }

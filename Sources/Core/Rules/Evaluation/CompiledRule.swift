@@ -71,8 +71,8 @@ package final class CompiledRule: @unchecked Sendable {
         code.holds(code.root, features, constants)
     }
 
-    package func outlook(_ features: Features, _ constants: RuleConstants) -> Outlook {
-        code.outlook(features, constants)
+    package func evaluate(_ features: Features, _ constants: RuleConstants) -> RuleResult {
+        code.evaluate(features, constants)
     }
 }
 
@@ -118,13 +118,13 @@ package struct RuleCode: BitwiseCopyable, @unchecked Sendable {
         if node.pointee.kind == .compareInexact {
             return inexactHolds(node, features, constants, at: features.time)
         }
-        guard let order = order(node, features) else { return false }
-        return node.pointee.comparison.holds(order)
+        guard let differenceSign = differenceSign(node, features) else { return false }
+        return node.pointee.comparison.holds(differenceSign)
     }
 
     /// Returns the sign of the left side minus the right side of an exact comparison, or nil if a side is absent.
-    private func order(_ node: UnsafePointer<Node>, _ features: Features) -> Int? {
-        if node.pointee.wideLimbs > 0 { return wideOrder(node, features) }
+    private func differenceSign(_ node: UnsafePointer<Node>, _ features: Features) -> Int? {
+        if node.pointee.wideLimbs > 0 { return wideDifferenceSign(node, features) }
         let left = exact(Int(node.pointee.left), features)
         let right = exact(Int(node.pointee.right), features)
         return left.isAbsent || right.isAbsent ? nil : Exact.compare(left, right)

@@ -17,7 +17,7 @@ extension RuleCode {
         // The feature is on the left, so the right side is the same on every day.
         let right = comparison.pointee.wideLimbs > 0 ? nil : exact(Int(comparison.pointee.right), features)
         func order(_ features: Features) -> Int? {
-            guard let right else { return wideOrder(comparison, features) }
+            guard let right else { return wideDifferenceSign(comparison, features) }
             let left = exact(Int(comparison.pointee.left), features)
             return left.isAbsent || right.isAbsent ? nil : Exact.compare(left, right)
         }
@@ -52,6 +52,6 @@ extension RuleCode {
     @inline(__always)
     static func start(ofDay day: Int64?, _ features: Features, _ constants: RuleConstants) -> Int64 {
         let start = day.flatMap { constants.zone.nextChange(reaching: $0, after: features.time) } ?? .max
-        return features.dayGoesBack ? min(start, features.dayEndsAt) : start
+        return features.dateMovesBackwards ? min(start, features.dayEndsAt) : start
     }
 }

@@ -21,9 +21,9 @@ package struct LadderCode: BitwiseCopyable, @unchecked Sendable {
     package let namedLadders: UInt8
     /// For each rung, its rank, and the rule that keeps a customer on it. That is its own rule, loosened by the margin.
     private let ranks: UnsafeMutablePointer<Int>
-    private let keepingRules: UnsafeMutablePointer<RuleCode>
+    private let loosenedRules: UnsafeMutablePointer<RuleCode>
 
-    init(_ source: LadderSource, _ compiled: [CompiledRule], keeping: [CompiledRule], _ stringIDs: [Int32]) {
+    init(_ source: LadderSource, _ compiled: [CompiledRule], loosened: [CompiledRule], _ stringIDs: [Int32]) {
         let rules = compiled.map(\.code)
         delaysDowngrades = source.grace > 0 || source.margin != LadderSource.noMargin
         grace = source.grace
@@ -31,8 +31,8 @@ package struct LadderCode: BitwiseCopyable, @unchecked Sendable {
         namedLadders = compiled.reduce(0) { $0 | $1.reads.ladders }
         ranks = .allocate(capacity: source.rungs.count)
         for (rank, rung) in source.ranking.enumerated() { ranks[rung] = rank }
-        keepingRules = .allocate(capacity: keeping.count)
-        keepingRules.initialize(from: keeping.map(\.code), count: keeping.count)
+        loosenedRules = .allocate(capacity: loosened.count)
+        loosenedRules.initialize(from: loosened.map(\.code), count: loosened.count)
         ruleCount = rules.count
         self.rules = .allocate(capacity: rules.count)
         self.rules.initialize(from: rules, count: rules.count)
@@ -44,7 +44,7 @@ package struct LadderCode: BitwiseCopyable, @unchecked Sendable {
         rules.deallocate()
         stringIDs.deallocate()
         ranks.deallocate()
-        keepingRules.deallocate()
+        loosenedRules.deallocate()
     }
 
     package var rungCount: Int { ruleCount + 1 }
@@ -57,10 +57,10 @@ package struct LadderCode: BitwiseCopyable, @unchecked Sendable {
         var until = Int64.max
         var dependsOnClicks = false
         for rung in 0..<ruleCount {
-            let outlook = rules[rung].outlook(features, constants)
-            until = min(until, outlook.until)
-            if outlook.dependsOnClicks { dependsOnClicks = true }
-            if outlook.holds { return (rung, until, dependsOnClicks) }
+            let result = rules[rung].evaluate(features, constants)
+            until = min(until, result.until)
+            if result.dependsOnClicks { dependsOnClicks = true }
+            if result.holds { return (rung, until, dependsOnClicks) }
         }
         return (ruleCount, until, dependsOnClicks)
     }
@@ -76,17 +76,17 @@ package struct LadderCode: BitwiseCopyable, @unchecked Sendable {
         to placement: inout Placement, current: Int, _ features: Features, _ constants: RuleConstants
     ) {
         guard placement.rung > current, isDowngrade(from: current, to: placement.rung) else { return }
-        let outlook = keepingRules[current].outlook(features, constants)
+        let result = loosenedRules[current].evaluate(features, constants)
         placement = (
-            outlook.holds ? current : placement.rung, min(placement.until, outlook.until),
-            placement.dependsOnClicks || outlook.dependsOnClicks
+            result.holds ? current : placement.rung, min(placement.until, result.until),
+            placement.dependsOnClicks || result.dependsOnClicks
         )
     }
 
     /// Returns the rule that would prevent a downgrade, and its rung. Either the rule of `target` must stop holding,
     /// because it is evaluated first, or the rule that keeps a customer on `current` must hold again.
     package func rule(preventingMoveFrom current: Int, to target: Int) -> (rung: Int, rule: RuleCode) {
-        target < current ? (target, rules[target]) : (current, keepingRules[current])
+        target < current ? (target, rules[target]) : (current, loosenedRules[current])
     }
 
     /// Returns the rule that is evaluated directly before that of `rung`, or nil for the first rung.

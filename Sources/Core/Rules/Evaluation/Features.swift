@@ -10,7 +10,7 @@ package struct Features {
     package var day: Int64
     package var dayEndsAt: Int64
     /// True if the date moves backwards at `dayEndsAt`, because the clocks are set back across midnight.
-    package var dayGoesBack: Bool
+    package var dateMovesBackwards: Bool
 
     package var ordersTotal: Int64 = 0
     package var spendTotal: Int64 = 0
@@ -39,13 +39,14 @@ package struct Features {
     package var scorer: UnsafeMutablePointer<Scorer>?
 
     package init(
-        time: Int64, day: Int64, dayEndsAt: Int64, dayGoesBack: Bool, windows: UnsafeMutablePointer<WindowValues>,
+        time: Int64, day: Int64, dayEndsAt: Int64, dateMovesBackwards: Bool,
+        windows: UnsafeMutablePointer<WindowValues>,
         rungStringIDs: UnsafeMutablePointer<Int32>
     ) {
         self.time = time
         self.day = day
         self.dayEndsAt = dayEndsAt
-        self.dayGoesBack = dayGoesBack
+        self.dateMovesBackwards = dateMovesBackwards
         self.windows = windows
         self.rungStringIDs = rungStringIDs
     }

@@ -4,7 +4,7 @@
 import Model
 
 /// The current result of a rule, and how long it is guaranteed to last if no purchase or refund arrives.
-package struct Outlook {
+package struct RuleResult {
     package var holds: Bool
     /// A lower bound for the time at which `holds` changes, or Int64.max if it never changes. It is always later than
     /// the time of the evaluation.
@@ -19,16 +19,17 @@ package struct Outlook {
 
 extension RuleCode {
     /// Returns the rule's result at `features.time`, and the earliest time at which it can change.
-    package func outlook(_ features: Features, _ constants: RuleConstants) -> Outlook {
-        outlook(root, features, constants)
+    package func evaluate(_ features: Features, _ constants: RuleConstants) -> RuleResult {
+        evaluate(root, features, constants)
     }
 
-    private func outlook(_ nodeIndex: Int, _ features: Features, _ constants: RuleConstants) -> Outlook {
+    private func evaluate(_ nodeIndex: Int, _ features: Features, _ constants: RuleConstants) -> RuleResult {
         let node = pointer(nodeIndex)
         switch node.pointee.kind {
-        case .always, .never: return Outlook(holds: node.pointee.kind == .always, until: .max, dependsOnClicks: false)
+        case .always, .never:
+            return RuleResult(holds: node.pointee.kind == .always, until: .max, dependsOnClicks: false)
         case .not:
-            var inner = outlook(Int(node.pointee.left), features, constants)
+            var inner = evaluate(Int(node.pointee.left), features, constants)
             inner.holds.toggle()
             return inner
         case .and, .or:
@@ -40,33 +41,32 @@ extension RuleCode {
             // `decisive` is the result with which one side decides the rule by itself: true for `||`, false for `&&`.
             // The rule cannot change while either side keeps that result.
             let decisive = node.pointee.kind == .or
-            let firstOutlook = outlook(first, features, constants)
+            let firstResult = evaluate(first, features, constants)
             // If the first side is decisive and the second depends on clicks, skip the second. The rule is evaluated
             // again when the first side changes, and until then clicks can be ignored.
-            if firstOutlook.holds == decisive && (firstOutlook.until == .max || pointer(second).pointee.dependsOnClicks)
-            {
-                return firstOutlook
+            if firstResult.holds == decisive && (firstResult.until == .max || pointer(second).pointee.dependsOnClicks) {
+                return firstResult
             }
-            if firstOutlook.holds == decisive && lasts(first, longerThan: second) { return firstOutlook }
-            let secondOutlook = outlook(second, features, constants)
-            switch (firstOutlook.holds == decisive, secondOutlook.holds == decisive) {
+            if firstResult.holds == decisive && lasts(first, longerThan: second) { return firstResult }
+            let secondResult = evaluate(second, features, constants)
+            switch (firstResult.holds == decisive, secondResult.holds == decisive) {
             // Both sides are decisive, so the result lasts until the later of them changes.
             case (true, true):
-                return Outlook(
-                    holds: decisive, until: max(firstOutlook.until, secondOutlook.until),
-                    dependsOnClicks: firstOutlook.dependsOnClicks || secondOutlook.dependsOnClicks)
-            case (true, false): return firstOutlook
-            case (false, true): return secondOutlook
+                return RuleResult(
+                    holds: decisive, until: max(firstResult.until, secondResult.until),
+                    dependsOnClicks: firstResult.dependsOnClicks || secondResult.dependsOnClicks)
+            case (true, false): return firstResult
+            case (false, true): return secondResult
             case (false, false):
-                return Outlook(
-                    holds: !decisive, until: min(firstOutlook.until, secondOutlook.until),
-                    dependsOnClicks: firstOutlook.dependsOnClicks || secondOutlook.dependsOnClicks)
+                return RuleResult(
+                    holds: !decisive, until: min(firstResult.until, secondResult.until),
+                    dependsOnClicks: firstResult.dependsOnClicks || secondResult.dependsOnClicks)
             }
         case .compareText:
-            return Outlook(holds: holds(nodeIndex, features, constants), until: .max, dependsOnClicks: false)
+            return RuleResult(holds: holds(nodeIndex, features, constants), until: .max, dependsOnClicks: false)
         case .compareExact, .compareInexact:
             return node.pointee.isIntegerComparison
-                ? integerOutlook(node, features, constants) : comparisonOutlook(node, features, constants)
+                ? evaluateIntegerComparison(node, features, constants) : evaluateComparison(node, features, constants)
         default: preconditionFailure("expected a condition node of a rule")
         }
     }
@@ -82,42 +82,42 @@ extension RuleCode {
             && node.pointee.timeVaryingNode < 0 && windows != 0 && windows & ~otherWindows == 0
     }
 
-    private func integerOutlook(
+    private func evaluateIntegerComparison(
         _ node: UnsafePointer<Node>, _ features: Features, _ constants: RuleConstants
-    ) -> Outlook {
-        var outlook = Outlook(holds: false, until: .max, dependsOnClicks: node.pointee.dependsOnClicks)
+    ) -> RuleResult {
+        var result = RuleResult(holds: false, until: .max, dependsOnClicks: node.pointee.dependsOnClicks)
         if node.pointee.windows != 0 {
-            outlook.until = nextWindowChange(node.pointee.windows, features, constants)
+            result.until = nextWindowChange(node.pointee.windows, features, constants)
         } else if node.pointee.timeVaryingNode >= 0 {
             let threshold = node.pointee.threshold
-            outlook.until = crossing(
+            result.until = crossing(
                 node.pointee.feature, reaches: threshold, passes: threshold == .max ? .max : threshold + 1,
                 node.pointee.comparison,
                 features, constants)
         }
-        if let value = comparedInteger(of: node, features) { outlook.holds = integerHolds(node, value) }
+        if let value = comparedInteger(of: node, features) { result.holds = integerHolds(node, value) }
         switch node.pointee.clickEffect {
         case .resets:
             // While the value is below its threshold, a reset to 0 only postpones the change, so the timer can stay.
-            if node.pointee.comparison.impliesLeftIsNotGreater(if: outlook.holds) { outlook.dependsOnClicks = false }
+            if node.pointee.comparison.impliesLeftIsNotGreater(if: result.holds) { result.dependsOnClicks = false }
         case .unaffected, .raises, .raisesIfInOrder: break
         }
-        return outlook
+        return result
     }
 
-    private func comparisonOutlook(
+    private func evaluateComparison(
         _ node: UnsafePointer<Node>, _ features: Features, _ constants: RuleConstants
-    ) -> Outlook {
+    ) -> RuleResult {
         var until = node.pointee.windows == 0 ? Int64.max : nextWindowChange(node.pointee.windows, features, constants)
         if node.pointee.timeVaryingNode >= 0 {
             if pointer(Int(node.pointee.timeVaryingNode)).pointee.changesDaily {
                 let daily = dailyOutlook(node, features, constants)
-                return Outlook(holds: daily.holds, until: min(until, daily.until), dependsOnClicks: false)
+                return RuleResult(holds: daily.holds, until: min(until, daily.until), dependsOnClicks: false)
             }
             until = min(until, crossing(node, features, constants))
         }
         let holds = comparisonHolds(node, features, constants)
-        return Outlook(
+        return RuleResult(
             holds: holds, until: until, dependsOnClicks: canClickChangeResult(node, holds, features, constants))
     }
 
@@ -146,7 +146,7 @@ extension RuleCode {
 
     /// Returns the time at which the next order leaves one of the windows.
     private func nextWindowChange(_ windows: UInt32, _ features: Features, _ constants: RuleConstants) -> Int64 {
-        if features.dayGoesBack && features.ordersTotal > 0 { return features.dayEndsAt }
+        if features.dateMovesBackwards && features.ordersTotal > 0 { return features.dayEndsAt }
         var (next, remaining) = (Int64.max, windows)
         while remaining != 0 {
             let window = remaining.trailingZeroBitCount

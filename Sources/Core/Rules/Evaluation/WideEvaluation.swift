@@ -7,7 +7,7 @@ extension RuleCode {
     /// Returns the sign of the left side minus the right side, or nil if a side has no value. It is never inlined,
     /// because every other comparison would then reserve its large stack buffer too.
     @inline(never)
-    func wideOrder(_ comparison: UnsafePointer<Node>, _ features: Features) -> Int? {
+    func wideDifferenceSign(_ comparison: UnsafePointer<Node>, _ features: Features) -> Int? {
         withArena(comparison) { arena in
             let left = wideExact(Int(comparison.pointee.left), features, &arena)
             let right = wideExact(Int(comparison.pointee.right), features, &arena)

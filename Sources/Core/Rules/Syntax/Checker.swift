@@ -115,20 +115,20 @@ extension Parser {
 
     mutating func invert(_ operand: Int32, offset: Int) throws(RuleProblem) -> Int32 {
         try expect(.boolean, operand, of: "'!'")
-        if nodes[Int(operand)].isSettledByFit {
-            return settledByFit(nodes[Int(operand)].kind == .never, offset: offset)
+        if nodes[Int(operand)].isConstantFromFit {
+            return constantFromFit(nodes[Int(operand)].kind == .never, offset: offset)
         }
         var node = Node(.not, .boolean, offset: offset)
         node.left = operand
         return append(node)
     }
 
-    mutating func connect(_ kind: Node.Kind, _ left: Int32, _ right: Int32, symbol: String, offset: Int)
+    mutating func logicalOperation(_ kind: Node.Kind, _ left: Int32, _ right: Int32, symbol: String, offset: Int)
         throws(RuleProblem) -> Int32
     {
         try expect(.boolean, left, of: "'\(symbol)'")
         try expect(.boolean, right, of: "'\(symbol)'")
-        for (side, other) in [(left, right), (right, left)] where nodes[Int(side)].isSettledByFit {
+        for (side, other) in [(left, right), (right, left)] where nodes[Int(side)].isConstantFromFit {
             let isDecisive = (nodes[Int(side)].kind == .always) == (kind == .or)
             // The node is copied, because the root of a rule must be its last node.
             return append(nodes[Int(isDecisive ? side : other)])
@@ -262,17 +262,17 @@ extension Parser {
     /// For each operand, take the longer of its numerator and denominator. No intermediate integer is longer than the
     /// total of those lengths plus one bit for each sum, and no operation allocates more than four such integers.
     private func wideLimbs(for top: Node) -> Int32 {
-        var (parts, bits) = (0, 0)
+        var (nodeCount, bits) = (0, 0)
         var pending = [top]
         while let node = pending.popLast() {
-            parts += 1
+            nodeCount += 1
             bits += 1
             switch node.kind {
             case .constant, .feature: bits += max(node.numeratorBits, node.denominatorBits)
             default: pending += [node.left, node.right].filter { $0 >= 0 }.map { nodes[Int($0)] }
             }
         }
-        return Int32((parts + 1) * 4 * (bits / 64 + 3))
+        return Int32((nodeCount + 1) * 4 * (bits / 64 + 3))
     }
 
     private func name(of timeVaryingNode: Int32) -> String { nodes[Int(timeVaryingNode)].feature.descriptor.name }

@@ -53,14 +53,14 @@ package enum Comparison: UInt8, Sendable {
     }
 
     @inline(__always)
-    func holds(_ order: Int) -> Bool {
+    func holds(_ differenceSign: Int) -> Bool {
         switch self {
-        case .less: order < 0
-        case .lessOrEqual: order <= 0
-        case .greater: order > 0
-        case .greaterOrEqual: order >= 0
-        case .equal: order == 0
-        case .notEqual: order != 0
+        case .less: differenceSign < 0
+        case .lessOrEqual: differenceSign <= 0
+        case .greater: differenceSign > 0
+        case .greaterOrEqual: differenceSign >= 0
+        case .equal: differenceSign == 0
+        case .notEqual: differenceSign != 0
         }
     }
 }
@@ -112,7 +112,7 @@ package struct Node: Sendable {
     var isLiteral = false
     /// True for an `always` or `never` node whose result follows from whether a churn model has been fitted. The
     /// compiler folds it into the surrounding `!`, `&&` or `||`.
-    var isSettledByFit = false
+    var isConstantFromFit = false
     var numeratorBits = 0
     var denominatorBits = 0
     /// The memory needed for values that may overflow Int128, in 64-bit limbs (WideInteger.swift). It is 0 if all

@@ -149,7 +149,7 @@ struct Parser {
         while token.kind == .symbol("||") {
             let offset = token.offset
             try advance()
-            left = try connect(.or, left, try parseAnd(), symbol: "||", offset: offset)
+            left = try logicalOperation(.or, left, try parseAnd(), symbol: "||", offset: offset)
         }
         return left
     }
@@ -159,7 +159,7 @@ struct Parser {
         while token.kind == .symbol("&&") {
             let offset = token.offset
             try advance()
-            left = try connect(.and, left, try parseComparison(), symbol: "&&", offset: offset)
+            left = try logicalOperation(.and, left, try parseComparison(), symbol: "&&", offset: offset)
         }
         return left
     }
@@ -279,10 +279,10 @@ struct Parser {
                     "the ladder '\(name)' cannot be used here: a rule may only use ladders that come before its own")
         }
         if let query = scope.query, name == "warned" { return try parseWarned(query.warnings, offset: offset) }
-        if let value = try parseShopValue(name, offset: offset) { return value }
+        if let value = try parseFitValue(name, offset: offset) { return value }
         guard let known = Feature.allCases.first(where: { $0.descriptor.name == name }) else {
             let names =
-                Feature.names + Parser.shopValueNames + scope.ladders.map(\.name)
+                Feature.names + Parser.fitValueNames + scope.ladders.map(\.name)
                 + (scope.query == nil ? [] : ["warned"])
             let hint = Parser.suggestion(for: name, among: names) ?? "if you meant a string, put it in quotes."
             throw RuleProblem(

@@ -14,7 +14,7 @@ package struct RuleText: Sendable, Equatable {
     }
 
     /// The names of the values that are learned from the shop's data (the fit) and are the same for all customers.
-    package static let fitValueNames = Parser.shopValueNames
+    package static let fitValueNames = Parser.fitValueNames
 
     /// The pieces of the rule. Joined together, they give its full text.
     package let parts: [Part]

@@ -15,7 +15,7 @@ extension RecordMapper {
 
     /// Returns the first customer that was recorded for an order, if that is still known.
     private func firstOwner(of order: Range<Int>) -> Range<Int>? {
-        let known = pendingOwners.last { fields.bytes($0.order).isSame(as: fields.bytes(order)) }
+        let known = pendingOwners.last { fields.bytes($0.order).hasSameBytes(as: fields.bytes(order)) }
         if let known { return known.customer }
         guard let owner = owners.owner(of: fields.bytes(order), source: mapping.shop) else { return nil }
         let start = fields.buffer.count
@@ -29,7 +29,7 @@ extension RecordMapper {
     {
         guard tracksOwners, firstOwner(of: order) != nil else { return false }
         guard let recordCustomer = try fields.identifier(rule, .customerID) else { return true }
-        return !fields.bytes(recordCustomer).isSame(as: fields.bytes(customer))
+        return !fields.bytes(recordCustomer).hasSameBytes(as: fields.bytes(customer))
     }
 
     /// Returns the event's customer. The order's first known owner takes precedence, or a guest who registers later

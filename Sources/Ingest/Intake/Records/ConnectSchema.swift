@@ -68,7 +68,7 @@ struct TypedNode: BitwiseCopyable {
     func schema(of name: UnsafeRawBufferPointer) -> Node? {
         guard let schema else { return nil }
         if let fields = schema.member("fields") {
-            return fields.children.first { $0.member("field").map { $0.bytes.isSame(as: name) } ?? false }
+            return fields.children.first { $0.member("field").map { $0.bytes.hasSameBytes(as: name) } ?? false }
         }
         return schema.member("values") ?? schema.member("items")
     }

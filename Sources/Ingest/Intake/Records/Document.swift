@@ -72,7 +72,7 @@ package struct Node: BitwiseCopyable {
         guard isObject else { return nil }
         let wanted = UnsafeRawBufferPointer(start: name.utf8Start, count: name.utf8CodeUnitCount)
         var found: Node?
-        for child in children where wanted.isSame(as: child.key) { found = child }
+        for child in children where wanted.hasSameBytes(as: child.key) { found = child }
         return found
     }
 
@@ -107,7 +107,7 @@ package struct MemberName: Sendable, Equatable {
 
     @inline(__always)
     func isSame(as key: UnsafeRawBufferPointer) -> Bool {
-        bytes.count == key.count && bytes.withUnsafeBytes { $0.isSame(as: key) }
+        bytes.count == key.count && bytes.withUnsafeBytes { $0.hasSameBytes(as: key) }
     }
 
     func matchesLoosely(_ key: UnsafeRawBufferPointer) -> Bool {

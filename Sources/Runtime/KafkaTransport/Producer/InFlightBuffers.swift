@@ -1,7 +1,7 @@
 // The memory that holds produced messages until their delivery reports arrive.
 import Model
 
-/// Each `MessageRun`, a group of consecutive messages, is copied once into a block, and librdkafka reads the messages
+/// Each `MessageChunk`, a group of consecutive messages, is copied once into a block, and librdkafka reads the messages
 /// from there. This avoids a malloc and a free for every payload. A block is reused once all its messages have delivery
 /// reports. While one partition is unavailable, every block with a message for it therefore stays in use, up to the
 /// size of one transaction.

@@ -163,7 +163,7 @@ package final class TransactionalProducer: TransactionSink {
         transaction = OpenTransaction()
     }
 
-    package func produce(_ run: MessageRun) throws(TransportFailure) {
+    package func produce(_ run: MessageChunk) throws(TransportFailure) {
         try begin()
         transaction?.topics = run.topics
         let headers = run.headers.map { $0.isEmpty ? nil : TransactionalProducer.headers($0) }

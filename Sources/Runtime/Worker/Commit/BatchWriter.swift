@@ -7,7 +7,7 @@ import Model
 final class BatchWriter: TransactionWriter {
     private let topics: OutputTopics
     private let format: EventEncoder.Format
-    private let run: RunWriter
+    private let messageWriter: MessageWriter
     private let deadLetterWriter: DeadLetterWriter
     private(set) var events = 0
     private var sent = SentCounts()
@@ -23,8 +23,8 @@ final class BatchWriter: TransactionWriter {
     init(_ sink: any TransactionSink, topics: OutputTopics, format: EventEncoder.Format) {
         self.topics = topics
         self.format = format
-        run = RunWriter(sink, sharedHeaders: [BatchWriter.structuredHeaders])
-        deadLetterWriter = DeadLetterWriter(run, topic: topics.deadLetters)
+        messageWriter = MessageWriter(sink, sharedHeaders: [BatchWriter.structuredHeaders])
+        deadLetterWriter = DeadLetterWriter(messageWriter, topic: topics.deadLetters)
     }
 
     func send(_ batch: SealedBatch, isCancelled: () -> Bool) throws(TransportFailure) -> CommitReport {
@@ -45,7 +45,7 @@ final class BatchWriter: TransactionWriter {
         while true {
             try write(batch)
             let inputOffsets = batch.parts.flatMap(\.offsets)
-            switch try run.commit(InputOffsets(offsets: inputOffsets, membership: batch.membership)) {
+            switch try messageWriter.commit(InputOffsets(offsets: inputOffsets, membership: batch.membership)) {
             case .committed(let offsets): return offsets
             case .refused(let messages):
                 guard deadLetterWriter.truncateLargest(messages) else {
@@ -59,7 +59,7 @@ final class BatchWriter: TransactionWriter {
     }
 
     func abort(in partitions: [TopicPartition], _ inputs: InputOffsets) throws(TransportFailure) {
-        try run.abort(in: partitions, inputs)
+        try messageWriter.abort(in: partitions, inputs)
     }
 
     /// Produces all messages of a batch. The order is deterministic, so a message has the same index in every attempt.
@@ -68,17 +68,17 @@ final class BatchWriter: TransactionWriter {
     /// transaction early. librdkafka adds new partitions to a transaction one request at a time, and sends nothing to a
     /// partition until it has been added (docs/development/decisions/0018).
     private func write(_ batch: SealedBatch) throws(TransportFailure) {
-        run.reset()
+        messageWriter.reset()
         deadLetterWriter.beginAttempt()
         (events, sent) = (0, SentCounts())
         for version in batch.versions {
-            try run.add(
-                topic: run.topicIndex(topics.versions), partition: 0,
+            try messageWriter.add(
+                topic: messageWriter.topicIndex(topics.versions), partition: 0,
                 key: Array("\(Version.kind):\(version.digest)".utf8), value: version.bytes)
         }
         for part in batch.parts {
-            try run.add(
-                topic: run.topicIndex(topics.journal), partition: part.shard, key: nil, value: part.journal,
+            try messageWriter.add(
+                topic: messageWriter.topicIndex(topics.journal), partition: part.shard, key: nil, value: part.journal,
                 isTracked: true)
         }
         var cursors = batch.parts.map(EventCursor.init)
@@ -120,7 +120,7 @@ final class BatchWriter: TransactionWriter {
                 preconditionFailure("the batch has no encoder for the rules version of its effects")
             }
             // Caches the topic index of each subject (a ladder or a warning).
-            var topicIndexes = [Int?](repeating: nil, count: encoder.subjectCount)
+            var topicIndexes = [Int?](repeating: nil, count: encoder.templateCount)
             var tally = EffectTally()
             defer { tally.add(to: &sent, encoder) }
             while cursor.effects.offset < end {
@@ -129,8 +129,8 @@ final class BatchWriter: TransactionWriter {
                 do throws(ByteReader.Damaged) { effect = try cursor.effects.readEffect() } catch {
                     preconditionFailure("the engine produced a corrupt effect")
                 }
-                let subject = encoder.subject(of: effect)
-                let topic = topicIndexes[subject] ?? run.topicIndex(topic(of: effect))
+                let subject = encoder.templateIndex(of: effect)
+                let topic = topicIndexes[subject] ?? messageWriter.topicIndex(topic(of: effect))
                 topicIndexes[subject] = topic
                 try write(effect, subject, topic, cursor.idPrefix, cursor.count, encoder, part.shard)
                 cursor.count += 1
@@ -152,20 +152,22 @@ final class BatchWriter: TransactionWriter {
         _ encoder: EventEncoder,
         _ partition: Int32
     ) throws(TransportFailure) {
-        let bytes = run.bytes
+        let bytes = messageWriter.bytes
         let keyStart = bytes.count
         bytes.append(contentsOf: effect.customer)
         let valueStart = bytes.count
         var headers = BatchWriter.structuredHeadersIndex
         switch format {
         case .structured:
-            encoder.appendStructured(effect, subject: subject, idPrefix: idPrefix, position: sequenceNumber, to: bytes)
+            encoder.appendStructured(
+                effect, templateIndex: subject, idPrefix: idPrefix, position: sequenceNumber, to: bytes)
         case .binary:
             encoder.appendData(effect, to: bytes)
             let id = String(decoding: idPrefix, as: UTF8.self) + String(sequenceNumber)
-            headers = run.addHeaders(BatchWriter.binaryHeaders(effect, id: id, encoder))
+            headers = messageWriter.addHeaders(BatchWriter.binaryHeaders(effect, id: id, encoder))
         }
-        try run.add(topic: topic, partition: partition, keyStart: keyStart, valueStart: valueStart, headers: headers)
+        try messageWriter.add(
+            topic: topic, partition: partition, keyStart: keyStart, valueStart: valueStart, headers: headers)
     }
 
     private static func binaryHeaders(_ effect: Effect, id: String, _ encoder: EventEncoder) -> [RecordHeader] {

@@ -3,7 +3,7 @@ import Codec
 import Model
 
 final class DeadLetterWriter {
-    private let run: RunWriter
+    private let messageWriter: MessageWriter
     private let topic: String
     /// The size of each dead letter's original record, by message index. It is 0 for one that is already truncated.
     private var sizes: [Int: Int] = [:]
@@ -12,8 +12,8 @@ final class DeadLetterWriter {
     var count: Int { sizes.count }
     var truncated: Int { truncatedMessages.count }
 
-    init(_ run: RunWriter, topic: String) {
-        self.run = run
+    init(_ messageWriter: MessageWriter, topic: String) {
+        self.messageWriter = messageWriter
         self.topic = topic
     }
 
@@ -24,20 +24,20 @@ final class DeadLetterWriter {
     func beginAttempt() { sizes = [:] }
 
     func write(_ deadLetter: DeadLetter, partition: Int32) throws(TransportFailure) {
-        let isTruncated = truncatedMessages.contains(run.nextMessageIndex)
-        sizes[run.nextMessageIndex] = isTruncated ? 0 : deadLetter.recordBytes
-        let topic = run.topicIndex(topic)
+        let isTruncated = truncatedMessages.contains(messageWriter.nextMessageIndex)
+        sizes[messageWriter.nextMessageIndex] = isTruncated ? 0 : deadLetter.recordBytes
+        let topic = messageWriter.topicIndex(topic)
         if isTruncated {
             let headers = DeadLetterWriter.errorHeaders(deadLetter) + [DeadLetterWriter.truncatedHeader]
-            try run.add(
+            try messageWriter.add(
                 topic: topic, partition: partition, key: deadLetter.key.flatMap { $0.count > 65_536 ? nil : $0 },
                 value: DeadLetterWriter.placeholder(deadLetter, deadLetter.value ?? []),
-                headers: run.addHeaders(headers))
+                headers: messageWriter.addHeaders(headers))
         } else {
             let headers = deadLetter.headers + DeadLetterWriter.errorHeaders(deadLetter)
-            try run.add(
+            try messageWriter.add(
                 topic: topic, partition: partition, key: deadLetter.key, value: deadLetter.value,
-                headers: run.addHeaders(headers))
+                headers: messageWriter.addHeaders(headers))
         }
     }
 

@@ -41,7 +41,7 @@ struct EffectTally {
         let none = UnsafeRawBufferPointer(start: nil, count: 0)
         let index = groups.firstIndex {
             $0.subject == subject && $0.first.rung == effect.rung && $0.first.kind == effect.kind
-                && ($0.first.from ?? none).isSame(as: effect.from ?? none)
+                && ($0.first.from ?? none).hasSameBytes(as: effect.from ?? none)
         }
         if let index { groups[index].count += 1 } else { groups.append((subject, effect, 1)) }
     }

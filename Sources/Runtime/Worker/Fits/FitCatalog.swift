@@ -13,7 +13,7 @@ package final class FitCatalog: Sendable {
 
     /// Stores `candidate` unless another thread has already read further in the topic, so that a slow reader cannot
     /// bring back an older fit.
-    func offer(_ read: PublishedFits) {
-        fits.withLock { if read.end > $0?.end ?? -1 { $0 = read } }
+    func updateIfNewer(_ candidate: PublishedFits) {
+        fits.withLock { if candidate.end > $0?.end ?? -1 { $0 = candidate } }
     }
 }

@@ -24,7 +24,7 @@ package final class FitWatcher: Sendable {
     }
 
     /// True once the catalog has every fit that was published before this watcher started.
-    package var hasRead: Bool { hasReadOnce.load(ordering: .acquiring) }
+    package var hasCaughtUp: Bool { hasReadOnce.load(ordering: .acquiring) }
 
     package func start() { SystemThread.detached("fit-watcher") { [self] in run() } }
 
@@ -49,7 +49,7 @@ package final class FitWatcher: Sendable {
                 try fits.read(topic, reader) { () throws(TransportFailure) in
                     if isStopping.load(ordering: .relaxed) { throw .abort("stopped") }
                 }
-                catalog.offer(fits)
+                catalog.updateIfNewer(fits)
                 hasReadOnce.store(true, ordering: .releasing)
             } catch {
                 switch error {

@@ -30,7 +30,7 @@ final class FollowedShard {
     private var mismatch: (genesis: Digest, batch: UInt64)?
     private(set) var problem: String? = FollowerStatus.Shard.notLoadedYet
     private var nextAttemptAt: Int64 = 0
-    private var delay = FollowedShard.shortestDelay
+    private var retryMilliseconds = FollowedShard.minRetryMilliseconds
     /// When replay last caught up with the journal, in monotonic ms.
     private(set) var caughtUpAt: Int64 = .min
     private(set) var verifiedBatches: UInt64 = 0
@@ -38,8 +38,8 @@ final class FollowedShard {
     var needsAssignment = false
 
     /// The shortest and the longest delay between two restore attempts, in ms.
-    private static let shortestDelay: Int64 = 500
-    private static let longestDelay: Int64 = 15_000
+    private static let minRetryMilliseconds: Int64 = 500
+    private static let maxRetryMilliseconds: Int64 = 15_000
 
     init(_ index: Int32, _ context: RecoveryContext) {
         (self.index, self.context) = (index, context)
@@ -47,7 +47,7 @@ final class FollowedShard {
     }
 
     var isRestoreDue: Bool { shard == nil && context.clock.elapsed() >= nextAttemptAt }
-    var isUntried: Bool { shard == nil && nextAttemptAt == 0 }
+    var awaitsFirstRestore: Bool { shard == nil && nextAttemptAt == 0 }
 
     // MARK: Restoring
 
@@ -83,7 +83,7 @@ final class FollowedShard {
         (self.last, nextJournalOffset) = (last, history.end)
         // The offsets of the earlier batches are unknown, so report offset 0 until the last batch has been replayed.
         pendingOffsets = [(last.batch, 0)]
-        delay = FollowedShard.shortestDelay
+        retryMilliseconds = FollowedShard.minRetryMilliseconds
         needsAssignment = true
         return point
     }
@@ -121,8 +121,8 @@ final class FollowedShard {
         if shard != nil { needsAssignment = true }
         shard?.discardRecords(release: release)
         (shard, problem, pendingRecords) = (nil, error.reason, [])
-        nextAttemptAt = context.clock.elapsed() + delay
-        delay = min(2 * delay, FollowedShard.longestDelay)
+        nextAttemptAt = context.clock.elapsed() + retryMilliseconds
+        retryMilliseconds = min(2 * retryMilliseconds, FollowedShard.maxRetryMilliseconds)
     }
 
     // MARK: Reading
@@ -284,9 +284,9 @@ final class FollowedShard {
         if shard.applier.version.clockMode == .wall, let asOf = asOf(source) {
             return max(0, context.clock.now() - asOf)
         }
-        return sinceCaughtUp
+        return millisecondsSinceCaughtUp
     }
 
     /// The time since replay last caught up with the journal, in ms, or nil if the state is not loaded.
-    var sinceCaughtUp: Int64? { shard == nil ? nil : max(0, context.clock.elapsed() - max(caughtUpAt, 0)) }
+    var millisecondsSinceCaughtUp: Int64? { shard == nil ? nil : max(0, context.clock.elapsed() - max(caughtUpAt, 0)) }
 }

@@ -70,15 +70,17 @@ package struct FollowerStatus: Sendable, Equatable {
         /// The journal offset below which every batch is in the state.
         package var appliedJournalOffset: Int64 = 0
         /// The time since replay last caught up with the journal, in ms, or nil if the shard is unavailable.
-        package var sinceCaughtUp: Int64?
+        package var millisecondsSinceCaughtUp: Int64?
 
         package init(
             index: Int32, problem: String? = nil, customers: Int = 0, batch: UInt64 = 0, asOf: Int64? = nil,
-            lagMilliseconds: Int64? = nil, appliedJournalOffset: Int64 = 0, sinceCaughtUp: Int64? = nil
+            lagMilliseconds: Int64? = nil, appliedJournalOffset: Int64 = 0, millisecondsSinceCaughtUp: Int64? = nil
         ) {
             (self.index, self.problem, self.customers, self.batch) = (index, problem, customers, batch)
             (self.asOf, self.lagMilliseconds) = (asOf, lagMilliseconds)
-            (self.appliedJournalOffset, self.sinceCaughtUp) = (appliedJournalOffset, sinceCaughtUp)
+            (self.appliedJournalOffset, self.millisecondsSinceCaughtUp) = (
+                appliedJournalOffset, millisecondsSinceCaughtUp
+            )
         }
     }
 

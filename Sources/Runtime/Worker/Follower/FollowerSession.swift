@@ -14,7 +14,7 @@ final class FollowerSession {
     private var nextStatusAt: Int64 = 0
     private var previouslyVerified: UInt64 = 0
 
-    private static let statusMilliseconds: Int64 = 200
+    private static let statusIntervalMilliseconds: Int64 = 200
 
     init(_ follower: Follower, _ options: FollowerOptions, _ ports: FollowerPorts) throws(TransportFailure) {
         (self.follower, self.ports) = (follower, ports)
@@ -34,7 +34,7 @@ final class FollowerSession {
             pause: { [unowned self] () throws(TransportFailure) in
                 source.wait(timeout: 100)
                 try serveWhileBusy()
-            }, tick: { [unowned self] in serveQueriesAndStatus() })
+            }, feedWatchdog: { [unowned self] in serveQueriesAndStatus() })
         shards = options.shards.map { FollowedShard($0, context) }
         previouslyVerified = follower.status.verifiedBatches
     }
@@ -54,7 +54,9 @@ final class FollowerSession {
             if let due = shards.first(where: \.isRestoreDue) { load(due) }
             // Each assignment restarts fetching for all shards, so at startup wait until every shard has had one
             // restore attempt.
-            if shards.contains(where: \.needsAssignment) && !shards.contains(where: \.isUntried) { try assign() }
+            if shards.contains(where: \.needsAssignment) && !shards.contains(where: \.awaitsFirstRestore) {
+                try assign()
+            }
             var didWork = false
             for shard in shards where advance(shard) { didWork = true }
             serveQueriesAndStatus()
@@ -130,14 +132,14 @@ final class FollowerSession {
         follower.runQueries(shards, source)
         let now = ports.clock.elapsed()
         guard now >= nextStatusAt else { return }
-        nextStatusAt = now + FollowerSession.statusMilliseconds
+        nextStatusAt = now + FollowerSession.statusIntervalMilliseconds
         let status = shards.map { followed in
             FollowerStatus.Shard(
                 index: followed.index, problem: followed.problem, customers: followed.shard?.engine.customerCount ?? 0,
                 batch: followed.shard?.sealed.batch ?? 0, asOf: followed.asOf(source),
                 lagMilliseconds: followed.lagMilliseconds(source),
                 appliedJournalOffset: followed.appliedJournalOffset(),
-                sinceCaughtUp: followed.sinceCaughtUp)
+                millisecondsSinceCaughtUp: followed.millisecondsSinceCaughtUp)
         }
         let verified = shards.reduce(previouslyVerified) { $0 + $1.verifiedBatches }
         follower.update { ($0.shards, $0.verifiedBatches) = (status, verified) }

@@ -27,17 +27,17 @@ extension IntakeAssignment {
         var since = ports.clock.elapsed()
         var (checks, aborts) = (0, 0)
         while true {
-            var isKnown = true
+            var didBrokersRespond = true
             do throws(TransportFailure) { open = try reader.openTransactions(in: open) } catch {
                 switch error {
-                case .retriable, .missing: isKnown = false
+                case .retriable, .missing: didBrokersRespond = false
                 case .abort, .fatal, .fenced, .denied: throw error
                 }
             }
             if open.isEmpty { return }
             checks += 1
             if checks > 1 && ports.clock.elapsed() - since >= hangingTimeoutMilliseconds {
-                if !isKnown || aborts == maxAborts { return }
+                if !didBrokersRespond || aborts == maxAborts { return }
                 ports.observer.observe(.hangingTransactions(open), worker: workerNumber)
                 committer.abort(in: open, .none)
                 let deadline = ports.clock.elapsed() + Limits.drainMilliseconds

@@ -34,7 +34,7 @@ final class IntakeAssignment {
     private var nextRefreshAt: Int64 = 0
     private var nextStatusAt: Int64 = 0
     private var blockedReminder = Reminder()
-    private var silence = UnresponsiveInputDetector()
+    private var unresponsiveInputDetector = UnresponsiveInputDetector()
     /// Why the next record cannot be mapped yet, such as a schema that is unavailable.
     private var blockedReason: String?
     /// The number of events committed during this assignment.
@@ -82,7 +82,7 @@ final class IntakeAssignment {
             throw error
         }
         mapper = IntakeMapper(options, state.owners, ports.schemas?(), partitioner)
-        previousCounts = control.board.status.intake ?? IntakeStatus()
+        previousCounts = control.statusStore.status.intake ?? IntakeStatus()
         needsPreamble = state.isNew
         hasStoredPartitioner = state.partitioner != nil
         readUntil = state.readUntil
@@ -256,7 +256,7 @@ final class IntakeAssignment {
         do throws(TransportFailure) {
             if let report = try committer.takeReport() {
                 events += UInt64(report.events)
-                control.board.update { $0.totals.sent.add(report.sent) }
+                control.statusStore.update { $0.totals.sent.add(report.sent) }
                 if report.truncated > 0 {
                     ports.observer.observe(
                         .truncated(deadLetters: report.truncated), worker: IntakeAssignment.workerNumber)
@@ -303,7 +303,7 @@ final class IntakeAssignment {
                 if try records.read(from: member.source) { continue }
                 break
             }
-            let run = records.run(of: index, wallTime: now.wallTime, limit: IntakeAssignment.maxRecords - count)
+            let run = records.nextRecords(of: index, wallTime: now.wallTime, limit: IntakeAssignment.maxRecords - count)
             let partition = records.inputs[index].partition
             let (done, reason) = mapper.map(run, of: partition, now, headers: member.source.headers, into: &batch)
             reportBlocked(reason, of: partition, at: done < run.count ? run[run.startIndex + done].offset : 0)
@@ -378,7 +378,8 @@ final class IntakeAssignment {
         committer.serveCallbacks()
         logReports(isLast: false)
         let sources = records.inputs.map(\.partition)
-        let event = silence.event(of: sources, at: now, wallTime: ports.clock.now(), endOffset: member.source.endOffset)
+        let event = unresponsiveInputDetector.event(
+            of: sources, at: now, wallTime: ports.clock.now(), endOffset: member.source.endOffset)
         if let event { ports.observer.observe(event, worker: IntakeAssignment.workerNumber) }
         var status = counts
         (status.isLocal, status.readUntil) = (true, readUntil)
@@ -386,7 +387,7 @@ final class IntakeAssignment {
         status.oldestPendingTimestamp = status.lag == 0 ? nil : records.oldestTimestamp ?? readUntil
         status.problem = blockedReason
         status.events += events
-        control.board.update { $0.intake = status }
+        control.statusStore.update { $0.intake = status }
     }
 
     private func logReports(isLast: Bool) {
@@ -402,7 +403,7 @@ final class IntakeAssignment {
     func finish() {
         let deadline = ports.clock.elapsed() + 5_000
         while committer.hasBatchInFlight && ports.clock.elapsed() < deadline {
-            control.board.tick()
+            control.statusStore.feedWatchdog()
             member.source.wait(timeout: 20)
             do throws(TransportFailure) { _ = try committer.takeReport() } catch { break }
         }
@@ -413,7 +414,7 @@ final class IntakeAssignment {
         nextStatusAt = 0
         publishStatus()
         logReports(isLast: true)
-        control.board.update {
+        control.statusStore.update {
             $0.intake?.isLocal = false
             $0.intake?.problem = nil
         }
@@ -421,7 +422,7 @@ final class IntakeAssignment {
         committer.stop()
         let deadline = ports.clock.elapsed() + 5_000
         while !committer.hasEnded && ports.clock.elapsed() < deadline {
-            control.board.tick()
+            control.statusStore.feedWatchdog()
             member.source.wait(timeout: 20)
         }
     }

@@ -28,7 +28,7 @@ struct IntakeBatch: @unchecked Sendable {
 }
 
 final class IntakeWriter: TransactionWriter {
-    private let run: RunWriter
+    private let messageWriter: MessageWriter
     private let deadLetterWriter: DeadLetterWriter
     private let topics: OutputTopics
     private let partitions: Int32
@@ -40,8 +40,8 @@ final class IntakeWriter: TransactionWriter {
 
     /// `partitions` is the partition count of both the events topic and the dead-letter topic.
     init(_ sink: any TransactionSink, topics: OutputTopics, partitions: Int32) {
-        run = RunWriter(sink, sharedHeaders: IntakeWriter.headers)
-        deadLetterWriter = DeadLetterWriter(run, topic: topics.deadLetters)
+        messageWriter = MessageWriter(sink, sharedHeaders: IntakeWriter.headers)
+        deadLetterWriter = DeadLetterWriter(messageWriter, topic: topics.deadLetters)
         (self.topics, self.partitions) = (topics, partitions)
     }
 
@@ -49,7 +49,7 @@ final class IntakeWriter: TransactionWriter {
         deadLetterWriter.beginBatch()
         while true {
             try write(batch)
-            switch try run.commit(batch.inputs) {
+            switch try messageWriter.commit(batch.inputs) {
             case .committed:
                 var report = CommitReport(
                     events: batch.events.count, deadLetters: deadLetterWriter.count,
@@ -67,23 +67,26 @@ final class IntakeWriter: TransactionWriter {
     }
 
     func abort(in partitions: [TopicPartition], _ inputs: InputOffsets) throws(TransportFailure) {
-        try run.abort(in: partitions, inputs)
+        try messageWriter.abort(in: partitions, inputs)
     }
 
     private func write(_ batch: IntakeBatch) throws(TransportFailure) {
-        run.reset()
+        messageWriter.reset()
         deadLetterWriter.beginAttempt()
         for record in batch.stateRecords {
-            try run.add(topic: run.topicIndex(topics.intake), partition: 0, key: record.key, value: record.value)
+            try messageWriter.add(
+                topic: messageWriter.topicIndex(topics.intake), partition: 0, key: record.key, value: record.value)
         }
         let bytes = batch.bytes.bytes
         for event in batch.events {
-            let keyStart = run.bytes.count
-            run.bytes.append(contentsOf: UnsafeRawBufferPointer(rebasing: bytes[event.keyStart..<event.valueStart]))
-            let valueStart = run.bytes.count
-            run.bytes.append(contentsOf: UnsafeRawBufferPointer(rebasing: bytes[event.valueStart..<event.end]))
-            try run.add(
-                topic: run.topicIndex(topics.events), partition: event.partition, keyStart: keyStart,
+            let keyStart = messageWriter.bytes.count
+            messageWriter.bytes.append(
+                contentsOf: UnsafeRawBufferPointer(rebasing: bytes[event.keyStart..<event.valueStart]))
+            let valueStart = messageWriter.bytes.count
+            messageWriter.bytes.append(
+                contentsOf: UnsafeRawBufferPointer(rebasing: bytes[event.valueStart..<event.end]))
+            try messageWriter.add(
+                topic: messageWriter.topicIndex(topics.events), partition: event.partition, keyStart: keyStart,
                 valueStart: valueStart, headers: (event.isBackfill ? 1 : 0) + (event.addsToOrder ? 2 : 0),
                 timestamp: event.timestamp)
         }

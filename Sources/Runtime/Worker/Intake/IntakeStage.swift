@@ -21,9 +21,9 @@ package final class IntakeStage: Sendable {
         control.nextIntakeOptions.put(new)
     }
 
-    package var status: WorkerStatus { control.board.status }
+    package var status: WorkerStatus { control.statusStore.status }
     /// The time since the last loop iteration, in ms.
-    package var sinceTick: Int64 { control.board.sinceTick }
+    package var millisecondsSinceProgress: Int64 { control.statusStore.millisecondsSinceProgress }
     /// Why the intake ended, or nil while it is running.
     package var ending: WorkerEnding? { control.ending.withLock { $0 } }
 
@@ -40,12 +40,12 @@ package final class IntakeStage: Sendable {
             var failure: WorkerFailure?
             do throws(WorkerFailure) { try runSession() } catch { failure = error }
             if let ending = ending(of: failure) {
-                control.board.update { $0.phase = .ended }
+                control.statusStore.update { $0.phase = .ended }
                 control.ending.withLock { $0 = ending }
                 return
             }
             let wait = backoff.next(afterSessionOf: ports.clock.elapsed() - startedAt)
-            control.board.update {
+            control.statusStore.update {
                 $0.totals.recoveries += 1
                 $0.phase = .starting
             }
@@ -102,9 +102,9 @@ private final class IntakeSession {
     }
 
     func run() throws(WorkerFailure) {
-        control.board.update { $0.phase = .joining }
+        control.statusStore.update { $0.phase = .joining }
         while !control.stopRequested {
-            control.board.tick()
+            control.statusStore.feedWatchdog()
             if let next = control.nextIntakeOptions.take() {
                 options = next
                 activeAssignment?.reconfigure(next)
@@ -114,7 +114,7 @@ private final class IntakeSession {
             let didWork = try activeAssignment?.runIteration() ?? false
             if !didWork { member.source.wait(timeout: 50) }
         }
-        control.board.update { $0.phase = .stopping }
+        control.statusStore.update { $0.phase = .stopping }
         activeAssignment?.finish()
     }
 
@@ -127,19 +127,19 @@ private final class IntakeSession {
             if !lost { activeAssignment?.finish() }
             endAssignment()
             member.source.unassign()
-            control.board.update { $0.phase = .joining }
+            control.statusStore.update { $0.phase = .joining }
         case .assigned(let assignment):
             member.noteConnection(nil)
             if assignment.partitions.isEmpty {
                 // Another member runs the intake. librdkafka still needs an `assign` call to complete the rebalance.
                 do throws(TransportFailure) { try member.source.assign([:]) } catch { throw .transport(error) }
             } else {
-                control.board.update { $0.phase = .recovering }
+                control.statusStore.update { $0.phase = .recovering }
                 activeAssignment = try IntakeAssignment(options, ports, member, control, reader, assignment.membership)
                 control.hasRecovered = true
                 ports.observer.observe(.intakeStarted, worker: IntakeAssignment.workerNumber)
             }
-            control.board.update { $0.phase = .running }
+            control.statusStore.update { $0.phase = .running }
         }
     }
 

@@ -52,7 +52,7 @@ struct SourceRecords {
     }
 
     /// Returns up to `limit` records of this input that are no later than the next record of any other input.
-    func run(of index: Int, wallTime: Int64, limit: Int) -> ArraySlice<RawRecord> {
+    func nextRecords(of index: Int, wallTime: Int64, limit: Int) -> ArraySlice<RawRecord> {
         var until = Int64.max
         for other in inputs.indices where other != index && inputs[other].bufferedCount > 0 {
             until = min(until, inputs[other].records[inputs[other].head].timestamp ?? wallTime)

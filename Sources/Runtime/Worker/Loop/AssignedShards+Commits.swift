@@ -16,7 +16,7 @@ extension AssignedShards {
         firstSliceAt = ready.filter { $0.shard.pending.records > 0 }.compactMap(\.shard.pending.slices.first?.wallTime)
             .min()
         commit(ready) { $0.seal() }
-        pace.noteSubmitted()
+        pacer.noteSubmitted()
         for active in ready where active.isSnapshotDue { beginSnapshot(active) }
     }
 
@@ -45,10 +45,10 @@ extension AssignedShards {
             guard let taken = try session.committer.takeReport() else { return }
             report = taken
         } catch {
-            session.control.board.update { $0.totals.failures[error.kind, default: 0] += 1 }
+            session.control.statusStore.update { $0.totals.failures[error.kind, default: 0] += 1 }
             throw .transport(error)
         }
-        session.control.board.update {
+        session.control.statusStore.update {
             $0.totals.batches += 1
             $0.totals.events += UInt64(report.events)
             $0.totals.deadLetters += UInt64(report.deadLetters)
@@ -77,7 +77,7 @@ extension AssignedShards {
     func drain() throws(WorkerFailure) {
         let until = ports.clock.elapsed() + Limits.drainMilliseconds
         while true {
-            session.control.board.tick()
+            session.control.statusStore.feedWatchdog()
             try pollCommit()
             sealPending()
             if session.committer.isIdle && !hasPendingWork { return }

@@ -34,7 +34,7 @@ extension AssignedShards {
         // Commit offsets past any trailing transaction markers, because retention may delete those while rfmd is
         // stopped. Skip this if the brokers are unreachable: a batch that cannot be committed would prevent the final
         // snapshots.
-        let hasBrokers = session.control.board.status.connectionProblem == nil
+        let hasBrokers = session.control.statusStore.status.connectionProblem == nil
         for active in shards where hasBrokers && !active.shard.isReplaying && active.shard.hasTrailingMarkers {
             let slice = active.shard.emptySlice(wallTime: ports.clock.now())
             active.shard.apply(slice, headers: source.headers, release: source.release)
@@ -50,7 +50,7 @@ extension AssignedShards {
             if active.snapshot == nil { beginSnapshot(active) }
         }
         while isWritingSnapshots && ports.clock.elapsed() < until {
-            session.control.board.tick()
+            session.control.statusStore.feedWatchdog()
             for active in shards { continueSnapshot(active) }
             source.wait(timeout: 5)
         }

@@ -14,7 +14,7 @@ extension AssignedShards {
     }
 
     private func reportSnapshotFailure(_ active: ActiveShard, _ failure: SnapshotFailure) {
-        session.control.board.update { $0.totals.snapshotFailures += 1 }
+        session.control.statusStore.update { $0.totals.snapshotFailures += 1 }
         session.observe(.snapshotFailed(shard: active.shard.index, reason: failure.text))
     }
 

@@ -18,7 +18,7 @@ final class AssignedShards {
     let membership: any Membership
     /// The shards, sorted by index.
     let shards: [ActiveShard]
-    var pace: BatchPace
+    var pacer: BatchPacer
     /// When the last batch was submitted to the committer, in ms of `TrustedClock.elapsed`.
     var submittedAt: Int64 = 0
     /// The Kafka timestamp of the oldest record of the batch in flight, in ms.
@@ -26,7 +26,7 @@ final class AssignedShards {
     /// The wall-clock time at which the first slice of the batch in flight was created, in ms, or nil if the batch has
     /// no records.
     var firstSliceAt: Int64?
-    private let memoryToucher: MemoryToucher
+    private let prefaulter: MemoryPrefaulter
     private var clockReminder = Reminder()
 
     init(_ session: SessionContext, _ membership: any Membership, _ recovered: [RecoveredShard]) {
@@ -36,20 +36,20 @@ final class AssignedShards {
         shards = recovered.map {
             ActiveShard($0, snapshotInterval: session.options.snapshotInterval, clock: session.ports.clock)
         }
-        pace = BatchPace(session.options.bounds)
-        memoryToucher = MemoryToucher(session.ports.executors, .background)
+        pacer = BatchPacer(session.options.bounds)
+        prefaulter = MemoryPrefaulter(session.ports.executors, .background)
     }
 
     /// Runs one loop iteration. Returns false if there was nothing to do.
     func runIteration() throws(WorkerFailure) -> Bool {
         try pollCommit()
         var didWork = false
-        pace.beginIteration()
+        pacer.beginIteration()
         for active in shards where try advance(active) { didWork = true }
-        if !pace.shouldLinger(at: ports.clock.elapsed()) { sealPending() }
+        if !pacer.shouldLinger(at: ports.clock.elapsed()) { sealPending() }
         for active in shards {
             continueSnapshot(active)
-            memoryToucher.touch(aheadOf: active.shard.engine)
+            prefaulter.touch(aheadOf: active.shard.engine)
         }
         return didWork
     }
@@ -66,12 +66,12 @@ final class AssignedShards {
         // Leave records that cannot be applied yet in the Kafka client, which limits the memory they use.
         guard hasRoom(shard) else { return false }
         if let snapshot = active.snapshot, snapshot.isFull(shard.engine) {
-            session.control.board.update { $0.totals.snapshotWaits += 1 }
+            session.control.statusStore.update { $0.totals.snapshotWaits += 1 }
             return false
         }
         let didRead = try read(shard)
         guard let slice = try nextSlice(active) else { return didRead }
-        pace.noteSlice(at: ports.clock.elapsed())
+        pacer.noteSlice(at: ports.clock.elapsed())
         if slice.installsVersion {
             shard.install(session.configuredVersion, slice: slice)
             if let until = shard.engine.windowsIncompleteUntil {
@@ -80,7 +80,7 @@ final class AssignedShards {
         } else {
             let before = shard.pending.records
             shard.apply(slice, headers: source.headers, release: source.release)
-            pace.noteRecords(shard.pending.records - before)
+            pacer.noteRecords(shard.pending.records - before)
         }
         return true
     }
@@ -92,15 +92,15 @@ final class AssignedShards {
     /// Returns true if the pending batch is still within its bounds. They only matter while the previous batch is being
     /// committed or the worker is lagging. Otherwise a batch is sealed after every iteration.
     private func hasRoom(_ shard: Shard) -> Bool {
-        if shard.pending.slices.count >= options.bounds.slices { return false }
-        if pace.hasReachedMaxAge(at: ports.clock.elapsed()) { return false }
+        if shard.pending.slices.count >= options.bounds.maxSlices { return false }
+        if pacer.hasReachedMaxAge(at: ports.clock.elapsed()) { return false }
         var records = 0
         var bytes = 0
         for other in shards where !other.shard.isReplaying {
             records += other.shard.pending.records
             bytes += other.shard.pending.bytes
         }
-        return records < options.bounds.records && bytes < options.bounds.effectBytes
+        return records < options.bounds.maxRecords && bytes < options.bounds.maxEffectBytes
     }
 
     private func nextSlice(_ active: ActiveShard) throws(WorkerFailure) -> Slice? {

@@ -66,7 +66,7 @@ final class GroupMember {
     /// Polls the group between the steps of a long operation such as recovery. Throws if a stop request or a rebalance
     /// has made the operation pointless.
     func pollWhileBusy() throws(TransportFailure) {
-        control.board.tick()
+        control.statusStore.feedWatchdog()
         if control.stopRequested { throw .abort("stopping") }
         if try nextChange(timeout: 0) != nil { throw .abort("the group rebalanced during recovery") }
     }
@@ -83,8 +83,8 @@ final class GroupMember {
     }
 
     func noteConnection(_ problem: String?) {
-        guard control.board.status.connectionProblem != problem else { return }
-        control.board.update { $0.connectionProblem = problem }
+        guard control.statusStore.status.connectionProblem != problem else { return }
+        control.statusStore.update { $0.connectionProblem = problem }
         observe(.connection(problem: problem))
     }
 
@@ -97,7 +97,7 @@ final class GroupMember {
     func diagnosis(ofFencing text: String, within timeout: Int64) -> TransportFailure {
         let until = clock.elapsed() + timeout
         while clock.elapsed() < until && !control.stopRequested {
-            control.board.tick()
+            control.statusStore.feedWatchdog()
             guard let event = source.poll(timeout: 100) else { continue }
             switch event {
             case .failed(let failure): return failure

@@ -56,7 +56,7 @@ extension SessionContext {
 
     private func pause(_ until: Int64) {
         while ports.clock.elapsed() < until && !control.stopRequested {
-            control.board.tick()
+            control.statusStore.feedWatchdog()
             member.source.wait(timeout: 20)
         }
     }

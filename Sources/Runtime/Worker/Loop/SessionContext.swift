@@ -51,7 +51,7 @@ struct SessionContext {
     func takeReloadedVersion() {
         // Refresh the fit last. A reload caches the fit that its rules need before it publishes them, so this order
         // always finds that fit.
-        defer { versions.takeFit(from: ports.fits) }
+        defer { versions.refreshFit(from: ports.fits) }
         guard let version = control.nextVersion.take() else { return }
         do throws(RulesetProblem) { try versions.setConfigured(version) } catch {
             preconditionFailure("the configured rules passed validation but do not compile: \(error)")
@@ -67,7 +67,7 @@ struct SessionContext {
         committer.stop()
         let until = ports.clock.elapsed() + 5_000
         while !committer.hasEnded && ports.clock.elapsed() < until {
-            control.board.tick()
+            control.statusStore.feedWatchdog()
             member.source.wait(timeout: 20)
         }
         member.source.close()

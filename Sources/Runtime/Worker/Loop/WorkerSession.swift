@@ -19,7 +19,7 @@ final class WorkerSession {
 
     private func publishPhase() {
         guard let phase = stage.phase else { return }
-        context.control.board.update { $0.phase = phase }
+        context.control.statusStore.update { $0.phase = phase }
     }
 
     /// Runs the session to its end. `failure` is nil after a graceful shutdown. `hadUncommittedWork` is true if some
@@ -58,13 +58,13 @@ final class WorkerSession {
             } catch { throw .transport(error) }
             try pollGroup(timeout: 100)
             context.reader.serveCallbacks()
-            context.control.board.tick()
+            context.control.statusStore.feedWatchdog()
         }
         return false
     }
 
     private func runIteration() throws(WorkerFailure) {
-        context.control.board.tick()
+        context.control.statusStore.feedWatchdog()
         context.takeReloadedVersion()
         try pollGroup(timeout: 0)
         if case .assigned(let assignment, let retained) = stage { try recoverAndStart(assignment, retained) }
@@ -93,7 +93,7 @@ final class WorkerSession {
     }
 
     private func handleAssignment(_ assignment: Assignment) throws(WorkerFailure) {
-        context.control.board.update { $0.totals.rebalances += 1 }
+        context.control.statusStore.update { $0.totals.rebalances += 1 }
         switch stage {
         case .joining(let retained), .assigned(_, let retained): stage = .assigned(assignment, retained: retained)
         case .recovering, .running, .stopping, .ended:

@@ -258,7 +258,7 @@ package struct OutputMessage: Sendable {
 }
 
 /// A group of consecutive messages of one transaction.
-package struct MessageRun {
+package struct MessageChunk {
     package var topics: [String]
     package var bytes: UnsafeRawBufferPointer
     package var messages: [OutputMessage]
@@ -304,7 +304,7 @@ package protocol TransactionSink: AnyObject {
     /// reuse the chunk's memory. They are indexed from 0 across all chunks of the transaction.
     ///
     /// A problem with a message may be reported here or by `commit`. If this throws, the transaction has failed.
-    func produce(_ run: MessageRun) throws(TransportFailure)
+    func produce(_ run: MessageChunk) throws(TransportFailure)
     /// Adds the offsets to the transaction and commits it. Returns `.committed` only when the commit is certain. If
     /// this throws, the outcome is unknown.
     ///

@@ -19,8 +19,8 @@ package final class TrustedClock: Sendable {
     }
 
     /// A change of up to this many ms counts as an ordinary correction (drift or slewing) and is followed immediately.
-    private static let tolerance: Int64 = 500
-    private let settleTime: Int64
+    private static let toleranceMilliseconds: Int64 = 500
+    private let settleMilliseconds: Int64
     /// The monotonic time at which this clock was created, in ms.
     private let startedAt: Int64
     private let state: Mutex<State>
@@ -31,12 +31,12 @@ package final class TrustedClock: Sendable {
     /// `interval` is a monotonic clock that stops while the machine is suspended. `pause` sleeps for the given number
     /// of ms.
     package init(
-        settleTime: Int64 = 30_000,
+        settleMilliseconds: Int64 = 30_000,
         sources: @escaping @Sendable () -> (real: Int64, monotonic: Int64) = TrustedClock.systemClocks,
         interval: @escaping @Sendable () -> Int64 = TrustedClock.monotonic,
         pause: @escaping @Sendable (Int64) -> Void = { usleep(useconds_t($0) * 1_000) }
     ) {
-        self.settleTime = settleTime
+        self.settleMilliseconds = settleMilliseconds
         self.sources = sources
         self.interval = interval
         self.pause = pause
@@ -60,11 +60,13 @@ package final class TrustedClock: Sendable {
         let (real, monotonic) = sources()
         return state.withLock { state in
             let offset = real - monotonic
-            if abs(offset - state.offset) <= TrustedClock.tolerance {
+            if abs(offset - state.offset) <= TrustedClock.toleranceMilliseconds {
                 state.offset = offset
                 state.candidate = nil
-            } else if let candidate = state.candidate, abs(candidate.offset - offset) <= TrustedClock.tolerance {
-                if monotonic - candidate.since >= settleTime {
+            } else if let candidate = state.candidate,
+                abs(candidate.offset - offset) <= TrustedClock.toleranceMilliseconds
+            {
+                if monotonic - candidate.since >= settleMilliseconds {
                     state.offset = offset
                     state.candidate = nil
                 }
@@ -84,7 +86,7 @@ package final class TrustedClock: Sendable {
     /// battery-backed clock has the correct time only once it reaches a time server.
     package var isSteady: Bool {
         let monotonic = sources().monotonic
-        return state.withLock { $0.candidate == nil } && monotonic - startedAt >= 2 * settleTime
+        return state.withLock { $0.candidate == nil } && monotonic - startedAt >= 2 * settleMilliseconds
     }
 
     /// Returns a monotonic time in ms, for timeouts and durations. Its origin is arbitrary.

@@ -37,7 +37,7 @@ struct AssignmentRecovery {
                 try member.pollWhileBusy()
                 reader.serveCallbacks()
                 member.source.wait(timeout: 100)
-            }, tick: { session.control.board.tick() })
+            }, feedWatchdog: { session.control.statusStore.feedWatchdog() })
     }
 
     /// Recovers every assigned shard. `retained` holds the shards that are still in memory from the previous
@@ -49,18 +49,18 @@ struct AssignmentRecovery {
         do throws(TransportFailure) {
             let fits = try session.versions.readStored(
                 options.topics.versions, group: options.group, session.reader, progress: context.progress)
-            session.ports.fits.offer(fits)
+            session.ports.fits.updateIfNewer(fits)
         } catch { throw .transport(error) }
         // Any fit (the statistics that rules use) in these journals was published before they were read, so no shard
         // goes back to an older one.
-        session.versions.takeFit(from: session.ports.fits)
+        session.versions.refreshFit(from: session.ports.fits)
         var recovered: [RecoveredShard] = []
         for (index, journal) in zip(shards, journals) {
             let result: RecoveredShard
             do throws(WorkerFailure) {
-                let facts = ShardRecoveryInputs(
+                let recoveryInputs = ShardRecoveryInputs(
                     index: index, committed: committed, journal: journal, retained: retained[index])
-                var recovery = ShardRecovery(context, options, facts, randomID: session.ports.randomID)
+                var recovery = ShardRecovery(context, options, recoveryInputs, randomID: session.ports.randomID)
                 result = try recovery.recover()
             } catch {
                 if case .refused = error { try checkUnchanged(index, journal, committed) }

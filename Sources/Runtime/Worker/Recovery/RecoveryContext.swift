@@ -32,7 +32,7 @@ struct RecoveryContext {
     /// Like `progress`, but also waits briefly. It is called between retries.
     let pause: () throws(TransportFailure) -> Void
     /// Tells the watchdog that the thread is alive, in code that cannot throw.
-    let tick: () -> Void
+    let feedWatchdog: () -> Void
 
     /// How long a broker may report a missing topic, or an end offset below the one already read, before recovery
     /// treats that as permanent, in ms.

@@ -66,13 +66,13 @@ struct ShardRestore {
         _ shard: Shard, _ entries: ArraySlice<JournalHistory.Entry>, upTo last: JournalRecord
     ) throws(RecoveryError) {
         let added = try context.planReplay(shard, ArraySlice(entries.map(\.record)), upTo: last)
-        try checkSettled(shard)
+        try checkNoUnfinishedWork(shard)
         try checkRetained(added, after: shard.sealed.batch, to: last)
     }
 
     /// Throws if an incompatible engine left work unfinished, such as timers that were due. That work must finish
     /// before a new rules version can be installed, and this engine cannot run the old version.
-    private func checkSettled(_ shard: Shard) throws(RecoveryError) {
+    private func checkNoUnfinishedWork(_ shard: Shard) throws(RecoveryError) {
         guard let other = context.versions[shard.versionDigest]?.version, !other.hasCompatibleEngine,
             !shard.engine.isSettled
         else { return }
@@ -110,23 +110,23 @@ struct ShardRestore {
         let journalPosition = JournalPosition(
             batch: identity.batch, chain: identity.chain, record: identity.journalRecord)
         let file = "batch \(identity.batch)"
-        let memoryToucher = MemoryToucher(context.executors, .normal)
+        let prefaulter = MemoryPrefaulter(context.executors, .normal)
         let indexer = BackgroundIndexer(context.executors)
         do throws(SnapshotFailure) {
             try context.storage.load(identity) { (chunk: UnsafeRawBufferPointer) throws(SnapshotFailure) in
-                context.tick()
+                context.feedWatchdog()
                 do throws(Engine.DamagedState) {
                     if let shard {
                         try shard.engine.restoreCustomers(chunk)
                         indexer.index(shard.engine)
-                        return memoryToucher.touch(aheadOf: shard.engine)
+                        return prefaulter.touch(aheadOf: shard.engine)
                     }
                     let (digest, header) = try SnapshotProgress.split(header: chunk)
                     var previous: KnownVersion?
                     if let digest {
                         do throws(RecoveryError) { previous = try context.version(digest) } catch {
                             recoveryError = error
-                            throw Engine.DamagedState(reason: "the previous rules version is unknown")
+                            throw Engine.CorruptState(reason: "the previous rules version is unknown")
                         }
                     }
                     let new = context.shard(record, version, sealed: journalPosition, previousVersion: previous?.digest)

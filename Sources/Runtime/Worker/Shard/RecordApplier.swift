@@ -85,7 +85,7 @@ package final class RecordApplier {
         case .rejected(let rejection): return .rejected(rejection)
         case .event:
             let event = decoder.event
-            guard let key = context.key, key.isSame(as: event.pointee.customer) else {
+            guard let key = context.key, key.hasSameBytes(as: event.pointee.customer) else {
                 return .rejected(Rejection(.keyMismatch, field: Field.customerID.name))
             }
             let timestamp = context.timestamp ?? context.wallTime
@@ -125,10 +125,10 @@ package final class RecordApplier {
         case .event:
             let event = decoder.event
             if collector != nil || cutoff.map({ isUpdated(decoder, after: $0) }) == true {
-                decoder.rewindImportedOrder()
+                decoder.backdateImportedOrder()
             }
             if let cutoff, event.pointee.occurredAt > cutoff || isUpdated(decoder, after: cutoff) { return .skipped }
-            if isKeyed, context.key?.isSame(as: event.pointee.customer) != true {
+            if isKeyed, context.key?.hasSameBytes(as: event.pointee.customer) != true {
                 return .rejected(Rejection(.keyMismatch, field: Field.customerID.name))
             }
             let latest = context.wallTime + maxFuture
@@ -166,8 +166,8 @@ package final class RecordApplier {
             kind: RecordApplier.kind(event.pointee.kind), customer: event.pointee.customer,
             event: event.pointee.event, order: event.pointee.order, occurredAt: event.pointee.occurredAt,
             amount: event.pointee.amount, addsToOrder: decoder.mapping.addsToOrder || context.addsToOrder,
-            clickDeduplication: decoder.mapping.clickDeduplication, mute: mute,
-            paid: event.pointee.isForeign ? decoder.paid : nil,
+            clickDeduplication: decoder.mapping.clickDeduplicationMilliseconds, mute: mute,
+            paid: event.pointee.isForeignCurrency ? decoder.paid : nil,
             orderState: event.pointee.kind == .order ? decoder.orderState : nil,
             isBackfill: context.isBackfill && !context.isReimported, isReimported: context.isReimported)
     }

@@ -62,13 +62,13 @@ extension Shard {
         let sentUpTo: Int64
         /// The indexes up to which the engine has prefetched the records' customers, and up to which the decoder has
         /// parsed ahead.
-        var announced: Int
+        var prefetchedUpTo: Int
         var readAhead: Int
         var counts = TopicRecordCounts()
 
         init(nextIndex: Int, end: Int, sentUpTo: Int64) {
             (self.nextIndex, self.end, self.sentUpTo) = (nextIndex, end, sentUpTo)
-            (announced, readAhead) = (nextIndex, nextIndex)
+            (prefetchedUpTo, readAhead) = (nextIndex, nextIndex)
         }
     }
 
@@ -85,7 +85,8 @@ extension Shard {
                 if cursor.readAhead == nextIndex {
                     cursor.readAhead += decoder.readAhead(cursor.end - nextIndex) { records[nextIndex + $0].value }
                 }
-                announce(to: engine, records, &cursor.announced, upTo: min(cursor.end, nextIndex + 1 + lookahead))
+                prefetchCustomers(
+                    to: engine, records, &cursor.prefetchedUpTo, upTo: min(cursor.end, nextIndex + 1 + lookahead))
                 cursor.nextIndex += 1
                 let record = records[nextIndex]
                 var context = RecordContext(
@@ -121,15 +122,15 @@ extension Shard {
     /// Makes the engine prefetch the state of the customers in the next records. This needs no decoding, because the
     /// key of a valid record is the customer id.
     @inline(__always)
-    private func announce(
-        to engine: Engine, _ records: UnsafeBufferPointer<RawRecord>, _ announced: inout Int, upTo end: Int
+    private func prefetchCustomers(
+        to engine: Engine, _ records: UnsafeBufferPointer<RawRecord>, _ prefetchedUpTo: inout Int, upTo end: Int
     ) {
-        while announced < end {
-            if announced + Shard.prefetchDistance < records.count {
-                Shard.prefetch(records[announced + Shard.prefetchDistance])
+        while prefetchedUpTo < end {
+            if prefetchedUpTo + Shard.prefetchDistance < records.count {
+                Shard.prefetch(records[prefetchedUpTo + Shard.prefetchDistance])
             }
-            if let key = records[announced].key { engine.prefetchCustomer(key) }
-            announced += 1
+            if let key = records[prefetchedUpTo].key { engine.prefetchCustomer(key) }
+            prefetchedUpTo += 1
         }
     }
 

@@ -8,7 +8,7 @@ final class SnapshotProgress {
     private static let stepMilliseconds: Int64 = 2
     /// A slice that fires this many timers takes several ms, during which no record is applied. To avoid making that
     /// pause longer, the step after it encodes only one chunk.
-    private static let manyDeadlines: UInt64 = 500
+    private static let longSliceTimerCount: UInt64 = 500
 
     let batch: UInt64
     let customers: Int
@@ -51,14 +51,14 @@ final class SnapshotProgress {
 
     /// Splits a snapshot's first chunk into the digest of the previous rules version, if there is one, and the engine's
     /// own header.
-    static func split(header: UnsafeRawBufferPointer) throws(Engine.DamagedState) -> (
+    static func split(header: UnsafeRawBufferPointer) throws(Engine.CorruptState) -> (
         previousVersion: Digest?, engine: UnsafeRawBufferPointer
     ) {
         do throws(ByteReader.Damaged) {
             var reader = ByteReader(header)
             let digest = try reader.readDigest()
             return (digest == .zero ? nil : digest, try reader.readBytes(reader.remaining))
-        } catch { throw Engine.DamagedState(reason: "the header is truncated") }
+        } catch { throw Engine.CorruptState(reason: "the header is truncated") }
     }
 
     /// Returns true if the snapshot buffer is full. No slice may then be applied until the writer has caught up.
@@ -71,7 +71,7 @@ final class SnapshotProgress {
         // Shorten the step after many timers, unless the engine is holding many copies of changed customers. The
         // snapshot must then keep going, or its buffer would fill up and block the worker.
         let shortensStep =
-            engine.firedDeadlines - firedAtLastStep >= SnapshotProgress.manyDeadlines
+            engine.firedDeadlines - firedAtLastStep >= SnapshotProgress.longSliceTimerCount
             && engine.snapshotBufferedBytes < bounds.snapshotBufferBytes / 8
         firedAtLastStep = engine.firedDeadlines
         let until = clock.elapsed() + (shortensStep ? 0 : SnapshotProgress.stepMilliseconds)

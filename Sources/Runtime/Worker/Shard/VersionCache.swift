@@ -44,7 +44,7 @@ final class VersionCache {
     }
 
     /// Chooses the fit of the configured rules version again, if more of rfm.versions has been read since last time.
-    func takeFit(from catalog: FitCatalog) {
+    func refreshFit(from catalog: FitCatalog) {
         guard let current = catalog.current, current.end != fits?.end, let given = configuredVersion?.given else {
             return
         }

@@ -1,18 +1,18 @@
 // Rate-limits the reports of an ongoing condition. The first is due immediately, and the rest at growing intervals.
 
 package struct Reminder: Sendable {
-    private static let firstInterval: Int64 = 30_000
-    private static let maxInterval: Int64 = 3_600_000
+    private static let firstIntervalMilliseconds: Int64 = 30_000
+    private static let maxIntervalMilliseconds: Int64 = 3_600_000
 
     private var nextAt: Int64?
-    private var interval = Reminder.firstInterval
+    private var interval = Reminder.firstIntervalMilliseconds
 
     package init() {}
 
     /// Returns true if a report is due. `now` is a monotonic time in ms.
     package mutating func isDue(at now: Int64) -> Bool {
         if let nextAt, now < nextAt { return false }
-        if nextAt != nil { interval = min(interval * 2, Reminder.maxInterval) }
+        if nextAt != nil { interval = min(interval * 2, Reminder.maxIntervalMilliseconds) }
         nextAt = now + interval
         return true
     }

@@ -16,8 +16,8 @@ struct UnresponsiveInputDetector {
     mutating func event(
         of partitions: [TopicPartition], at now: Int64, wallTime: Int64, endOffset: (TopicPartition) -> EndOffsetSample?
     ) -> WorkerEvent? {
-        var silent: [TopicPartition] = []
-        var longest: Int64 = 0
+        var unresponsive: [TopicPartition] = []
+        var longestWait: Int64 = 0
         for partition in partitions {
             let age: Int64
             if let sample = endOffset(partition) {
@@ -28,10 +28,10 @@ struct UnresponsiveInputDetector {
                 missingSince[partition] = now - age
             }
             if age <= UnresponsiveInputDetector.graceMilliseconds { continue }
-            silent.append(partition)
-            longest = max(longest, age)
+            unresponsive.append(partition)
+            longestWait = max(longestWait, age)
         }
-        if silent.isEmpty { return reminder.end() && !partitions.isEmpty ? .inputsResponding : nil }
-        return reminder.isDue(at: now) ? .inputsSilent(silent, milliseconds: longest) : nil
+        if unresponsive.isEmpty { return reminder.end() && !partitions.isEmpty ? .inputsResponding : nil }
+        return reminder.isDue(at: now) ? .inputsSilent(unresponsive, milliseconds: longestWait) : nil
     }
 }

@@ -14,7 +14,7 @@ struct WorkerReporter {
     private var nextSummaryAt: Int64 = 0
     private var unreportedRejections = [UInt64](repeating: 0, count: 32)
     private var jump: TrustedClock.Jump?
-    private var silence = UnresponsiveInputDetector()
+    private var unresponsiveInputDetector = UnresponsiveInputDetector()
     private var joiningSince: Int64?
     private var groupReminder = Reminder()
     /// When the current recovery started, in ms, or nil once all shards are processing new records.
@@ -33,7 +33,7 @@ struct WorkerReporter {
         publish(session)
         reportClockJump(session)
         reportGroupWait(session, now)
-        reportSilentInputs(session, now)
+        reportUnresponsiveInputs(session, now)
         guard now >= nextSummaryAt else { return }
         nextSummaryAt = now + WorkerReporter.summaryIntervalMilliseconds
         reportRejected(session)
@@ -78,7 +78,7 @@ struct WorkerReporter {
             deadlines += active.shard.engine.firedDeadlines - active.shard.reportedDeadlines
             active.shard.reportedDeadlines = active.shard.engine.firedDeadlines
         }
-        session.context.control.board.update {
+        session.context.control.statusStore.update {
             $0.shards = shards
             $0.topics.add(newCounts)
             $0.totals.lateness.add(lateness)
@@ -93,7 +93,7 @@ struct WorkerReporter {
             var affected = session.shards.filter { $0.shard.counts.values.contains { $0.records[reason] > 0 } }.map(
                 \.shard.index)
             if affected.isEmpty { continue }
-            session.context.control.board.update { status in
+            session.context.control.statusStore.update { status in
                 affected.removeAll { !status.limitsReached.insert(.init(shard: $0, reason: reason)).inserted }
             }
             if !affected.isEmpty { session.context.observe(.limitReached(reason, shards: affected)) }
@@ -114,7 +114,7 @@ struct WorkerReporter {
             for (mapping, decoder) in zip(applier.version.mappings, applier.decoders)
             where !decoder.skippedKinds.isEmpty {
                 var new = decoder.skippedKinds
-                session.context.control.board.update { status in
+                session.context.control.statusStore.update { status in
                     new.removeAll { kind in
                         let reported = status.skippedKinds[mapping.topic, default: []]
                         if reported.count >= RecordDecoder.maxSkippedKinds || reported.contains(kind) { return true }
@@ -134,7 +134,7 @@ struct WorkerReporter {
             for (mapping, decoder) in zip(applier.version.mappings, applier.decoders) {
                 for need in IntakeNeed.allCases where decoder.intakeNeeds.contains(need) {
                     var isNew = false
-                    session.context.control.board.update {
+                    session.context.control.statusStore.update {
                         isNew = $0.intakeNeeds[mapping.topic, default: []].insert(need).inserted
                     }
                     if isNew { session.context.observe(.needsIntake(topic: mapping.topic, need)) }
@@ -152,7 +152,7 @@ struct WorkerReporter {
     private mutating func reportGroupWait(_ session: WorkerSession, _ now: Int64) {
         // Do not report the wait while the brokers are unreachable. That explains the missing assignment and has
         // already been reported.
-        guard session.stage.isJoining, session.context.control.board.status.connectionProblem == nil else {
+        guard session.stage.isJoining, session.context.control.statusStore.status.connectionProblem == nil else {
             joiningSince = nil
             _ = groupReminder.end()
             return
@@ -166,12 +166,14 @@ struct WorkerReporter {
 
     /// Reports inputs whose end offsets are unavailable. The intake's topic is exempt while the intake is running,
     /// because it is normal for it to have no end offset until the intake has caught up with its sources.
-    private mutating func reportSilentInputs(_ session: WorkerSession, _ now: Int64) {
+    private mutating func reportUnresponsiveInputs(_ session: WorkerSession, _ now: Int64) {
         let (source, clock) = (session.context.member.source, session.context.ports.clock)
         let partitions = session.shards.flatMap { $0.shard.inputs.map(\.partition) }.filter {
             !source.isBeingWritten($0)
         }
-        if let event = silence.event(of: partitions, at: now, wallTime: clock.now(), endOffset: source.endOffset) {
+        if let event = unresponsiveInputDetector.event(
+            of: partitions, at: now, wallTime: clock.now(), endOffset: source.endOffset)
+        {
             session.context.observe(event)
         }
     }

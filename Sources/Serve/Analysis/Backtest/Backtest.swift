@@ -70,7 +70,8 @@ package struct Backtest: Sendable, Equatable {
             let names = ladder.source.ranking.map { ladder.source.rungs[$0].name }
             return Ladder(
                 name: ladder.source.name,
-                separation: Separation(names: names, placed: predictions.map { $0.ranks[index] }, revenue: revenue),
+                separation: Separation(
+                    names: names, rungIndices: predictions.map { $0.ranks[index] }, revenue: revenue),
                 gaps: history.gaps(on: split.cut, rules.inputs(of: ladder)))
         }
         warnings = WarningPrecision(history, split, fitAtCut: fit)

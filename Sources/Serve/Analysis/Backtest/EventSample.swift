@@ -6,7 +6,7 @@ import Model
 struct StoredEvent: Sendable {
     /// The fields that few events have.
     private final class Extras: Sendable {
-        let paid: Paid?
+        let paid: PaidAmount?
         let orderState: OrderState?
         let clickDeduplication: Int64
 

@@ -5,19 +5,19 @@
 struct AUC {
     /// For each customer who churned, and for each who stayed, the share of the other group that the score ranks
     /// correctly against them.
-    private let ofChurned: [Double]
-    private let ofStayed: [Double]
+    private let churnedShares: [Double]
+    private let retainedShares: [Double]
 
     /// Returns nil unless some customers churned and some did not.
     init?(scores: [Double], churned: [Bool]) {
         let positive = zip(scores, churned).filter(\.1).map(\.0)
         let negative = zip(scores, churned).filter { !$0.1 }.map(\.0)
         if positive.isEmpty || negative.isEmpty { return nil }
-        ofChurned = AUC.shares(of: negative, below: positive)
-        ofStayed = AUC.shares(of: positive, below: negative).map { 1 - $0 }
+        churnedShares = AUC.shares(of: negative, below: positive)
+        retainedShares = AUC.shares(of: positive, below: negative).map { 1 - $0 }
     }
 
-    var value: Double { ofChurned.mean }
+    var value: Double { churnedShares.mean }
 
     /// Returns true if this AUC exceeds that of another score for the same customers by more than chance explains,
     /// which is 1.96 standard errors of the difference.
@@ -25,7 +25,9 @@ struct AUC {
     /// Source: DeLong, DeLong and Clarke-Pearson, "Comparing the areas under two or more correlated receiver operating
     /// characteristic curves", 1988.
     func isClearlyAbove(_ other: AUC) -> Bool {
-        let differences = [zip(ofChurned, other.ofChurned).map(-), zip(ofStayed, other.ofStayed).map(-)]
+        let differences = [
+            zip(churnedShares, other.churnedShares).map(-), zip(retainedShares, other.retainedShares).map(-),
+        ]
         if differences.contains(where: { $0.count < 2 }) { return false }
         let variance = differences.reduce(0) { $0 + $1.variance / Double($1.count - 1) }
         return value - other.value > 1.96 * variance.squareRoot()
@@ -94,16 +96,16 @@ package struct Separation: Sendable, Equatable {
     package let value: Double?
 
     /// Computes the separation. `rungIndices` holds each customer's index in `names`, and must not be empty.
-    init(names: [String], placed: [Int], revenue: [Double]) {
+    init(names: [String], rungIndices: [Int], revenue: [Double]) {
         var groups = names.map { _ in (customers: 0.0, revenue: 0.0) }
-        for (rung, amount) in zip(placed, revenue) {
+        for (rung, amount) in zip(rungIndices, revenue) {
             groups[rung].customers += 1
             groups[rung].revenue += amount
         }
         let total = revenue.reduce(0, +)
         rungs = zip(names, groups).map { name, group in
             Rung(
-                name: name, customers: Int(group.customers), customerShare: group.customers / Double(placed.count),
+                name: name, customers: Int(group.customers), customerShare: group.customers / Double(rungIndices.count),
                 revenueShare: total > 0 ? group.revenue / total : nil)
         }
         value =

@@ -17,7 +17,7 @@ final class Playback {
     /// Plays the history up to the end of `day`. Without rules, it only collects the orders.
     init(_ history: ShopHistory, rules: Ruleset? = nil, until day: Int64) {
         engine = Engine(
-            rules: rules ?? history.plainRules, hashKey: Genesis.fixedHashKey, indexSeed: .random(in: 0 ... .max))
+            rules: rules ?? history.emptyRuleset, hashKey: Genesis.fixedHashKey, indexSeed: .random(in: 0 ... .max))
         (remaining, time) = (history.events[...], .min)
         advance(to: day)
     }

@@ -14,7 +14,7 @@ package struct ShopHistory: Sendable {
     }
 
     /// Records which data the stored state lacks for the sampled customers.
-    private struct Losses {
+    private struct MissingData {
         var hasClicks = false
         var hasRefunds = false
         var lastRolledUpDay = Int64.min
@@ -27,12 +27,12 @@ package struct ShopHistory: Sendable {
     /// The last day with an order, or yesterday if that is earlier. It is nil if there is no order.
     package let lastDay: Int64?
     /// The same settings without any ladder or warning.
-    let plainRules: Ruleset
+    let emptyRuleset: Ruleset
     let events: [StoredEvent]
     /// The state's own customers, or nil if the events come from files. The model learns from them, so that it never
     /// takes the invented dates of rolled-up orders for real ones.
     let statePopulation: Population?
-    private var losses = Losses()
+    private var losses = MissingData()
 
     /// `now` is the wall-clock time in ms.
     package init(_ sample: EventSample, version: Version, now: Int64) {
@@ -42,7 +42,7 @@ package struct ShopHistory: Sendable {
     /// Rebuilds the past of a sample of the customers. Each known order becomes a purchase of its net amount.
     package init<Source: CustomerSource>(_ source: Source, version: Version, now: Int64) throws(Source.Failure) {
         let rules = version.ruleset(with: nil).withoutRules(fit: nil)
-        let census = try Census(source, rules: rules)
+        let census = try PopulationCounts(source, rules: rules)
         let (query, sample) = (Query(against: rules), Sample(Population.sampleSize, of: census.customers))
         let parts = try source.scan { engine, _ in
             ShopHistory.rebuild(CustomerReader(engine, query, at: census.time), sample)
@@ -53,7 +53,7 @@ package struct ShopHistory: Sendable {
             events, share: min(1, Double(Population.sampleSize) / Double(max(1, census.customers))),
             lastOrderAt: events.lazy.map(\.occurredAt).max(),
             try Population(source, census, rules: rules, sampleSize: Population.sampleSize), version, now: now)
-        losses = Losses(
+        losses = MissingData(
             hasClicks: parts.contains(where: \.losses.hasClicks),
             hasRefunds: parts.contains(where: \.losses.hasRefunds),
             lastRolledUpDay: parts.map(\.losses.lastRolledUpDay).max() ?? .min)
@@ -66,7 +66,7 @@ package struct ShopHistory: Sendable {
         let buyers = Set(events.lazy.filter(\.isOrder).map(\.customer))
         self.events = events.filter { buyers.contains($0.customer) }.sorted { $0.knownAt < $1.knownAt }
         (self.version, sampledShare, statePopulation) = (version, share, population)
-        plainRules = version.ruleset(with: nil).withoutRules(fit: nil)
+        emptyRuleset = version.ruleset(with: nil).withoutRules(fit: nil)
         let end = ShopHistory.endBeforeStrayOrders(self.events.filter(\.isOrder).map(\.occurredAt)) ?? lastOrderAt
         lastDay = end.map { min(version.zone.day(of: $0), version.zone.day(of: now) - 1) }
     }
@@ -78,8 +78,10 @@ package struct ShopHistory: Sendable {
         return zip(last, last.dropFirst()).first { $1 - $0 > 365 * CivilTime.millisecondsPerDay }?.0
     }
 
-    private static func rebuild(_ reader: CustomerReader, _ sample: Sample) -> (events: [StoredEvent], losses: Losses) {
-        var (events, losses) = ([StoredEvent](), Losses())
+    private static func rebuild(_ reader: CustomerReader, _ sample: Sample) -> (
+        events: [StoredEvent], losses: MissingData
+    ) {
+        var (events, losses) = ([StoredEvent](), MissingData())
         let zone = reader.query.rules.zone
         for ordinal in 0..<reader.customerCount where sample.contains(ordinal, reader) {
             var orders = reader.orders(of: ordinal).filter { !$0.isRefunded }.map { (at: $0.at, amount: $0.netAmount) }
@@ -117,7 +119,7 @@ package struct ShopHistory: Sendable {
 
     /// Returns the customers as they were known at the end of `day`.
     func population(on day: Int64) -> Population {
-        statePopulation?.asOf(day) ?? Population([Playback(self, until: day).engine], rules: plainRules)
+        statePopulation?.asOf(day) ?? Population([Playback(self, until: day).engine], rules: emptyRuleset)
     }
 
     /// Returns the fit that would have been made at the end of `day`.
@@ -134,7 +136,7 @@ package struct ShopHistory: Sendable {
     }
 
     func gaps(on day: Int64, _ inputs: RuleInputs) -> [Gap] {
-        let days = inputs.days + (inputs.readsFit ? Int64(Limits.orderRetentionDays) : 0)
+        let days = inputs.lookbackDays + (inputs.readsFit ? Int64(Limits.orderRetentionDays) : 0)
         return gaps(on: day, days: days, readsClicks: inputs.readsClicks)
     }
 }

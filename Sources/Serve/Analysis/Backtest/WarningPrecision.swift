@@ -9,10 +9,10 @@ package struct WarningPrecision: Sendable, Equatable {
     package struct Warning: Sendable, Equatable {
         package var name: String
         package var raised = 0
-        package var right = 0
+        package var correct = 0
         package var gaps: [ShopHistory.Gap]
 
-        package var precision: Double? { raised == 0 ? nil : Double(right) / Double(raised) }
+        package var precision: Double? { raised == 0 ? nil : Double(correct) / Double(raised) }
     }
 
     /// The period in which raised warnings are counted. A whole horizon of data follows each of its days.
@@ -61,7 +61,7 @@ package struct WarningPrecision: Sendable, Equatable {
             let hasReturned = reader.orders(of: raise.ordinal).contains {
                 !$0.isRefunded && $0.at > raise.at && $0.at <= end
             }
-            if !hasReturned { warnings[raise.warning].right += 1 }
+            if !hasReturned { warnings[raise.warning].correct += 1 }
         }
     }
 

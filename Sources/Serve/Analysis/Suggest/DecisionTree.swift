@@ -26,7 +26,7 @@ struct DecisionTree {
     var depth: Int
     var minLeafRows: Int
     /// Returns true if two sibling leaves with these means should be one.
-    var merges: (SIMD4<Double>, SIMD4<Double>) -> Bool = { _, _ in false }
+    var shouldMerge: (SIMD4<Double>, SIMD4<Double>) -> Bool = { _, _ in false }
 
     /// Grows the tree and returns its leaves. `rows` must not be empty.
     func leaves(_ rows: [Row]) -> [Leaf] { leaves(rows, in: Region(), depth: depth) }
@@ -40,7 +40,7 @@ struct DecisionTree {
         let parts =
             leaves(rows.filter { $0.values[feature] <= threshold }, in: low, depth: depth - 1)
             + leaves(rows.filter { $0.values[feature] > threshold }, in: high, depth: depth - 1)
-        return parts.count == 2 && merges(parts[0].mean, parts[1].mean) ? whole : parts
+        return parts.count == 2 && shouldMerge(parts[0].mean, parts[1].mean) ? whole : parts
     }
 
     private func bestSplit(_ rows: [Row], sum: SIMD4<Double>) -> (feature: Int, threshold: Int64)? {

@@ -9,18 +9,18 @@ struct ProposedLadder {
     /// For K-Means, the clusters and the one that each rung stands for.
     private(set) var clusters: (model: KMeans, ofRung: [Int])?
 
-    private static let spend = 2
+    private static let spendIndex = 2
 
     /// Cuts at the 95th, 80th and 50th percentile of spend. A rung that nobody would have is left out.
     init(percentilesOf customers: [RFM]) {
-        let amounts = customers.map { $0[ProposedLadder.spend] }.sorted()
+        let amounts = customers.map { $0[ProposedLadder.spendIndex] }.sorted()
         var rest = Region()
         rungs = []
         for percent: Int64 in [95, 80, 50] {
             let threshold = amounts.percentile(Decimal(coefficient: percent, scale: 0))
-            guard threshold < min(rest.upper[ProposedLadder.spend], amounts[amounts.count - 1]) else { continue }
+            guard threshold < min(rest.upper[ProposedLadder.spendIndex], amounts[amounts.count - 1]) else { continue }
             var region = rest
-            (region.lower[ProposedLadder.spend], rest.upper[ProposedLadder.spend]) = (threshold, threshold)
+            (region.lower[ProposedLadder.spendIndex], rest.upper[ProposedLadder.spendIndex]) = (threshold, threshold)
             rungs.append(("top_\(100 - percent)", [region]))
         }
         rungs.append(("rest", [rest]))

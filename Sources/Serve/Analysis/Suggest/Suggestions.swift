@@ -76,7 +76,7 @@ package struct Suggestions: Sendable, Equatable {
                 return adjustedRandIndex(before.compactMap { ordinal, rung in after[ordinal].map { (rung, $0) } })
             }
             let separation = Separation(
-                names: placement.ladder.rungs.map(\.name), placed: ordinals.compactMap { placement.rungs[$0] },
+                names: placement.ladder.rungs.map(\.name), rungIndices: ordinals.compactMap { placement.rungs[$0] },
                 revenue: revenue)
             proposals[method] = Proposal(
                 ladder: placement.ladder, separation: separation, stability: indexes.isEmpty ? nil : indexes.mean,
@@ -100,7 +100,7 @@ package struct Suggestions: Sendable, Equatable {
     ) -> ProposedLadder? {
         let customers = method == .tree ? earlier : now.filter(hasRecentOrder)
         if customers.count < minCustomers { return nil }
-        let minorUnits = (0..<history.plainRules.currencyExponent).reduce(1.0) { units, _ in units * 10 }
+        let minorUnits = (0..<history.emptyRuleset.currencyExponent).reduce(1.0) { units, _ in units * 10 }
         let ladder =
             switch method {
             case .percentiles: ProposedLadder(percentilesOf: customers)

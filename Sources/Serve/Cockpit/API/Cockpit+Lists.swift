@@ -134,7 +134,7 @@ extension Cockpit {
     /// Returns how often customers ordered again with and without a follow-up, or nil if there is too little data.
     private func followUpEffect() -> FollowUpEffect? {
         guard let followUpStore, let history else { return nil }
-        return effectCache.value("", requiresFresh: true) { () throws(Never) in
+        return followUpEffectCache.value("", requiresFresh: true) { () throws(Never) in
             (try? FollowUpEffect(shards, followUpStore, history.store, now: TrustedClock.systemClocks().real)) ?? nil
         }
     }

@@ -194,7 +194,7 @@ extension Cockpit {
         let metadata = try search.run(shards)
         return json { json in
             metadata.write(to: json)
-            search.write(to: json, includesConditions: true, usesFitInForce: fit?.isPrivate == false)
+            search.write(to: json, includesConditions: true, usesFitInForce: fit?.isPreviewOnly == false)
             fit?.write(to: json)
             json.string("configuration", draft.configuration)
         }
@@ -224,7 +224,7 @@ extension Cockpit {
         if let daemon = options.daemonReport {
             report = daemon()
         } else {
-            report.problem = "the daemon's status is not available"
+            report.fetchError = "the daemon's status is not available"
         }
         let history = history
         let since = options.now() - CivilTime.millisecondsPerDay
@@ -265,7 +265,7 @@ extension Cockpit {
                         json.measurement("behind_seconds", shard.lagMilliseconds.map { Double($0) / 1_000 })
                         json.measurement("lag_records", daemon?.lagRecords)
                         json.measurement("lag_seconds", daemon?.lagSeconds)
-                        json.measurement("snapshot_seconds", daemon?.snapshotSeconds)
+                        json.measurement("snapshot_seconds", daemon?.snapshotAgeSeconds)
                     }
                 }
             }

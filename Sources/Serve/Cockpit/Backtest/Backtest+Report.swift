@@ -5,7 +5,7 @@ import Codec
 import Model
 import Rules
 
-extension Backtest: PastReportContent {
+extension Backtest: HistoricalReportContent {
     var allGaps: [ShopHistory.Gap] { gaps + ladders.flatMap(\.gaps) + (warnings?.warnings.flatMap(\.gaps) ?? []) }
 
     // MARK: JSON
@@ -61,7 +61,7 @@ extension Backtest: PastReportContent {
                 json.object {
                     json.string("name", warning.name)
                     json.number("raised", Int64(warning.raised))
-                    json.number("right", Int64(warning.right))
+                    json.number("right", Int64(warning.correct))
                     json.ratio("precision", warning.precision)
                     json.gaps(warning.gaps)
                 }
@@ -98,7 +98,8 @@ extension Backtest: PastReportContent {
             $0.1 != nil
         }
         return [sentences.joined(separator: " ")]
-            + (rows.isEmpty ? [] : ["predictor\tAUC, where 0.5 is chance and 1 is perfect" + ReportText.mark(gaps)])
+            + (rows.isEmpty
+                ? [] : ["predictor\tAUC, where 0.5 is chance and 1 is perfect" + ReportText.estimateLabel(gaps)])
             + rows.map { "\($0)\t\(ReportText.number($1))" }
     }
 
@@ -108,7 +109,7 @@ extension Backtest: PastReportContent {
             "\(index * 10) to \(index * 10 + 10) %\t\(bin.customers)\t\(ReportText.percent(bin.predicted))\t\(ReportText.percent(bin.observed))"
         }
         return [
-            "Calibration error: \(ReportText.number(calibration.error))\(ReportText.mark(gaps)). Brier score: \(ReportText.number(calibration.brier)), against \(ReportText.number(constantBrier)) for the best single guess. Lower is better for both.",
+            "Calibration error: \(ReportText.number(calibration.error))\(ReportText.estimateLabel(gaps)). Brier score: \(ReportText.number(calibration.brier)), against \(ReportText.number(constantBrier)) for the best single guess. Lower is better for both.",
             "churn_risk\tcustomers\tpredicted\tchurned",
         ] + rows
     }
@@ -124,7 +125,7 @@ extension Backtest: PastReportContent {
             "warning\traised\tright\tprecision",
         ]
             + warnings.warnings.map {
-                "\($0.name)\t\($0.raised)\t\($0.right)\t\(ReportText.percent($0.precision))\(ReportText.mark($0.gaps))"
+                "\($0.name)\t\($0.raised)\t\($0.correct)\t\(ReportText.percent($0.precision))\(ReportText.estimateLabel($0.gaps))"
             }
     }
 
@@ -132,7 +133,7 @@ extension Backtest: PastReportContent {
         if ladders.isEmpty { return [] }
         return ladders.flatMap { ladder in
             let value = ladder.separation.value.map(ReportText.number) ?? "none, because all customers spent the same"
-            return ["Ladder \(ladder.name) at the cut. Separation: \(value)\(ReportText.mark(ladder.gaps))."]
+            return ["Ladder \(ladder.name) at the cut. Separation: \(value)\(ReportText.estimateLabel(ladder.gaps))."]
                 + ReportText.table(ladder.separation) + [""]
         } + [ReportText.separationNote]
     }

@@ -20,7 +20,7 @@ extension Cockpit {
 
     func suggest(_ request: HTTPRequest) throws(Problem) -> HTTPResponse { try analyse(request, .suggest) }
 
-    private func analyse(_ request: HTTPRequest, _ report: PastReport) throws(Problem) -> HTTPResponse {
+    private func analyse(_ request: HTTPRequest, _ report: HistoricalReport) throws(Problem) -> HTTPResponse {
         func parameter(_ name: String, _ parse: (String) -> Int64?, _ expected: String) throws(Problem) -> Int64? {
             guard let text = request.parameters[name] else { return nil }
             if let value = parse(text) { return value }

@@ -3,7 +3,7 @@ import Analysis
 import Model
 import Rules
 
-extension Suggestions: PastReportContent {
+extension Suggestions: HistoricalReportContent {
     var allGaps: [ShopHistory.Gap] { gaps }
 
     func write(to json: JSONWriter) {
@@ -11,7 +11,7 @@ extension Suggestions: PastReportContent {
             for method in Method.allCases {
                 json.object {
                     json.string("method", method.rawValue)
-                    json.string("no_proposal_reason", proposals[method] == nil ? method.need : nil)
+                    json.string("no_proposal_reason", proposals[method] == nil ? method.requirement : nil)
                     guard let proposal = proposals[method] else { return }
                     json.string("configuration", proposal.configuration.joined(separator: "\n") + "\n")
                     json.ratio("stability", proposal.stability)
@@ -25,13 +25,13 @@ extension Suggestions: PastReportContent {
     var lines: [String] {
         let sections = Method.allCases.flatMap { method in
             guard let proposal = proposals[method] else {
-                return ["\(method.title): none, because \(method.need).", ""]
+                return ["\(method.title): none, because \(method.requirement).", ""]
             }
             let approximation = proposal.agreement.map {
                 " Rules can only approximate clusters: these give \(ReportText.percent($0)) of the customers the rung of their cluster. The figures are those of the rules."
             }
             let heading =
-                "\(method.title). Separation: \(ReportText.number(proposal.separation.value)). Stability: \(ReportText.number(proposal.stability))\(ReportText.mark(gaps)).\(approximation ?? "")"
+                "\(method.title). Separation: \(ReportText.number(proposal.separation.value)). Stability: \(ReportText.number(proposal.stability))\(ReportText.estimateLabel(gaps)).\(approximation ?? "")"
             return [heading] + ReportText.table(proposal.separation) + [""] + proposal.configuration + [""]
         }
         if proposals.isEmpty { return sections.dropLast() }
@@ -52,7 +52,7 @@ extension Suggestions.Method {
     }
 
     /// A description of the data that the method needs in order to propose a ladder.
-    fileprivate var need: String {
+    fileprivate var requirement: String {
         let customers = "it needs \(Suggestions.minCustomers) customers with an order"
         return switch self {
         case .percentiles: "\(customers) in the year before the cut, some of whom spent more than the median"

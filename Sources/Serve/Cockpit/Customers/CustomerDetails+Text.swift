@@ -81,7 +81,7 @@ extension CustomerDetails {
         if let downgrade = PendingDowngrade(ordinal, on: ladderIndex, reader, features) {
             let outcome = downgrade.mustHold ? "holds again" : "stops holding"
             return [
-                "  a downgrade to \(downgrade.to) is pending for \(day(downgrade.effectiveAt)), unless the rule of \(downgrade.prevention.name) \(outcome):"
+                "  a downgrade to \(downgrade.to) is pending for \(day(downgrade.effectiveAt)), unless the rule of \(downgrade.decidingRung.name) \(outcome):"
             ] + conditions(downgrade.code, downgrade.conditionTexts, features, isLoosened: downgrade.mustHold)
         }
         let ladder = rules.ladders[ladderIndex]

@@ -121,7 +121,7 @@ struct CustomerDetails {
                 for (index, rung) in ladder.source.rungs.enumerated() {
                     json.object {
                         json.string("rung", rung.name)
-                        ladder.source.writeMeaning(of: index, to: json)
+                        ladder.source.writeRankAndLost(of: index, to: json)
                         write(rung.rule, ladder.rule(of: index), features, to: json)
                     }
                 }
@@ -135,8 +135,8 @@ struct CustomerDetails {
             json.timestamp("effective_at", downgrade.effectiveAt)
             json.string("to", downgrade.to)
             json.object("prevention") {
-                json.string("rung", downgrade.prevention.name)
-                json.string("expression", downgrade.prevention.rule)
+                json.string("rung", downgrade.decidingRung.name)
+                json.string("expression", downgrade.decidingRung.rule)
                 json.bool("must_hold", downgrade.mustHold)
                 json.array("conditions") { write(downgrade.code, downgrade.conditionTexts, features, to: json) }
             }

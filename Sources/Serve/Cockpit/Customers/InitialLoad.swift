@@ -45,7 +45,7 @@ struct InitialLoad {
         try wait(for: endOffsets.journal)
         // Scores from a model that was fitted only for display are left out, because no event would ever update them.
         let (everyone, display) = (
-            CustomerQuery([:]), DisplayFit(rules: try AllShards(shards).activeRules().rules, isPrivate: false)
+            CustomerQuery([:]), DisplayFit(rules: try AllShards(shards).activeRules().rules, isDisplayOnly: false)
         )
         let count = try CustomerSearch(everyone, of: .all, display, .json, limit: 0, isDisconnected: isDisconnected)
             .run(shards)

@@ -38,9 +38,9 @@ struct MovementQuery: Hashable, Sendable {
         }
         let from: HistoryStore.Origin =
             switch parameter("from") {
-            case nil: .anywhere
-            case MovementQuery.newCustomers?: .nowhere
-            case MovementQuery.existingCustomers?: .somewhere
+            case nil: .unrestricted
+            case MovementQuery.newCustomers?: .noRung
+            case MovementQuery.existingCustomers?: .anyRung
             case let name?: .rung(name)
             }
         self.init(days: days, ladder: parameter("on"), from: from, to: parameter("to"))
@@ -53,9 +53,9 @@ struct MovementQuery: Hashable, Sendable {
             json.string("moved", "\(query.days)d")
             if let ladder = query.ladder { json.string("on", ladder) }
             switch query.from {
-            case .anywhere: break
-            case .nowhere: json.string("from", newCustomers)
-            case .somewhere: json.string("from", existingCustomers)
+            case .unrestricted: break
+            case .noRung: json.string("from", newCustomers)
+            case .anyRung: json.string("from", existingCustomers)
             case .rung(let name): json.string("from", name)
             }
             if let to = query.to { json.string("to", to) }

@@ -10,7 +10,7 @@ struct PendingDowngrade {
     let to: String
     /// The rung whose rule decides. If `mustHold` is true, it is the customer's own rung, and its rule must hold again
     /// within the margin. Otherwise it is the lower rung, and its rule must stop holding.
-    let prevention: LadderSource.Rung
+    let decidingRung: LadderSource.Rung
     let mustHold: Bool
     let code: RuleCode
     let conditionTexts: [String]
@@ -29,7 +29,7 @@ struct PendingDowngrade {
         guard ladder.code.isDowngrade(from: current, to: placement.rung) else { return nil }
         let (rung, code) = ladder.code.rule(preventingMoveFrom: current, to: placement.rung)
         (self.effectiveAt, to) = (effectiveAt, ladder.source.rungs[placement.rung].name)
-        (prevention, mustHold, self.code) = (ladder.source.rungs[rung], rung == current, code)
+        (decidingRung, mustHold, self.code) = (ladder.source.rungs[rung], rung == current, code)
         conditionTexts = ladder.rule(of: rung)?.conditionTexts ?? []
     }
 }

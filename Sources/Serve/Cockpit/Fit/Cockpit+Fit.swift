@@ -13,7 +13,7 @@ extension Cockpit {
     func displayFit() throws(Problem) -> DisplayFit { try fitter.displayFit() }
 
     /// Renews the display-only fit in the background when it is due. Call it once a second.
-    package func fitPrivatelyIfDue() { fitter.refreshInBackground() }
+    package func refreshDisplayFitIfDue() { fitter.refreshInBackground() }
 
     /// Compiles the configuration in a request's body.
     func candidate(_ request: HTTPRequest) throws(Problem) -> VersionCompatibility.CompiledVersion {
@@ -63,23 +63,23 @@ extension Cockpit {
         let suffices = running.fit.map {
             candidate.rules.statistics(missingFrom: $0).isEmpty && ($0.model != nil || !candidate.rules.needsModel)
         }
-        let isPrivate = !isInForce && suffices != true
-        let fit = isPrivate ? try fitter.fit(candidate) : running.fit
-        return (version.ruleset(with: fit), PreviewFit(fit: fit, isPrivate: isPrivate))
+        let isPreviewOnly = !isInForce && suffices != true
+        let fit = isPreviewOnly ? try fitter.fit(candidate) : running.fit
+        return (version.ruleset(with: fit), PreviewFit(fit: fit, isPreviewOnly: isPreviewOnly))
     }
 }
 
 /// The fit that a preview used.
 struct PreviewFit {
     var fit: Fit?
-    var isPrivate: Bool
+    var isPreviewOnly: Bool
 
     var text: String {
         guard let fit else {
             return "these rules need a fit, and none is in force: 'rfmd fit' shows who one would move"
         }
         let source =
-            isPrivate
+            isPreviewOnly
             ? "this preview uses a new fit that is not in force, because the daemon has none that suits these rules"
             : "this preview uses the fit in force, \(fit.id)"
         return source + (fit.missingModelReason.map { "; it has no model, because \($0)" } ?? "")
@@ -88,7 +88,7 @@ struct PreviewFit {
     func write(to json: JSONWriter) {
         json.object("fit") {
             json.string("id", fit?.id)
-            json.bool("private", isPrivate)
+            json.bool("private", isPreviewOnly)
             json.string("note", text)
         }
     }

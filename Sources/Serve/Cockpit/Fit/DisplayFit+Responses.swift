@@ -11,20 +11,20 @@ extension DisplayFit {
 
     /// Returns the rules with which to score a shard's customers. They are the shard's own unless the fit is only for
     /// display.
-    func rules(for shard: ShardView) -> Ruleset { isPrivate && fit != nil ? rules : shard.engine.rules }
+    func rules(for shard: ShardView) -> Ruleset { isDisplayOnly && fit != nil ? rules : shard.engine.rules }
 
     /// A sentence that says where the scores come from, or nil if there is no fit.
     var origin: String? {
         fit.map { fit in
-            let kind = (isProvisional ? "provisional " : "") + (isPrivate ? "private fit" : "fit in force")
+            let kind = (isProvisional ? "provisional " : "") + (isDisplayOnly ? "private fit" : "fit in force")
             let data = "\(fit.customers) customers as of \(dayText(rules.zone.day(of: fit.asOf)))"
-            return "these values come from the \(kind) (\(data))" + (isPrivate ? ", which is only for display" : "")
+            return "these values come from the \(kind) (\(data))" + (isDisplayOnly ? ", which is only for display" : "")
         }
     }
 
     func write(to json: JSONWriter) {
         json.object("fit") {
-            json.string("state", fit == nil ? "none" : isPrivate ? "private" : "in_force")
+            json.string("state", fit == nil ? "none" : isDisplayOnly ? "private" : "in_force")
             json.timestamp("as_of", fit?.asOf)
             json.number("customers", fit?.customers)
             json.number("history_days", fit?.historyDays)

@@ -9,7 +9,7 @@ struct DisplayFit: Sendable {
     /// The running rules, compiled with `fit`.
     let rules: Ruleset
     /// True if the daemon's rules have no fit.
-    let isPrivate: Bool
+    let isDisplayOnly: Bool
 
     /// The fit. It is nil only until the first display-only fit has finished.
     var fit: Fit? { rules.fit }

@@ -41,7 +41,7 @@ extension FitReport {
     private func writeMoves(to json: JSONWriter) {
         json.number("customers", Int64(moves.customers))
         json.number("moved", Int64(moves.moved))
-        json.number("silent_warnings", Int64(moves.silentWarnings))
+        json.number("silent_warnings", Int64(moves.warningsRaisedWithoutEvent))
         json.array("ladders") {
             for ladder in moves.ladders {
                 json.object {

@@ -21,7 +21,7 @@ final class Fitter: Sendable {
     private let options: Cockpit.Options
     private let state = Mutex(State())
     /// This lock is held during each fit, so that concurrent requests do not multiply the memory in use.
-    private let running = Mutex(())
+    private let fitLock = Mutex(())
     /// The shortest pause between two checks, in ms. The pause is longer if fitting would otherwise take more than a
     /// hundredth of the time.
     private static let minPause: Int64 = 5_000
@@ -34,7 +34,7 @@ final class Fitter: Sendable {
     func fit(
         _ rules: VersionCompatibility.CompiledVersion, covering others: [Ruleset] = [], horizon: Int64? = nil
     ) throws(Problem) -> Fit {
-        try running.withLock { _ throws(Problem) in
+        try fitLock.withLock { _ throws(Problem) in
             try Fit(
                 shards, rules: rules.rules, covering: others, currency: rules.version.money.currency,
                 horizon: horizon ?? options.fitHorizon)
@@ -44,8 +44,8 @@ final class Fitter: Sendable {
     /// Returns the fit to display. It queries the shards, so it must not be called from inside a query.
     func displayFit() throws(Problem) -> DisplayFit {
         let active = try shards.activeRules()
-        if active.version.fit != nil { return DisplayFit(rules: active.rules, isPrivate: false) }
-        if options.fitsOnDemand && state.withLock({ $0.latest == nil }) { fitPrivately() }
+        if active.version.fit != nil { return DisplayFit(rules: active.rules, isDisplayOnly: false) }
+        if options.fitsOnDemand && state.withLock({ $0.latest == nil }) { makeDisplayOnlyFit() }
         let rules = state.withLock { state in
             if let compiled = state.compiled, compiled.version == active.digest { return compiled.rules }
             // After `rfmd recount` has rebuilt the state, the display-only fit may be in another currency.
@@ -56,7 +56,7 @@ final class Fitter: Sendable {
             state.compiled = (active.digest, rules)
             return rules
         }
-        return DisplayFit(rules: rules, isPrivate: true)
+        return DisplayFit(rules: rules, isDisplayOnly: true)
     }
 
     /// Runs `refresh` on another thread, unless the shards are still loading or it ran a short while ago.
@@ -78,7 +78,7 @@ final class Fitter: Sendable {
     }
 
     /// Makes a display-only fit if one is due.
-    func refresh() { if isDue { fitPrivately() } }
+    func refresh() { if isDue { makeDisplayOnlyFit() } }
 
     /// Whether a new display-only fit is needed. One lasts for a day, unless it has no model, no longer suits the
     /// rules, or the number of customers has doubled, as it does during a backfill.
@@ -91,7 +91,7 @@ final class Fitter: Sendable {
     }
 
     /// Makes a new display-only fit. If a shard is unavailable, the previous fit stays until the next attempt.
-    private func fitPrivately() {
+    private func makeDisplayOnlyFit() {
         let customers = shards.customerCount
         guard let active = try? shards.activeRules(), let fit = try? fit((active.version, active.rules)) else { return }
         state.withLock { ($0.latest, $0.compiled) = ((fit, options.now(), customers), nil) }

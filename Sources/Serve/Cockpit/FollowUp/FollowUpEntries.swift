@@ -63,7 +63,7 @@ struct FollowUpEntries {
     /// The ladder and the string ids of the rungs whose customers are listed only with a large risk.
     private let excluded: (ladder: Int, rungs: [Int32])?
     /// The smallest risk-weighted spend that is a large risk, in minor units.
-    private let largeRisk: Int64
+    private let largeRiskThreshold: Int64
 
     /// `condition` is the rule that decides who may appear on the list. If it is nil, the list excludes customers who
     /// ordered in the last week, and lost customers unless their risk is large.
@@ -84,7 +84,7 @@ struct FollowUpEntries {
             return (lost.index, ladder.source.rungs.indices.filter(ladder.source.isLost).map(ladder.code.stringID))
         }
         let minorUnits = (0..<rules.currencyExponent).reduce(1.0) { units, _ in units * 10 }
-        largeRisk =
+        largeRiskThreshold =
             display.model.map { Int64(min(FollowUpEntries.largeRiskPurchases * $0.meanSpend * minorUnits + 1, 0x1p62)) }
             ?? .max
     }
@@ -101,15 +101,15 @@ struct FollowUpEntries {
         let weekEnd = reader.timestamp + FollowUpEntries.week
         // The customer's timer is set to their earliest change of any kind.
         let changesSoon = (reader.due(ordinal) ?? .max) < weekEnd
-        let mayFall = changesSoon && features.rungStringIDs[0] == topRung
+        let mayLeaveTopRung = changesSoon && features.rungStringIDs[0] == topRung
         let warning = warnings.first { features.openWarnings & 1 << UInt32($0) != 0 }
         let isExcluded = excluded.map { $0.rungs.contains(features.rungStringIDs[$0.ladder]) } ?? false
         // The total spend bounds the risk-weighted spend, which spares most customers an evaluation of the model.
-        guard (warning != nil || mayFall) && !isExcluded || features.spendTotal >= largeRisk,
+        guard (warning != nil || mayLeaveTopRung) && !isExcluded || features.spendTotal >= largeRiskThreshold,
             let spend = yearlySpend(ifEligible: ordinal)
         else { return nil }
-        let isLargeRisk = spend.riskWeighted ?? 0 >= largeRisk
-        guard (warning != nil || mayFall) && !isExcluded || isLargeRisk else { return nil }
+        let isLargeRisk = spend.riskWeighted ?? 0 >= largeRiskThreshold
+        guard (warning != nil || mayLeaveTopRung) && !isExcluded || isLargeRisk else { return nil }
 
         var entry = FollowUpEntry(
             reason: reasons.count - 1, episode: features.lastOrder,
@@ -120,7 +120,7 @@ struct FollowUpEntries {
         }
         if let warning {
             (entry.reason, entry.episode) = (1 + warning, reader.raiseTime(of: ordinal, warning: warning) ?? 0)
-        } else if mayFall, let due = entry.due, due.at < weekEnd {
+        } else if mayLeaveTopRung, let due = entry.due, due.at < weekEnd {
             (entry.reason, entry.episode) = (0, due.at)
         } else if !isLargeRisk {
             return nil

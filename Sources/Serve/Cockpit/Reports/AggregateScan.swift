@@ -90,7 +90,7 @@ extension CustomerAggregates {
             if let rolledUp = reader.rolledUp(of: ordinal) {
                 let day = rules.zone.day(of: rolledUp.last)
                 days.addRolledUp(day: day)
-                if today - day < YearlySpend.days { incompleteYears += 1 }
+                if today - day < YearlySpend.days { customersWithIncompleteYear += 1 }
             }
             if features.ordersTotal > 0 {
                 ordered += 1

@@ -44,7 +44,7 @@ struct CustomerAggregates: Sendable {
     var oneOrderShort = 0
     /// The number of customers whose yearly spend lacks orders, because a size limit rolled them up (replaced them with
     /// totals) early.
-    var incompleteYears = 0
+    var customersWithIncompleteYear = 0
     var followUp = FollowUpSum()
     var days: OrderDays
     var grid: ValueGrid
@@ -81,7 +81,7 @@ struct CustomerAggregates: Sendable {
         ordered += other.ordered
         orderedAgain += other.orderedAgain
         oneOrderShort += other.oneOrderShort
-        incompleteYears += other.incompleteYears
+        customersWithIncompleteYear += other.customersWithIncompleteYear
         followUp.add(other.followUp)
         days.add(other.days)
         grid.add(other.grid)

@@ -7,10 +7,10 @@ package struct DaemonReport: Sendable {
         package var lagRecords: Double?
         package var lagSeconds: Double?
         /// The age of the shard's last snapshot.
-        package var snapshotSeconds: Double?
+        package var snapshotAgeSeconds: Double?
 
-        package init(lagRecords: Double?, lagSeconds: Double?, snapshotSeconds: Double?) {
-            (self.lagRecords, self.lagSeconds, self.snapshotSeconds) = (lagRecords, lagSeconds, snapshotSeconds)
+        package init(lagRecords: Double?, lagSeconds: Double?, snapshotAgeSeconds: Double?) {
+            (self.lagRecords, self.lagSeconds, self.snapshotAgeSeconds) = (lagRecords, lagSeconds, snapshotAgeSeconds)
         }
     }
 
@@ -26,10 +26,10 @@ package struct DaemonReport: Sendable {
     }
 
     /// The reason why the daemon's status is unavailable.
-    package var problem: String?
+    package var fetchError: String?
     package var address = ""
     package var version = ""
-    package var problems: [String] = []
+    package var failedChecks: [String] = []
     /// The daemon's metrics, under the names that they have in the response.
     package var metrics: [(name: String, value: Double?)] = []
     package var records: [(result: String, count: Double?)] = []
@@ -39,12 +39,12 @@ package struct DaemonReport: Sendable {
     package init() {}
 
     func write(to json: JSONWriter) {
-        json.string("daemon_problem", problem)
-        if problem == nil {
+        json.string("daemon_problem", fetchError)
+        if fetchError == nil {
             json.object("daemon") {
                 json.string("address", address)
-                json.bool("is_ready", problems.isEmpty)
-                json.array("problems") { for problem in problems { json.string(nil, problem) } }
+                json.bool("is_ready", failedChecks.isEmpty)
+                json.array("problems") { for check in failedChecks { json.string(nil, check) } }
                 json.string("version", version)
                 for (name, value) in metrics { json.measurement(name, value) }
                 json.object("records") { for (result, count) in records { json.measurement(result, count) } }

@@ -55,7 +55,7 @@ struct Overview {
             let rung = source.rungs[index]
             json.object {
                 json.string("rung", rung.name)
-                source.writeMeaning(of: index, to: json)
+                source.writeRankAndLost(of: index, to: json)
                 json.number("customers", Int64(totals.customers))
                 json.number("customers_before", before.map { $0[rung.name] ?? 0 })
                 json.decimal("spend", totals.spend[period.index], digits: aggregates.rules.currencyExponent)

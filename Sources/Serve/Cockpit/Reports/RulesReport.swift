@@ -15,7 +15,7 @@ struct RulesReport {
         json.string("version", name)
         json.timestamp("since", versions.first { $0.name == name }?.at)
         json.bool("needs_fit", aggregates.rules.needsFit)
-        json.number("incomplete_customers", Int64(aggregates.incompleteYears))
+        json.number("incomplete_customers", Int64(aggregates.customersWithIncompleteYear))
         json.array("history") {
             for entry in versions {
                 json.object {
@@ -35,7 +35,7 @@ struct RulesReport {
                             let rung = ladder.source.rungs[rungIndex]
                             json.object {
                                 json.string("rung", rung.name)
-                                ladder.source.writeMeaning(of: rungIndex, to: json)
+                                ladder.source.writeRankAndLost(of: rungIndex, to: json)
                                 json.decimal("yearly_spend", totals.yearlySpend, digits: version.money.exponent)
                                 write(rung.rule, to: json)
                                 json.number("customers", Int64(totals.customers))

@@ -41,7 +41,7 @@ struct TiersReport {
         }
         json.object {
             json.string("rung", name)
-            source.writeMeaning(of: index, to: json)
+            source.writeRankAndLost(of: index, to: json)
             json.number("customers", Int64(rung.customers))
             json.decimal("spend", rung.spend[period.index], digits: digits)
             ratio("average_order", rung.spend.last ?? 0, rung.orders, digits: digits)
@@ -62,7 +62,7 @@ struct TiersReport {
                     json.number("customers", Int64(count))
                     MovementQuery.write(
                         MovementQuery(
-                            days: period.days, ladder: ladder, from: move.from.map { .rung($0) } ?? .nowhere,
+                            days: period.days, ladder: ladder, from: move.from.map { .rung($0) } ?? .noRung,
                             to: move.to),
                         to: json)
                 }

@@ -47,7 +47,8 @@ package final class FollowedShards: Sendable {
     /// that was.
     package var haveAppliedJournal: Bool {
         let shards = status.flatMap(\.shards)
-        return !shards.isEmpty && shards.allSatisfy { $0.problem == nil && ($0.sinceCaughtUp ?? .max) <= 1_000 }
+        return !shards.isEmpty
+            && shards.allSatisfy { $0.problem == nil && ($0.millisecondsSinceCaughtUp ?? .max) <= 1_000 }
     }
 
     /// Runs `body` for each shard on the thread of its follower, and waits until all followers have finished.

@@ -15,10 +15,10 @@ struct DeadlineBench {
 
     init(customers: Int) {
         var workload = Workload(customers: customers, mixed: DeadlineBench.mixedEventCount)
-        workload.ordersEach = 1
+        workload.ordersPerCustomer = 1
         workload.orderDays = 1
         workload.mixedDay = 30
-        cluster = MemoryCluster(workload, limit: workload.mixedFrom)
+        cluster = MemoryCluster(workload, limit: workload.firstMixedEvent)
     }
 
     func measure() throws(BenchFailure) -> [BenchMeasurement] {
@@ -26,7 +26,7 @@ struct DeadlineBench {
         defer { withExtendedLifetime(scratch) {} }
         let run = WorkerRun(cluster, storage: scratch.storage, probe: stalls.probe)
         run.start()
-        let customers = cluster.workload.mixedFrom
+        let customers = cluster.workload.firstMixedEvent
         let loading = try seconds(run, "the customers to load") { run.committedOffset >= customers }
         // Each customer has one timer. It emits two events, because it changes both their tier and their lifecycle
         // stage.

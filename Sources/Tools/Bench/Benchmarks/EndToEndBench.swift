@@ -31,7 +31,7 @@ struct EndToEndBench {
         -> [BenchMeasurement]
     {
         let topic = try BenchDaemon.makeTopic(broker)
-        let load = try KafkaLoad(
+        let load = try WorkloadProducer(
             workload, to: topic, partitions: BenchDaemon.partitions,
             broker.bootstrap, compression: compression)
         for number in 0..<events { try load.write(number) }

@@ -56,11 +56,11 @@ struct EngineBench {
 
     /// Returns an engine that has applied the whole workload and then gone `idleDays` days without input. Customer ids
     /// are numbered from `first`.
-    static func filled(_ workload: Workload, from first: Int, silentDays: Int64) -> Engine {
+    static func makeLoadedEngine(_ workload: Workload, from first: Int, idleDays: Int64) -> Engine {
         var bench = EngineBench(workload)
         bench.batch.firstCustomer = first
         _ = bench.apply(0..<bench.workload.count)
-        let end = (bench.engine.clock ?? 0) + silentDays * CivilTime.millisecondsPerDay
+        let end = (bench.engine.clock ?? 0) + idleDays * CivilTime.millisecondsPerDay
         bench.engine.finishSlice(advancingTo: end)
         while !bench.engine.isSettled { bench.endSlice() }
         bench.endSlice()
@@ -81,20 +81,20 @@ struct EngineBench {
 
     private mutating func run() -> Run {
         let emptyBytes = Machine.residentBytes()
-        let loadSeconds = apply(0..<workload.mixedFrom).wall
+        let loadSeconds = apply(0..<workload.firstMixedEvent).wall
         while !engine.isSettled { endSlice() }
         let resident = Machine.residentBytes() - emptyBytes
         let state = engine.stateBytes
         // Start timing after the very first click. That click allocates the pages for all customers' clicks, which
         // happens only once per shard, and the daemon touches those pages on a background executor.
-        let mixed = workload.mixedFrom..<workload.count
+        let mixed = workload.firstMixedEvent..<workload.count
         let afterFirstClick =
             mixed.dropLast().first { !workload.event($0).isPurchase }.map { $0 + 1 } ?? mixed.lowerBound
         _ = apply(mixed.lowerBound..<afterFirstClick)
         let (firedBefore, effectsBefore) = (engine.firedDeadlines, effects)
         let elapsed = apply(afterFirstClick..<mixed.upperBound)
         return Run(
-            customers: Double(engine.customerCount), loadRate: Double(workload.mixedFrom) / loadSeconds,
+            customers: Double(engine.customerCount), loadRate: Double(workload.firstMixedEvent) / loadSeconds,
             events: mixed.upperBound - afterFirstClick, elapsed: elapsed,
             deadlines: Int(engine.firedDeadlines - firedBefore),
             changes: effects - effectsBefore, resident: resident, state: state)
@@ -107,8 +107,8 @@ struct EngineBench {
             let end = min(next + EngineBench.eventsPerBatch, numbers.upperBound)
             batch.fill(next..<end, of: workload)
             // Touch the pages that the engine will need next. The daemon does this on a background executor (see
-            // `MemoryToucher`).
-            while next >= workload.mixedFrom, let ahead = engine.takePrefaultRequest() { ahead.touch() }
+            // `MemoryPrefaulter`).
+            while next >= workload.firstMixedEvent, let ahead = engine.takePrefaultRequest() { ahead.touch() }
             let (startTime, cpuStart) = (Machine.seconds(), Machine.cpuSeconds)
             applyBatch()
             if end == numbers.upperBound { endSlice() }

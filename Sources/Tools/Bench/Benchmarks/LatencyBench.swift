@@ -12,8 +12,8 @@ struct LatencyBench {
     /// Records per second.
     private let rate: Int
     /// The number of records that are sent before the timed ones.
-    private let warmUp: Int
-    private let timed: Int
+    private let warmUpRecords: Int
+    private let timedRecords: Int
     /// Whether a cockpit (rfmd's web UI and query API) runs next to the daemon and is queried once per second.
     private let queriesCockpit: Bool
 
@@ -25,10 +25,10 @@ struct LatencyBench {
     init(rate: Int, events: Int, queriesCockpit: Bool = false, _ broker: BenchBroker) {
         (self.rate, self.queriesCockpit) = (rate, queriesCockpit)
         self.broker = broker
-        timed = min(events, rate * LatencyBench.seconds)
+        timedRecords = min(events, rate * LatencyBench.seconds)
         // Always warm up in full, however few records are timed, because the daemon or the copy is still starting
         // during that time.
-        warmUp = rate * LatencyBench.warmUpSeconds
+        warmUpRecords = rate * LatencyBench.warmUpSeconds
     }
 
     func measure() throws(BenchFailure) -> [BenchMeasurement] {
@@ -84,9 +84,9 @@ struct LatencyBench {
 
     /// Produces to `topic` on a separate thread, and reads `output` until every record has arrived.
     private func run(_ topic: String, output: String) throws(BenchFailure) -> Latencies {
-        let count = warmUp + timed
+        let count = warmUpRecords + timedRecords
         let appended = AppendTimes(count: count)
-        let load = try KafkaLoad(
+        let load = try WorkloadProducer(
             Workload(customers: count, mixed: 0), to: topic, partitions: BenchDaemon.partitions, broker.bootstrap,
             compression: "none", linger: 1, times: appended)
         let reader = try RawReader(output, partitions: BenchDaemon.partitions, broker.bootstrap)
@@ -108,8 +108,8 @@ struct LatencyBench {
             }
         }
         if let failure = sender.failure { throw BenchFailure(message: failure) }
-        let milliseconds = (warmUp..<count).map { readAt[$0] - Double(appended.time($0)) }
-        guard (warmUp..<count).allSatisfy({ appended.time($0) > 0 && readAt[$0] > 0 }),
+        let milliseconds = (warmUpRecords..<count).map { readAt[$0] - Double(appended.time($0)) }
+        guard (warmUpRecords..<count).allSatisfy({ appended.time($0) > 0 && readAt[$0] > 0 }),
             milliseconds.allSatisfy({ $0 >= 0 })
         else {
             throw BenchFailure(
@@ -162,12 +162,12 @@ struct Latencies {
 ///
 /// It is `Sendable` because only that thread uses `load`.
 private final class PacedSender: @unchecked Sendable {
-    private let load: KafkaLoad
+    private let load: WorkloadProducer
     private let count: Int
     private let rate: Int
     private let outcome = Mutex<(hasEnded: Bool, failure: String?)>((false, nil))
 
-    init(_ load: KafkaLoad, count: Int, rate: Int) {
+    init(_ load: WorkloadProducer, count: Int, rate: Int) {
         self.load = load
         self.count = count
         self.rate = rate

@@ -22,7 +22,7 @@ struct QueryBench {
             let (from, to) = (customers * number / count, customers * (number + 1) / count)
             var workload = Workload(customers: to - from, mixed: events / count)
             (workload.orderDays, workload.mixedDay) = (orderDays, orderDays)
-            return EngineBench.filled(workload, from: from, silentDays: 60)
+            return EngineBench.makeLoadedEngine(workload, from: from, idleDays: 60)
         }
         stateBytes = engines.reduce(0) { $0 + $1.stateBytes }
         shards.start(engines.enumerated().map { StaticShard($1, WorkerRun.version, index: Int32($0)) })

@@ -22,14 +22,14 @@ struct SnapshotBench {
         self.customers = customers
         scratch = try ScratchStorage()
         let workload = Workload(customers: customers, mixed: SnapshotBench.mixedEventCount)
-        cluster = MemoryCluster(workload, limit: workload.mixedFrom)
+        cluster = MemoryCluster(workload, limit: workload.firstMixedEvent)
     }
 
     func measure(writing: Bool, restoring: Bool) throws(BenchFailure) -> [BenchMeasurement] {
         let run = WorkerRun(cluster, storage: scratch.storage, snapshotEvery: 5_000, probe: stalls.probe)
         run.start()
         let workload = cluster.workload
-        try run.wait(for: "the customers to load") { run.committedOffset >= workload.mixedFrom }
+        try run.wait(for: "the customers to load") { run.committedOffset >= workload.firstMixedEvent }
         var measurements = [BenchMeasurement("snapshot_customers", Double(customers), "customers")]
         let writeStalls = writing ? try measureWriting(run, &measurements) : nil
         let stateBytes = SnapshotBench.stateBytes(run)
@@ -139,7 +139,7 @@ struct SnapshotBench {
         _ = stalls.takeLongest()
         try run.wait(for: "mixed events") { Machine.seconds() > endTime }
         let withoutSnapshot = stalls.takeLongest()
-        let overheadBytes = { Machine.residentBytes() - SnapshotBench.stateBytes(run) - reserve.held }
+        let overheadBytes = { Machine.residentBytes() - SnapshotBench.stateBytes(run) - reserve.reservedBytes }
         let base = overheadBytes()
         var peak = base
         let before = run.snapshotCount
@@ -232,7 +232,7 @@ final class StallTracker: Sendable {
     /// longer than `stallThresholdNanoseconds`. The CPU time of a stall can therefore include that of up to
     /// `sampleInterval` records.
     private static let sampleInterval: Int64 = 64
-    private static let stallThreshold: Int64 = 1_000_000
+    private static let stallThresholdNanoseconds: Int64 = 1_000_000
 
     /// Only the worker's thread may call the probe.
     var probe: RecordProbe {
@@ -241,10 +241,10 @@ final class StallTracker: Sendable {
             let before = last.exchange(now, ordering: .relaxed)
             let gap = before == 0 ? 0 : now - before
             if gap > longest.load(ordering: .relaxed) { longest.store(gap, ordering: .relaxed) }
-            if gap > StallTracker.stallThreshold || number % StallTracker.sampleInterval == 0 {
+            if gap > StallTracker.stallThresholdNanoseconds || number % StallTracker.sampleInterval == 0 {
                 let cpuNow = Int64(Machine.cpuSeconds * 1e9)
                 let cpuTime = cpuNow - cpu.exchange(cpuNow, ordering: .relaxed)
-                if gap > StallTracker.stallThreshold && cpuTime > longestCPUTime.load(ordering: .relaxed) {
+                if gap > StallTracker.stallThresholdNanoseconds && cpuTime > longestCPUTime.load(ordering: .relaxed) {
                     longestCPUTime.store(cpuTime, ordering: .relaxed)
                 }
             }
@@ -291,21 +291,21 @@ private final class ClockPoller {
 /// Records when the first record with a number of at least `first` was applied.
 private final class FirstRecordTimer: Sendable {
     private let first: Int64
-    private let seen = Atomic<Int64>(0)
+    private let appliedAtNanoseconds = Atomic<Int64>(0)
 
     init(after first: Int64) { self.first = first }
 
     var probe: RecordProbe {
         { [self] number in
-            if number >= first && seen.load(ordering: .relaxed) == 0 {
-                seen.store(Machine.nanoseconds(), ordering: .releasing)
+            if number >= first && appliedAtNanoseconds.load(ordering: .relaxed) == 0 {
+                appliedAtNanoseconds.store(Machine.nanoseconds(), ordering: .releasing)
             }
         }
     }
 
     /// The time in ns, or nil if no such record has been applied yet.
     var time: Int64? {
-        let time = seen.load(ordering: .acquiring)
+        let time = appliedAtNanoseconds.load(ordering: .acquiring)
         return time == 0 ? nil : time
     }
 }

@@ -37,7 +37,7 @@ struct WorkersBench {
         let scratch = try ScratchStorage()
         defer { withExtendedLifetime(scratch) {} }
         let workload = Workload(customers: customers, mixed: 2 * events)
-        let from = workload.mixedFrom + events
+        let from = workload.firstMixedEvent + events
         let cluster = MemoryCluster(workload, limit: from, prepared: from..<workload.count)
         let runs = (0..<workers).map { WorkerRun(cluster, number: $0, storage: scratch.storage) }
         for run in runs { run.start() }

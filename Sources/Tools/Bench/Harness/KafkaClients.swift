@@ -37,7 +37,7 @@ final class KafkaClient {
 }
 
 /// Produces the records of a workload. All records of one customer go to the same partition.
-final class KafkaLoad {
+final class WorkloadProducer {
     private let workload: Workload
     private let partitions: Int
     private let client: KafkaClient

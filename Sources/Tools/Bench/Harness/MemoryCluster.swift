@@ -55,7 +55,7 @@ final class MemoryCluster: Sendable {
 
     /// Returns the records of `run` that recovery reads: those for the journal topic, which describes each committed
     /// batch, and those for the topic of rules versions.
-    static func retainedRecords(_ run: MessageRun) -> [RetainedRecord] {
+    static func retainedRecords(_ run: MessageChunk) -> [RetainedRecord] {
         run.messages.compactMap { message in
             let topic = run.topics[message.topic]
             guard topic == outputs.journal || topic == outputs.versions else { return nil }
@@ -129,7 +129,7 @@ final class MemorySource: RecordSource {
 
     /// Records are released in the order in which they were taken.
     private var chunks: [Chunk] = []
-    private var spare: [UnsafeMutableRawPointer] = []
+    private var freeBuffers: [UnsafeMutableRawPointer] = []
 
     init(_ cluster: MemoryCluster, worker: Int, probe: @escaping RecordProbe) {
         self.cluster = cluster
@@ -147,8 +147,8 @@ final class MemorySource: RecordSource {
 
     func unassign() {
         for chunk in chunks { chunk.bytes?.deallocate() }
-        for bytes in spare { bytes.deallocate() }
-        (chunks, spare) = ([], [])
+        for bytes in freeBuffers { bytes.deallocate() }
+        (chunks, freeBuffers) = ([], [])
     }
 
     func close() { unassign() }
@@ -179,7 +179,7 @@ final class MemorySource: RecordSource {
             if first < prepared.numbers.lowerBound { count = min(count, prepared.numbers.lowerBound - first) }
         }
         let bytes =
-            spare.popLast()
+            freeBuffers.popLast()
             ?? UnsafeMutableRawPointer.allocate(
                 byteCount: MemorySource.maxRecordsPerTake * Workload.recordBytes, alignment: 64)
         chunks.append(Chunk(bytes: bytes, remaining: count))
@@ -206,7 +206,7 @@ final class MemorySource: RecordSource {
             let count = min(released, chunks[0].remaining)
             chunks[0].remaining -= count
             released -= count
-            if chunks[0].remaining == 0, let bytes = chunks.removeFirst().bytes { spare.append(bytes) }
+            if chunks[0].remaining == 0, let bytes = chunks.removeFirst().bytes { freeBuffers.append(bytes) }
         }
     }
 
@@ -228,7 +228,7 @@ final class MemorySink: TransactionSink {
     init(_ cluster: MemoryCluster) { self.cluster = cluster }
 
     func initialize(cancelled: @escaping () -> Bool) {}
-    func produce(_ run: MessageRun) { records += MemoryCluster.retainedRecords(run) }
+    func produce(_ run: MessageChunk) { records += MemoryCluster.retainedRecords(run) }
     func commit(_ inputs: InputOffsets) -> CommitOutcome {
         defer { records = [] }
         return .committed(offsets: cluster.commit(records, inputs))

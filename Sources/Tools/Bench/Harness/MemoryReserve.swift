@@ -10,19 +10,19 @@ import Worker
 /// as the process grows, so there are always free pages that the host has already backed.
 final class MemoryReserve {
     /// How far ahead of the process's growth the reserve is released, in bytes.
-    private static let lead = 128 << 20
+    private static let headroomBytes = 128 << 20
     private let state: State
     private let thread: SystemThread
 
     private final class State: Sendable {
         let stopRequested = Atomic<Bool>(false)
-        let held: Atomic<Int>
+        let reservedBytes: Atomic<Int>
 
-        init(_ bytes: Int) { held = Atomic(bytes) }
+        init(_ bytes: Int) { reservedBytes = Atomic(bytes) }
     }
 
     init(bytes: Int) {
-        let totalBytes = MemoryReserve.pages(bytes + MemoryReserve.lead)
+        let totalBytes = MemoryReserve.pages(bytes + MemoryReserve.headroomBytes)
         guard let pages = rfmd_pages(totalBytes, 0) else { preconditionFailure("out of memory") }
         for offset in stride(from: 0, to: totalBytes, by: 4_096) {
             pages.storeBytes(of: 1, toByteOffset: offset, as: UInt8.self)
@@ -34,7 +34,7 @@ final class MemoryReserve {
     }
 
     /// The number of bytes that are still reserved.
-    var held: Int { state.held.load(ordering: .relaxed) }
+    var reservedBytes: Int { state.reservedBytes.load(ordering: .relaxed) }
 
     /// Rounds `bytes` down to a whole number of huge pages.
     private static func pages(_ bytes: Int) -> Int { max(0, bytes) & ~(2 << 20 - 1) }
@@ -50,11 +50,11 @@ final class MemoryReserve {
         var released = 0
         while released < bytes {
             let grown = Machine.residentBytes() - (bytes - released) - base
-            let wanted = state.stopRequested.load(ordering: .relaxed) ? bytes : min(bytes, pages(grown + lead))
+            let wanted = state.stopRequested.load(ordering: .relaxed) ? bytes : min(bytes, pages(grown + headroomBytes))
             if wanted > released {
                 rfmd_pages_empty(UnsafeMutableRawPointer(bitPattern: start + UInt(released)), wanted - released)
                 released = wanted
-                state.held.store(bytes - released, ordering: .relaxed)
+                state.reservedBytes.store(bytes - released, ordering: .relaxed)
             }
             Machine.pause(milliseconds: 2)
         }

@@ -44,7 +44,7 @@ struct Expected {
 
 struct Auditor {
     /// The clock error that may go undetected, in ms.
-    private static let driftTolerance: Int64 = 550
+    private static let driftToleranceMilliseconds: Int64 = 550
     private let world: World
     /// True if the run consumed all input and then shut down gracefully.
     private let isComplete: Bool
@@ -168,7 +168,7 @@ struct Auditor {
 
     /// Checks that the worker did not trust a forward clock jump before the jump had lasted long enough.
     private func checkClockReadings(_ record: JournalRecord, writtenAt: Int64) throws(Violation) {
-        let limit = writtenAt + world.maxTrustedSkew + Auditor.driftTolerance
+        let limit = writtenAt + world.maxTrustedSkew + Auditor.driftToleranceMilliseconds
         for latest in record.slices.map({ max($0.wallTime, $0.caughtUpAt ?? .min) }) where latest > limit {
             throw Violation(
                 "shard \(record.shard), batch \(record.batch): the clock ran ahead: a reading of \(latest) was written at \(writtenAt)"
@@ -290,7 +290,7 @@ struct Auditor {
         let versions = try readVersions()
         for index in 0..<world.options.shards {
             let (usable, damaged) = storage.list(group: World.group, shard: index)
-            if !damaged.isEmpty && world.disk.flippedBits == 0 && world.disk.misnamed == 0 {
+            if !damaged.isEmpty && world.disk.flippedBits == 0 && world.disk.misnamedCopies == 0 {
                 throw Violation(
                     "shard \(index): a snapshot is damaged although no disk fault was injected: \(damaged[0].text)")
             }

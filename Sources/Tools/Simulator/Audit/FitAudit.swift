@@ -8,7 +8,7 @@ import Rules
 struct FitAudit {
     private let published: [(fit: Fit, at: Int64)]
     /// The index in `published` of the earliest entry that can be the shard's latest fit, or nil if it has had none.
-    private var position: Int?
+    private var publicationIndex: Int?
 
     init(_ published: [(fit: Fit, at: Int64)]) { self.published = published }
 
@@ -20,12 +20,12 @@ struct FitAudit {
         for version in digests.compactMap({ versions[$0] }) {
             let needsFit = (try? version.ruleset().needsFit) == true
             guard let fit = version.fit else {
-                if needsFit && position != nil { throw Violation("\(location): the shard lost its fit") }
+                if needsFit && publicationIndex != nil { throw Violation("\(location): the shard lost its fit") }
                 continue
             }
             if !needsFit { throw Violation("\(location): rules that need no fit have one") }
-            position = published[(position ?? 0)...].firstIndex { $0.fit == fit && $0.at <= writtenAt }
-            if position == nil {
+            publicationIndex = published[(publicationIndex ?? 0)...].firstIndex { $0.fit == fit && $0.at <= writtenAt }
+            if publicationIndex == nil {
                 throw Violation(
                     "\(location): the fit \(fit.id) is older than the shard's last one, or was never in force")
             }

@@ -101,7 +101,7 @@ struct IntakeAudit {
     /// Checks that each event comes from exactly one source record, has the customer's key and partition, and keeps the
     /// order of its source. Returns the timestamps of the events.
     private func checkEvents() throws(Violation) -> Set<Int64> {
-        var seen: Set<Int64> = []
+        var matchedTimestamps: Set<Int64> = []
         for index in 0..<world.options.shards {
             let log = world.cluster.log(TopicPartition(topic: World.outputs.events, partition: index))
             var last: [TopicPartition: Int64] = [:]
@@ -110,7 +110,7 @@ struct IntakeAudit {
                 guard let source = sourceRecords[entry.timestamp],
                     case .event(let customer) = expectedOutput(of: source.entry)
                 else { throw Violation("\(location): no source record should have produced this event") }
-                if !seen.insert(entry.timestamp).inserted {
+                if !matchedTimestamps.insert(entry.timestamp).inserted {
                     throw Violation("\(location): duplicate event for \(source.name)")
                 }
                 let isRoutedCorrectly = Array(customer.utf8).withUnsafeBytes { id in
@@ -131,7 +131,7 @@ struct IntakeAudit {
                 last[source.partition] = source.offset
             }
         }
-        return seen
+        return matchedTimestamps
     }
 
     /// Compares an event with its source record. Simulated sources use the same field names as rfmd's own event format.
@@ -155,7 +155,7 @@ struct IntakeAudit {
     /// Checks that each dead letter belongs to exactly one unusable source record. Returns the timestamps of those
     /// records.
     private func checkDeadLetters() throws(Violation) -> Set<Int64> {
-        var seen: Set<Int64> = []
+        var matchedTimestamps: Set<Int64> = []
         for index in 0..<world.options.shards {
             let log = world.cluster.log(TopicPartition(topic: World.outputs.deadLetters, partition: index))
             for (offset, entry) in log.committed() where IntakeAudit.isSourceDeadLetter(entry, world) {
@@ -171,12 +171,12 @@ struct IntakeAudit {
                     throw Violation(
                         "\(location): wrong or unexpected dead letter for \(source.name): \(entry.errorSummary)")
                 }
-                if !seen.insert(timestamp).inserted {
+                if !matchedTimestamps.insert(timestamp).inserted {
                     throw Violation("\(location): duplicate dead letter for \(source.name)")
                 }
             }
         }
-        return seen
+        return matchedTimestamps
     }
 
     static func isSourceDeadLetter(_ entry: LogEntry, _ world: World) -> Bool {

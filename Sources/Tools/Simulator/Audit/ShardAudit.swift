@@ -78,10 +78,10 @@ struct ShardAudit {
                 dispositions.append(count)
             }
         }
-        let both = ByteBuffer()
-        both.append(Digest(of: effects.bytes))
-        both.append(Digest(of: dispositions.bytes))
-        if Digest(of: both.bytes) != record.effects {
+        let combinedDigests = ByteBuffer()
+        combinedDigests.append(Digest(of: effects.bytes))
+        combinedDigests.append(Digest(of: dispositions.bytes))
+        if Digest(of: combinedDigests.bytes) != record.effects {
             throw Violation("\(location): the effects differ from those of the replay")
         }
         if record.clock != engine.clock {
@@ -121,7 +121,7 @@ struct ShardAudit {
         _ location: String
     ) throws(Violation) -> RecordCounts {
         var counts = RecordCounts()
-        var heads: [ArraySlice<(offset: Int64, entry: LogEntry)>] = []
+        var pendingByInput: [ArraySlice<(offset: Int64, entry: LogEntry)>] = []
         let partitions = applier.version.mappings.map { TopicPartition(topic: $0.topic, partition: record.shard) }
         for (partition, range) in zip(partitions, slice.ranges) {
             if range.lowerBound != offsets[partition.topic] {
@@ -130,7 +130,7 @@ struct ShardAudit {
                 )
             }
             offsets[partition.topic] = range.upperBound
-            heads.append(
+            pendingByInput.append(
                 world.cluster.log(partition).originallyCommitted(from: range.lowerBound, below: range.upperBound)[...])
             guard let endedAt = slice.caughtUpAt else { continue }
             try checkReadToEnd(partition, range.upperBound, endedAt, location)
@@ -138,10 +138,10 @@ struct ShardAudit {
             expected.clockAdvances.append(
                 .init(partition: partition, offset: range.upperBound, endedAt: endedAt, location: location))
         }
-        while let next = heads.indices.filter({ !heads[$0].isEmpty }).min(by: {
-            heads[$0].first!.entry.timestamp < heads[$1].first!.entry.timestamp
+        while let next = pendingByInput.indices.filter({ !pendingByInput[$0].isEmpty }).min(by: {
+            pendingByInput[$0].first!.entry.timestamp < pendingByInput[$1].first!.entry.timestamp
         }) {
-            let head = heads[next].removeFirst()
+            let head = pendingByInput[next].removeFirst()
             let disposition = apply(head.offset, head.entry, input: next, slice.wallTime, record.genesis)
             counts.count(disposition)
             guard case .rejected(let rejection) = disposition else { continue }

@@ -94,7 +94,7 @@ final class MutantSink: TransactionSink, @unchecked Sendable {
     func serveCallbacks() { real.serveCallbacks() }
     func close() { real.close() }
 
-    func produce(_ run: MessageRun) { buffered.add(run) }
+    func produce(_ run: MessageChunk) { buffered.add(run) }
 
     func commit(_ inputs: InputOffsets) throws(TransportFailure) -> CommitOutcome {
         let transaction = buffered
@@ -234,7 +234,7 @@ private struct BufferedTransaction {
     var messages: [OutputMessage] = []
     private var headers: [[RecordHeader]] = []
 
-    mutating func add(_ run: MessageRun) {
+    mutating func add(_ run: MessageChunk) {
         let (start, list) = (bytes.count, headers.count)
         bytes.append(contentsOf: run.bytes)
         let moved = { (range: Range<Int>?) in range.map { $0.lowerBound + start..<$0.upperBound + start } }
@@ -254,7 +254,7 @@ private struct BufferedTransaction {
         return start..<bytes.count
     }
 
-    var run: MessageRun { MessageRun(topics: topics, bytes: bytes.bytes, messages: messages, headers: headers) }
+    var run: MessageChunk { MessageChunk(topics: topics, bytes: bytes.bytes, messages: messages, headers: headers) }
 }
 
 final class MutantReader: LogReader, @unchecked Sendable {

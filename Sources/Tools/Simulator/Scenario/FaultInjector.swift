@@ -12,18 +12,18 @@ final class FaultInjector {
     private var startCount = 0
     private var rulesIndex = 0
     /// True if, from the operator's point of view, state was lost permanently. A process may then refuse to start.
-    private(set) var mayRefuse = false
+    private(set) var mayRefuseToStart = false
     private var usesRebuild = false
     /// True if an input was deleted and recreated. `--rebuild` cannot accept that, so a process must refuse to start.
-    private(set) var mustRefuse = false
+    private(set) var mustRefuseToStart = false
     private var hasRecreatedTopic = false
     /// While this is true, no process is started.
     private var areStartsBlocked = false
     private let skews: ClockSkews
     /// True if a process refused to start and the operator does not use `--rebuild` or cannot. This ends the run.
-    private(set) var hasRefused = false
+    private(set) var hasRefusedToStart = false
     /// The instance names that a second process took while the first was still alive.
-    private(set) var takenOver: Set<String> = []
+    private(set) var duplicatedInstances: Set<String> = []
     /// The instance names for which the supervisor keeps one process running.
     private var desiredInstances: [String]
 
@@ -55,7 +55,7 @@ final class FaultInjector {
     private func startLater(_ instance: String) {
         scheduler.after(isHealed ? 50 : random.delay(4_000)) { [unowned self] in
             if areStartsBlocked { return startLater(instance) }
-            if desiredInstances.contains(instance) && !isAlive(instance) && !hasRefused { start(instance) }
+            if desiredInstances.contains(instance) && !isAlive(instance) && !hasRefusedToStart { start(instance) }
         }
     }
 
@@ -92,19 +92,19 @@ final class FaultInjector {
             case .misconfigured(let text): world.report("the rules of the run were unexpectedly rejected: \(text)")
             case .fenced(let text):
                 let mayBeLateRequest = options.faults.contains(.lateRequest) && options.faults.count > 1
-                if !takenOver.contains(process.instance) && !mayBeLateRequest {
+                if !duplicatedInstances.contains(process.instance) && !mayBeLateRequest {
                     world.report("\(process.name) was fenced although no other process took its name: \(text)")
                 }
             case .refused(let text):
                 world.statistics.refusals += 1
-                let isRecreatedInput = mustRefuse && text.contains("was deleted and recreated")
+                let isRecreatedInput = mustRefuseToStart && text.contains("was deleted and recreated")
                 let isLoss =
                     text.contains("cannot be recovered")
                     || text.contains("were deleted before the intake had read them")
-                if !isRecreatedInput && (!mayRefuse || !isLoss) {
+                if !isRecreatedInput && (!mayRefuseToStart || !isLoss) {
                     world.report("\(process.name) refused to start although no fault justifies it: \(text)")
                 }
-                if options.rebuilds && !isRecreatedInput { usesRebuild = true } else { hasRefused = true }
+                if options.rebuilds && !isRecreatedInput { usesRebuild = true } else { hasRefusedToStart = true }
             }
         }
         startLater(process.instance)
@@ -201,7 +201,7 @@ final class FaultInjector {
                 afterUnlessHealed(random.int64(0...milliseconds)) { [self] in
                     if areStartsBlocked { return }
                     traceFault("start a second process with the name \(victim.instance)")
-                    takenOver.insert(victim.instance)
+                    duplicatedInstances.insert(victim.instance)
                     start(victim.instance)
                 }
             }
@@ -233,7 +233,7 @@ final class FaultInjector {
             afterUnlessHealed(milliseconds) { disk.failsSync = false }
         case .diskUnreadable:
             disk.failsReads = true
-            mayRefuse = true
+            mayRefuseToStart = true
             afterUnlessHealed(milliseconds) { disk.failsReads = false }
         case .misnamedFile: if disk.copyToWrongName() { traceFault("a snapshot is copied to a wrong name") }
         case .slowDisk:
@@ -242,13 +242,13 @@ final class FaultInjector {
         case .bitRot:
             if disk.flipBit() {
                 traceFault("a bit of a snapshot is flipped")
-                mayRefuse = true
+                mayRefuseToStart = true
             }
         default:
             if !random.one(in: 4) { return }
             traceFault("every snapshot is deleted")
             disk.wipe()
-            mayRefuse = true
+            mayRefuseToStart = true
         }
     }
 
@@ -361,7 +361,7 @@ final class FaultInjector {
                 before: random.int64(min(oldStart, offset)...offset) + (includingUnread ? random.int64(0...3) : 0))
             if log.start > oldStart {
                 traceFault("\(partition): records before \(log.start) are deleted")
-                mayRefuse = true
+                mayRefuseToStart = true
             }
         }
         for partition in world.sourcePartitions where random.one(in: 2) {
@@ -373,7 +373,7 @@ final class FaultInjector {
                 "\(partition): records from \(offset) to \(log.start) are deleted, which the intake may not have read"
             )
             world.recordLoss(partition, offset..<log.start)
-            mayRefuse = true
+            mayRefuseToStart = true
         }
     }
 
@@ -398,7 +398,7 @@ final class FaultInjector {
             let log = world.cluster.log(partition)
             log.delete(before: log.lastStableOffset)
         }
-        (mayRefuse, usesRebuild) = (false, false)
+        (mayRefuseToStart, usesRebuild) = (false, false)
         let victims = alive
         for victim in victims { victim.kill() }
         for victim in victims { world.processDied(victim) }
@@ -429,9 +429,9 @@ final class FaultInjector {
             hasRecreatedTopic = true
             if isInput {
                 world.cluster.group.removeOffsets(of: topic)
-                mustRefuse = true
+                mustRefuseToStart = true
             } else {
-                mayRefuse = true
+                mayRefuseToStart = true
             }
         }
     }

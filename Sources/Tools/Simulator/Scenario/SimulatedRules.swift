@@ -18,7 +18,7 @@ enum SimulatedRules {
         var mappings = options.topics(number).map { Mapping.native(topic: $0) }
         for index in mappings.indices where index % 2 == 1 {
             mappings[index].addsToOrder = true
-            mappings[index].clickDeduplication = 5 * second
+            mappings[index].clickDeduplicationMilliseconds = 5 * second
         }
         return Version(
             engineNumber: Engine.revision, ladders: ladders, warnings: warnings,

@@ -17,7 +17,7 @@ final class Workload {
     /// The Kafka timestamps used in source topics. Each record gets a unique one, by which the auditor finds its event
     /// or dead letter.
     private var usedTimestamps: Set<Int64> = []
-    private var recent: [(customer: String, order: String, json: String, topic: String)] = []
+    private var recentPurchases: [(customer: String, order: String, json: String, topic: String)] = []
 
     init(_ world: World, random: SeededRandom) {
         self.world = world
@@ -122,14 +122,14 @@ final class Workload {
         case 0..<40: return purchase(topic, customer, number, at: now)
         case 40..<45:
             return purchase(topic, customer, number, at: now - random.int64(0...100 * CivilTime.millisecondsPerDay))
-        case 45..<55 where !recent.isEmpty: return refund(number, at: now)
-        case 55..<62 where !recent.isEmpty:
-            let old = random.pick(recent)
+        case 45..<55 where !recentPurchases.isEmpty: return refund(number, at: now)
+        case 55..<62 where !recentPurchases.isEmpty:
+            let old = random.pick(recentPurchases)
             return Record(topic: old.topic, key: old.customer, value: old.json)
-        case 62..<70: return unusable(topic, customer, number, at: now)
+        case 62..<70: return unusableRecord(topic, customer, number, at: now)
         case let kind:
             var record =
-                kind < 78 && !recent.isEmpty
+                kind < 78 && !recentPurchases.isEmpty
                 ? orderUpdate(number, at: now)
                 : Record(
                     topic: topic, key: customer,
@@ -142,21 +142,21 @@ final class Workload {
     }
 
     private func purchase(_ topic: String, _ customer: String, _ number: Int, at occurred: Int64) -> Record {
-        let order = random.one(in: 8) && !recent.isEmpty ? random.pick(recent).order : "o\(number)"
+        let order = random.one(in: 8) && !recentPurchases.isEmpty ? random.pick(recentPurchases).order : "o\(number)"
         let currency = random.one(in: 10) ? "\"currency\":\"USD\"," : ""
         let json =
             "{\"type\":\"purchase\",\"event_id\":\"e\(number)\",\"customer_id\":\"\(customer)\",\"order_id\":\"\(order)\",\(currency)"
             + "\"amount\":\"\(random.int(0...300)).\(random.int(10...99))\",\"occurred_at\":\"\(CivilTime.text(occurred))\"}"
-        if recent.count < 40 {
-            recent.append((customer, order, json, topic))
+        if recentPurchases.count < 40 {
+            recentPurchases.append((customer, order, json, topic))
         } else {
-            recent[random.int(0...39)] = (customer, order, json, topic)
+            recentPurchases[random.int(0...39)] = (customer, order, json, topic)
         }
         return Record(topic: topic, key: customer, value: json)
     }
 
     private func refund(_ number: Int, at occurred: Int64) -> Record {
-        let old = random.pick(recent)
+        let old = random.pick(recentPurchases)
         let order = random.one(in: 5) ? "o\(number)" : old.order
         let amount = random.one(in: 2) ? "" : "\"amount\":\"\(random.int(0...200)).00\","
         return Record(
@@ -167,7 +167,7 @@ final class Workload {
     }
 
     private func orderUpdate(_ number: Int, at occurred: Int64) -> Record {
-        let old = orderRandom.pick(recent)
+        let old = orderRandom.pick(recentPurchases)
         let order = orderRandom.one(in: 5) ? "o\(number)" : old.order
         let status = orderRandom.pick(["counts", "counts", "gone", "pending"])
         let updated =
@@ -182,7 +182,7 @@ final class Workload {
         )
     }
 
-    private func unusable(_ topic: String, _ customer: String, _ number: Int, at occurred: Int64) -> Record {
+    private func unusableRecord(_ topic: String, _ customer: String, _ number: Int, at occurred: Int64) -> Record {
         let click = { (id: String, at: Int64, extraFields: String) in
             "{\"type\":\"click\",\"event_id\":\"e\(number)\",\"customer_id\":\"\(id)\",\(extraFields)\"occurred_at\":\"\(CivilTime.text(at))\"}"
         }

@@ -115,7 +115,7 @@ final class SimulatedSink: TransactionSink, @unchecked Sendable {
         case offsets
     }
 
-    func produce(_ run: MessageRun) {
+    func produce(_ run: MessageChunk) {
         let arena = world.cluster.arena
         let part = { (range: Range<Int>?) in
             range.map { arena.store(UnsafeRawBufferPointer(rebasing: run.bytes[$0])) }

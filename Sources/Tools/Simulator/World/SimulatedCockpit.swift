@@ -170,7 +170,7 @@ extension SimulatedProcess {
     /// Starts following the daemon, as `rfmd cockpit` does.
     func follow(_ random: SeededRandom, observe: @escaping @Sendable (FollowerEvent) -> Void) {
         let (world, process) = (world, self)
-        if world.options.hasIntake { intakeFollower = SimulatedIntakeFollower(world, self) }
+        if world.options.hasIntake { intakeFollower = SimulatedWatermarkReader(world, self) }
         let executors = SimulatedExecutorFactory(world: world, process: self)
         let disk: SimulatedDisk = world.disk
         var calls = disk.calls(self)

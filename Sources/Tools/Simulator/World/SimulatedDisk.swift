@@ -48,7 +48,7 @@ final class SimulatedDisk: @unchecked Sendable {
     private(set) var flippedBits = 0
     private(set) var wipes = 0
     /// The number of snapshots that were copied to a wrong name.
-    private(set) var misnamed = 0
+    private(set) var misnamedCopies = 0
 
     init(_ world: World, random: SeededRandom) {
         self.world = world
@@ -116,7 +116,7 @@ final class SimulatedDisk: @unchecked Sendable {
         if names[other] != nil { return false }
         names[other] = copy
         syncedNames[other] = copy
-        misnamed += 1
+        misnamedCopies += 1
         return true
     }
 

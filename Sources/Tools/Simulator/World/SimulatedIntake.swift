@@ -107,7 +107,7 @@ final class SimulatedRegistry: SchemaSource {
 }
 
 /// Reads the intake's `read-until` watermark from committed records, as `IntakeProgressReader` in KafkaTransport does.
-final class SimulatedIntakeFollower {
+final class SimulatedWatermarkReader {
     private let world: World
     private unowned let process: SimulatedProcess
     /// The next offset to read. It is nil until a broker has been reached, and reading then starts at the end offset.
@@ -124,7 +124,7 @@ final class SimulatedIntakeFollower {
 
     var readUntil: Int64? {
         latest.flatMap {
-            world.scheduler.now - $0.receivedAt <= SimulatedIntakeFollower.maxAgeMilliseconds ? $0.readUntil : nil
+            world.scheduler.now - $0.receivedAt <= SimulatedWatermarkReader.maxAgeMilliseconds ? $0.readUntil : nil
         }
     }
 

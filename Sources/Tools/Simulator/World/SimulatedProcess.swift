@@ -29,7 +29,7 @@ final class SimulatedProcess: @unchecked Sendable {
 
     /// The offset of the wall clock from true time, in ms. `monotonicClockOffset` is the same for the monotonic clock.
     var skew: Int64
-    private let uptime: Int64
+    private let monotonicClockOffset: Int64
     private var unwindMilliseconds: Int64 = 0
 
     private(set) var clock: TrustedClock
@@ -37,7 +37,7 @@ final class SimulatedProcess: @unchecked Sendable {
     /// The stage that maps and repartitions source topics. It is nil in runs without such topics, and so is
     /// `intakeFollower`, which reads its watermark.
     private(set) var intake: IntakeStage?
-    var intakeFollower: SimulatedIntakeFollower?
+    var intakeFollower: SimulatedWatermarkReader?
     /// The read-only replicas of the workers' state. Only a cockpit (query) process has them, and it has no workers.
     var followers: [Follower] = []
     private let fits = FitCatalog()
@@ -53,7 +53,7 @@ final class SimulatedProcess: @unchecked Sendable {
         self.version = version
         self.rebuilds = rebuilds
         self.skew = skew
-        uptime = world.random.int64(1_000_000...9_000_000)
+        monotonicClockOffset = world.random.int64(1_000_000...9_000_000)
         clock = TrustedClock(sources: { (0, 0) })
         observer = TraceObserver(world: world, name: name)
         clock = makeClock()
@@ -73,11 +73,11 @@ final class SimulatedProcess: @unchecked Sendable {
         let elapsed: @Sendable () -> Int64 = { [unowned self] in
             if isDead { unwindMilliseconds += 20_000 }
             if world.random.one(in: 32) { world.scheduler.advanceTime(1) }
-            return world.scheduler.now + uptime + unwindMilliseconds
+            return world.scheduler.now + monotonicClockOffset + unwindMilliseconds
         }
         return TrustedClock(
-            settleTime: world.mutation == .jumpBelieved ? 0 : world.options.agreement,
-            sources: { [unowned self] in (world.scheduler.now + skew, world.scheduler.now + uptime) },
+            settleMilliseconds: world.mutation == .jumpBelieved ? 0 : world.options.agreement,
+            sources: { [unowned self] in (world.scheduler.now + skew, world.scheduler.now + monotonicClockOffset) },
             interval: elapsed,
             pause: { [unowned self] in world.scheduler.wait($0) })
     }
@@ -107,7 +107,7 @@ final class SimulatedProcess: @unchecked Sendable {
         }
         watchFitsIfNeeded()
         if !world.options.topics(version).contains(World.outputs.events) { return }
-        intakeFollower = SimulatedIntakeFollower(world, self)
+        intakeFollower = SimulatedWatermarkReader(world, self)
         let stage = SimulatedIntake.makeStage(self, world, observer)
         intake = stage
         world.scheduler.start("\(name) intake", self) { [unowned self] in

@@ -11,19 +11,19 @@ import Worker
 
 struct BacktestCommand {
     private let invocation: Invocation
-    private let report: PastReport
-    private let cut: Int64?
-    private let horizon: Int64?
+    private let report: HistoricalReport
+    private let cutoffDay: Int64?
+    private let horizonDays: Int64?
     private var isJSON: Bool { invocation.flags.contains("json") }
 
-    static func run(_ invocation: Invocation, _ report: PastReport) -> Int32 {
+    static func run(_ invocation: Invocation, _ report: HistoricalReport) -> Int32 {
         do throws(CommandExit) {
-            let cut = try invocation.value("cut").map { text throws(CommandExit) in
+            let cutoffDay = try invocation.value("cut").map { text throws(CommandExit) in
                 if let day = CivilTime.day(text) { return day }
                 throw .usage(invocation, "--cut cannot be '\(text)': \(CivilTime.expectedDate)")
             }
             let command = BacktestCommand(
-                invocation: invocation, report: report, cut: cut, horizon: try invocation.horizon())
+                invocation: invocation, report: report, cutoffDay: cutoffDay, horizonDays: try invocation.horizon())
             let readsFiles = !invocation.operands.isEmpty || invocation.value("input") != nil
             if readsFiles && invocation.value("state") != nil {
                 throw .usage(invocation, "give either event files or --state")
@@ -37,7 +37,7 @@ struct BacktestCommand {
     private func runOnFiles() throws(CommandExit) -> [UInt8] {
         let configuration = try invocation.configurationForFiles()
         let replayer = Replayer(configuration, try invocation.replayPlan(configuration))
-        var sample = EventSample(cut: cut.map(configuration.version.zone.end(of:)))
+        var sample = EventSample(cut: cutoffDay.map(configuration.version.zone.end(of:)))
         replayer.collector = { sample.add($0) }
         return try CommandExit.reporting(invocation) { () throws(CommandFailure) in
             try replayer.run(until: nil)
@@ -48,7 +48,7 @@ struct BacktestCommand {
             sample = EventSample()
             do throws(TimeSplit.Refusal) {
                 return try report.render(
-                    history, cut: cut, horizon: horizon ?? configuration.fitHorizon, asJSON: isJSON)
+                    history, cut: cutoffDay, horizon: horizonDays ?? configuration.fitHorizon, asJSON: isJSON)
             } catch { throw CommandFailure(message: error.message) }
         }
     }
@@ -57,8 +57,8 @@ struct BacktestCommand {
         let (runner, configuration) = try invocation.stateRunner()
         defer { runner.printWarnings() }
         var parameters = ["as": isJSON ? "json" : "text"]
-        parameters["cut"] = cut.map(CivilTime.text(day:))
-        parameters["horizon"] = (horizon ?? configuration?.fitHorizon).map { "\($0)d" }
+        parameters["cut"] = cutoffDay.map(CivilTime.text(day:))
+        parameters["horizon"] = (horizonDays ?? configuration?.fitHorizon).map { "\($0)d" }
         let request = HTTPRequest("/v1/\(report.rawValue)", parameters, post: configuration?.version.encoded ?? [])
         return try CommandExit.reporting(invocation) { () throws(CommandFailure) in
             let response: CockpitClient.Response

@@ -127,7 +127,7 @@ final class DeadLetterReplay {
     private func commit(
         _ deadLetters: [(letter: StoredDeadLetter, record: CopiedRecord)], _ producer: TransactionalProducer
     ) throws(TransportFailure) -> CommitOutcome {
-        let run = RunWriter(producer)
+        let run = MessageWriter(producer)
         for (letter, record) in deadLetters {
             try run.add(
                 topic: run.topicIndex(letter.source.topic), partition: letter.source.partition, key: record.key,

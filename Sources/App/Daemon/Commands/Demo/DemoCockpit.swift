@@ -15,7 +15,7 @@ struct DemoCockpit {
     /// Starts a cockpit for `daemon`, which keeps running. `configuration` is the daemon's.
     init(_ configuration: Configuration, _ daemon: Service) throws(CockpitFailure) {
         ProcessMetrics.recordStart()
-        let health = HealthEndpoints(stallLimit: RunCommand.stallLimit, configuration)
+        let health = HealthEndpoints(stallLimitMilliseconds: RunCommand.stallLimitMilliseconds, configuration)
         health.attach(daemon)
         let monitor = DaemonMonitor(at: "the demo") { path in
             let parts = path.split(separator: "?")

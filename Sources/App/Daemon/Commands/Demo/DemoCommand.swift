@@ -89,8 +89,8 @@ final class DemoCommand {
         do throws(DemoFailure) {
             shop = try DemoShop(
                 duration: duration, inputTopic: DemoCommand.input,
-                watched: outputs.eventTopics(ladders: ladders),
-                others: [(outputs.deadLetters, 4), (outputs.journal, 4), (outputs.versions, 1)])
+                eventTopics: outputs.eventTopics(ladders: ladders),
+                otherTopics: [(outputs.deadLetters, 4), (outputs.journal, 4), (outputs.versions, 1)])
         } catch { throw Failure(text: error.description) }
         show(
             "rfmd demo: an embedded broker (its transactions are not real: this shows the flow, not the guarantee), simulated shoppers, one day "
@@ -141,7 +141,7 @@ final class DemoCommand {
     ) throws(Failure) -> Service {
         let environment = Service.Environment(
             client: client, outputs: outputs, cluster: "demo", partitions: shop.partitions, messageBytes: 1 << 20,
-            rebuilds: false)
+            allowsRebuild: false)
         do throws(SnapshotFailure) {
             let storage = try FileSnapshotStorage(folder: folder, instance: client.instance)
             return Service(configuration, environment, storage: storage, logger: Logger(minimum: .error))

@@ -21,8 +21,8 @@ struct FitList {
     init(_ fits: PublishedFits, _ configuration: Configuration) {
         let inForce = fits.inForce(for: configuration.compiled)
         // A held-back fit that was restored has two records.
-        var seen: Set<String> = []
-        let records = fits.records.filter { seen.insert($0.fit.id).inserted || $0 == inForce }
+        var listedIDs: Set<String> = []
+        let records = fits.records.filter { listedIDs.insert($0.fit.id).inserted || $0 == inForce }
         rows = records.map { record in
             if record == inForce { return (record, .inForce, "in force") }
             if record == fits.heldBack, let ratio = record.movedRatio {

@@ -33,9 +33,9 @@ struct FitPublishing {
             return true
         }
         let configuration = try Configuration.required(path)
-        var given: Fit?
+        var fitFromFile: Fit?
         do throws(SettingsProblems) {
-            if let file = invocation.value("from") { given = try FitFile.load(file, for: configuration) }
+            if let file = invocation.value("from") { fitFromFile = try FitFile.load(file, for: configuration) }
         } catch {
             printProblems(error)
             throw CommandExit(code: ExitCode.configuration)
@@ -48,9 +48,9 @@ struct FitPublishing {
             }
             let publishing = FitPublishing(configuration: configuration, topic: topic)
             if let id = invocation.value("restore") { return try publishing.restore(id) }
-            if let given { return try publishing.putIntoForce(given) }
+            if let fitFromFile { return try publishing.activate(fitFromFile) }
             if action == "apply" {
-                return try publishing.putIntoForce(publishing.fitLiveState(horizon: horizon))
+                return try publishing.activate(publishing.fitLiveState(horizon: horizon))
             }
             if action == "scheduled" { return try publishing.refitIfDue() }
             let list = FitList(try topic.read(), configuration)
@@ -96,12 +96,12 @@ struct FitPublishing {
             throw CommandFailure(
                 message: "there is no fit '\(DeadLetterText.escaped(id))': 'rfmd fit --list' shows the published ones")
         }
-        try putIntoForce(record.fit)
+        try activate(record.fit)
     }
 
-    private func putIntoForce(_ fit: Fit) throws(CommandFailure) {
+    private func activate(_ fit: Fit) throws(CommandFailure) {
         let shortfall = fit.shortfall(for: configuration.compiled).map { "it \($0)" }
-        if let reason = shortfall ?? fit.uselessness(for: configuration.rules) {
+        if let reason = shortfall ?? fit.reasonNotToApply(for: configuration.rules) {
             throw CommandFailure(message: "the fit \(fit.id) was not applied: \(reason)")
         }
         try topic.publish(fit)
@@ -114,7 +114,7 @@ struct FitPublishing {
         let policy = RefitPolicy(
             configuration: configuration, fits: try topic.read(), now: TrustedClock.systemClocks().real)
         if let reason = policy.reasonToWait { return FitPublishing.printNothingToDo(reason) }
-        if let partition = try Backlog.partition(configuration) {
+        if let partition = try BacklogCheck.partition(configuration) {
             return FitPublishing.printNothingToDo("the daemon has not processed the backlog in \(partition) yet")
         }
         // The configuration file may hold rules that were never reloaded, so count the customers who would move under
@@ -128,12 +128,13 @@ struct FitPublishing {
         case .discard(let reason): FitPublishing.printNothingToDo(reason)
         case .publish:
             printOut(report.text + "\n")
-            try putIntoForce(report.fit)
+            try activate(report.fit)
         case .holdBack:
-            try topic.publish(report.fit, heldBackShare: UInt16((share * Double(FitRecord.wholeShare)).rounded(.up)))
+            try topic.publish(
+                report.fit, heldBackShare: UInt16((share * Double(FitRecord.shareDenominator)).rounded(.up)))
             printOut(
                 report.text
-                    + "\nThis refit is held back, because it would move more than \(configuration.settings.fit.maxMoved) % "
+                    + "\nThis refit is held back, because it would move more than \(configuration.settings.fit.maxMovedPercent) % "
                     + "of the buyers, on a ladder or in their warnings (fit.max_moved).\nTo put it into force, run 'rfmd fit --restore \(report.fit.id)'.\n"
             )
         }

@@ -28,14 +28,14 @@ extension FitReport {
             sentences.append("The model comes from a sample of about \(Population.sampleSize) customers.")
         }
         sentences.append("For customers who spend the shop's mean per order, it is:")
-        let silences = [0, model.horizon, 2 * model.horizon]
+        let inactiveDays = [0, model.horizon, 2 * model.horizon]
         let gap = max(1, model.horizon / 2)
         let rows = [1, 2, 5].map { (days: Int64) in
             let history = PurchaseHistory(days: days, span: (days - 1) * gap, spend: Double(days) * model.meanSpend)
             return [days == 1 ? "1 order" : "\(days) orders, \(gap) days apart"]
-                + silences.map { percent(model.risk(history, recency: $0)) }
+                + inactiveDays.map { percent(model.risk(history, recency: $0)) }
         }
-        let titles = ["", "on the day of the last order"] + silences.dropFirst().map { "\($0) days later" }
+        let titles = ["", "on the day of the last order"] + inactiveDays.dropFirst().map { "\($0) days later" }
         return [paragraph(sentences.joined(separator: " "))] + table([titles] + rows)
     }
 
@@ -58,8 +58,9 @@ extension FitReport {
                 moves.sorted.filter { $0.move.ladder == ladder.name }
                     .map { ["\($0.move.from ?? "none") -> \($0.move.to)", "\($0.customers)"] })
         }
-        if moves.silentWarnings > 0 {
-            lines.append("As a first fit, it would raise \(moves.silentWarnings) warnings without sending events.")
+        if moves.warningsRaisedWithoutEvent > 0 {
+            lines.append(
+                "As a first fit, it would raise \(moves.warningsRaisedWithoutEvent) warnings without sending events.")
         }
         return lines
     }

@@ -29,7 +29,7 @@ struct RefitPolicy {
     private var isFresh: Bool { inForce.map { now - $0.publishedAt < configuration.settings.fit.interval } ?? false }
 
     /// Returns the names of the values that the rules read but `fit` lacks.
-    private func gaps(in fit: Fit) -> Set<String> {
+    private func missingValues(in fit: Fit) -> Set<String> {
         let statistics = configuration.rules.statistics.map(\.name).filter { fit.statistics[$0] == .some(nil) }
         return Set(statistics + (configuration.rules.needsModel && fit.model == nil ? ["the model"] : []))
     }
@@ -39,7 +39,7 @@ struct RefitPolicy {
         if let held = fits.heldBack, now - held.publishedAt < RefitPolicy.heldBackMilliseconds {
             return "the refit \(held.fit.id) was held back a short while ago"
         }
-        guard let inForce, isFresh, gaps(in: inForce.fit).isEmpty else { return nil }
+        guard let inForce, isFresh, missingValues(in: inForce.fit).isEmpty else { return nil }
         let dueAt = inForce.publishedAt + configuration.settings.fit.interval
         return "the fit \(inForce.fit.id) stays in force until \(CivilTime.text(dueAt))"
     }
@@ -47,7 +47,7 @@ struct RefitPolicy {
     /// Decides what to do with a new fit that would move at most `movedShare` (0 to 1) of the customers in any one
     /// segmentation.
     func decision(for fit: Fit, movedShare: Double) -> Decision {
-        if let reason = fit.uselessness(for: configuration.rules) { return .discard(reason: reason) }
+        if let reason = fit.reasonNotToApply(for: configuration.rules) { return .discard(reason: reason) }
         // If no fit covers the configuration, the daemon may still be running earlier rules with the newest one.
         guard
             let previous = inForce
@@ -55,17 +55,17 @@ struct RefitPolicy {
         else { return .publish }
         // Do not hold back a fit that supplies a previously missing value. Like the first fit, it is expected to move
         // many customers.
-        if !gaps(in: previous.fit).isSubset(of: gaps(in: fit)) { return .publish }
+        if !missingValues(in: previous.fit).isSubset(of: missingValues(in: fit)) { return .publish }
         if isFresh {
             return .discard(reason: "a new fit has no more values than \(previous.fit.id), which is not due yet")
         }
-        return movedShare > Double(configuration.settings.fit.maxMoved) / 100 ? .holdBack : .publish
+        return movedShare > Double(configuration.settings.fit.maxMovedPercent) / 100 ? .holdBack : .publish
     }
 }
 
 extension Fit {
     /// Returns why this fit is of no use to `rules`, or nil if it is worth activating.
-    func uselessness(for rules: Ruleset) -> String? {
+    func reasonNotToApply(for rules: Ruleset) -> String? {
         if rules.needsModel {
             return missingModelReason.map { "the rules need a model, and there is none because \($0)" }
         }

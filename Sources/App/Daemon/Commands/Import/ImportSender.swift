@@ -60,7 +60,7 @@ struct ImportSender {
         do throws(TransportFailure) {
             // Register the customers before sending the orders. Otherwise an order that the shop updates in between
             // could be attributed to two customers.
-            let isRegistered = try ImportedOwners(configuration, shop: shop, client).register(importer)
+            let isRegistered = try ImportOwnerRegistration(configuration, shop: shop, client).register(importer)
             let count = try write(importer, to: topic, partitions, partitioner)
             let hint =
                 isRegistered

@@ -20,7 +20,7 @@ final class LineReader {
     /// The number of the line that was returned last, starting at 1.
     private(set) var number = 0
 
-    private static let chunk = 1 << 18
+    private static let chunkBytes = 1 << 18
 
     /// Opens a file, or standard input if `path` is `-`. `command` is the command line that error messages suggest for
     /// reading a converted file.
@@ -30,7 +30,7 @@ final class LineReader {
         guard descriptor >= 0 else {
             throw CommandFailure(message: "cannot open '\(path)': \(String(cString: strerror(errno)))")
         }
-        bytes = .allocate(byteCount: 2 * LineReader.chunk, alignment: 16)
+        bytes = .allocate(byteCount: 2 * LineReader.chunkBytes, alignment: 16)
     }
 
     deinit {
@@ -131,7 +131,7 @@ final class LineReader {
     }
 
     private func readMore() throws(CommandFailure) {
-        if bytes.count - unread.upperBound < LineReader.chunk { makeRoom() }
+        if bytes.count - unread.upperBound < LineReader.chunkBytes { makeRoom() }
         let free = UnsafeMutableRawBufferPointer(rebasing: bytes[unread.upperBound...])
         var count = try read(into: free)
         if !hasStarted {
@@ -155,7 +155,7 @@ final class LineReader {
 
     /// Reads less than `free` can hold, because converting UTF-16 to UTF-8 can make the text 50% longer.
     private func read(into free: UnsafeMutableRawBufferPointer) throws(CommandFailure) -> Int {
-        let limit = min(free.count, LineReader.chunk / 2)
+        let limit = min(free.count, LineReader.chunkBytes / 2)
         var count = Glibc.read(descriptor, free.baseAddress, limit)
         while count < 0 && errno == EINTR { count = Glibc.read(descriptor, free.baseAddress, limit) }
         if count < 0 {
@@ -169,7 +169,8 @@ final class LineReader {
     private func makeRoom() {
         let rest = bytes[unread]
         let target: UnsafeMutableRawBufferPointer =
-            rest.count + LineReader.chunk <= bytes.count ? bytes : .allocate(byteCount: 2 * bytes.count, alignment: 16)
+            rest.count + LineReader.chunkBytes <= bytes.count
+            ? bytes : .allocate(byteCount: 2 * bytes.count, alignment: 16)
         if let to = target.baseAddress, let from = UnsafeMutableRawBufferPointer(rebasing: rest).baseAddress {
             memmove(to, from, rest.count)
         }

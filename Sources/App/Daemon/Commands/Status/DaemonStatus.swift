@@ -13,12 +13,12 @@ struct DaemonStatus {
     var scraped: ScrapedMetrics
     /// The failed checks of /readyz, which explain why records are not being processed. It is empty if the daemon is
     /// ready.
-    var problems: [String]
+    var failedChecks: [String]
 
     /// `readiness` is the body of /readyz?verbose, which has one line per check.
     init(scrapedAt: Double, metrics: String, readiness: String) {
         (self.scrapedAt, scraped) = (scrapedAt, ScrapedMetrics(metrics))
-        problems = readiness.split(separator: "\n").filter { $0.hasPrefix("[-]") }.map { String($0.dropFirst(3)) }
+        failedChecks = readiness.split(separator: "\n").filter { $0.hasPrefix("[-]") }.map { String($0.dropFirst(3)) }
     }
 
     // MARK: Terminal output
@@ -26,8 +26,9 @@ struct DaemonStatus {
     /// Renders the status as text that lists at most `rows` shards. Rates per second are computed against `previous`,
     /// an earlier status.
     func text(at address: String, since previous: DaemonStatus? = nil, rows: Int = 12) -> String {
-        let state = problems.isEmpty ? "ready" : "not ready: \(problems.joined(separator: "; "))"
-        let up = scraped.process("start_time_seconds").map { ", up \(DaemonStatus.time(nowSeconds - $0))" } ?? ""
+        let state = failedChecks.isEmpty ? "ready" : "not ready: \(failedChecks.joined(separator: "; "))"
+        let up =
+            scraped.process("start_time_seconds").map { ", up \(DaemonStatus.formatDuration(nowSeconds - $0))" } ?? ""
         var lines = ["rfmd \(scraped.version) at \(address)\(up)", state]
         if scraped["config_last_reload_successful"] == 0 {
             lines.append("the last reload was rejected and the previous configuration is still active; see the log")
@@ -50,7 +51,7 @@ struct DaemonStatus {
         var rows = [
             [
                 "customers",
-                "\(number("customers")) in \(number("shards")) shards, \(DaemonStatus.bytes(scraped.sum("state_bytes")))",
+                "\(number("customers")) in \(number("shards")) shards, \(DaemonStatus.formatBytes(scraped.sum("state_bytes")))",
             ],
             ["lag", scraped["shards"] == 0 ? "none: this process has no shards" : lag("lag_records", "lag_seconds")],
             [
@@ -78,11 +79,11 @@ struct DaemonStatus {
             ["snapshots", snapshots],
             [
                 "recoveries",
-                "\(number("recoveries_total"))\(scraped["recovery_duration_seconds"].map { ", the last took \(DaemonStatus.time($0))" } ?? "")",
+                "\(number("recoveries_total"))\(scraped["recovery_duration_seconds"].map { ", the last took \(DaemonStatus.formatDuration($0))" } ?? "")",
             ],
             [
                 "memory",
-                "\(DaemonStatus.bytes(scraped.process("resident_memory_bytes"))) of \(DaemonStatus.bytes(scraped["memory_limit_bytes"]))",
+                "\(DaemonStatus.formatBytes(scraped.process("resident_memory_bytes"))) of \(DaemonStatus.formatBytes(scraped["memory_limit_bytes"]))",
             ],
         ]
         if scraped["fit_missing"] != nil { rows += fitRows }
@@ -94,7 +95,7 @@ struct DaemonStatus {
                 "intake",
                 runsHere == 1
                     ? intakeSummary
-                    : problems.isEmpty ? "in another process of the group" : "not running in this process",
+                    : failedChecks.isEmpty ? "in another process of the group" : "not running in this process",
             ])
         }
         return rows
@@ -104,7 +105,7 @@ struct DaemonStatus {
         var text = "none, although the rules need one: 'rfmd fit --apply' makes one or says why it cannot"
         if let id = scraped.all("fit_info").first?.label, let published = scraped["fit_published_timestamp_seconds"] {
             text =
-                "\(id), published \(DaemonStatus.time(nowSeconds - published)) ago"
+                "\(id), published \(DaemonStatus.formatDuration(nowSeconds - published)) ago"
                 + (scraped["fit_missing"] == 1 ? "; it has no model, although the rules need one" : "")
         }
         let heldBack = scraped.all("fit_held_back_moved_ratio").map { id, ratio in
@@ -125,7 +126,9 @@ struct DaemonStatus {
         guard let lag = scraped.sum(records) else {
             return "unknown: no broker has reported the end offsets of the inputs"
         }
-        let age = scraped.maximum(seconds).flatMap { $0 > 0 ? ", the oldest \(DaemonStatus.time($0)) old" : nil } ?? ""
+        let age =
+            scraped.maximum(seconds).flatMap { $0 > 0 ? ", the oldest \(DaemonStatus.formatDuration($0)) old" : nil }
+            ?? ""
         return "\(DaemonStatus.number(lag)) records\(age)"
     }
 
@@ -141,7 +144,7 @@ struct DaemonStatus {
         let earlier = previous.map { ($0.scraped[sum] ?? 0, $0.scraped[count] ?? 0) } ?? (0, 0)
         let seconds = (scraped[sum] ?? 0) - earlier.0
         let commits = (scraped[count] ?? 0) - earlier.1
-        return commits > 0 ? "\(DaemonStatus.time(seconds / commits)) each" : "none recently"
+        return commits > 0 ? "\(DaemonStatus.formatDuration(seconds / commits)) each" : "none recently"
     }
 
     private var snapshots: String {
@@ -150,8 +153,8 @@ struct DaemonStatus {
         }
         let failures = scraped["snapshot_failures_total"] ?? 0
         return
-            "\(DaemonStatus.time(nowSeconds - oldest)) old at most, \(DaemonStatus.bytes(scraped.sum("snapshot_size_bytes"))), "
-            + "written in \(DaemonStatus.time(scraped.maximum("snapshot_duration_seconds") ?? 0))"
+            "\(DaemonStatus.formatDuration(nowSeconds - oldest)) old at most, \(DaemonStatus.formatBytes(scraped.sum("snapshot_size_bytes"))), "
+            + "written in \(DaemonStatus.formatDuration(scraped.maximum("snapshot_duration_seconds") ?? 0))"
             + (failures > 0 ? "; \(DaemonStatus.number(failures)) could not be written" : "")
     }
 
@@ -168,10 +171,10 @@ struct DaemonStatus {
         rows += shards.map { shard in
             [
                 shard, DaemonStatus.number(scraped["customers", shard]),
-                DaemonStatus.bytes(scraped["state_bytes", shard]),
+                DaemonStatus.formatBytes(scraped["state_bytes", shard]),
                 DaemonStatus.number(scraped["lag_records", shard]),
-                scraped["lag_seconds", shard].map(DaemonStatus.time) ?? "-",
-                scraped["snapshot_unsaved_seconds", shard].map(DaemonStatus.time) ?? "-",
+                scraped["lag_seconds", shard].map(DaemonStatus.formatDuration) ?? "-",
+                scraped["snapshot_unsaved_seconds", shard].map(DaemonStatus.formatDuration) ?? "-",
             ]
         }
         return omitted > 0 ? rows + [["and \(omitted) more with less lag"]] : rows
@@ -190,7 +193,7 @@ struct DaemonStatus {
         return whole < 0 ? "-\(digits)" : digits
     }
 
-    private static func bytes(_ value: Double?) -> String {
+    private static func formatBytes(_ value: Double?) -> String {
         guard var value else { return "-" }
         for unit in ["B", "KiB", "MiB", "GiB"] {
             if value < 1_000 { return "\(roundedText(value)) \(unit)" }
@@ -200,7 +203,7 @@ struct DaemonStatus {
     }
 
     /// Formats a duration in at most two units, such as `3 h 20 min`.
-    private static func time(_ seconds: Double) -> String {
+    private static func formatDuration(_ seconds: Double) -> String {
         if seconds < 1 { return "\(Int64((max(0, seconds) * 1_000).rounded())) ms" }
         if seconds < 60 { return "\(roundedText(seconds)) s" }
         let whole = Int64(seconds)
@@ -221,9 +224,9 @@ struct DaemonStatus {
     var json: String {
         let buffer = ByteBuffer()
         buffer.append(contentsOf: "{\"ready\":")
-        buffer.append(text: problems.isEmpty ? "true" : "false")
+        buffer.append(text: failedChecks.isEmpty ? "true" : "false")
         buffer.append(contentsOf: ",\"problems\":[")
-        for (index, problem) in problems.enumerated() {
+        for (index, problem) in failedChecks.enumerated() {
             if index > 0 { buffer.append(UInt8(ascii: ",")) }
             buffer.appendJSON(problem)
         }

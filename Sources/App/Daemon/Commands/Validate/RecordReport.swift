@@ -272,7 +272,9 @@ final class RecordInspector {
         return isForeign ? "\(base) for \(formatInRecordCurrency(decoder.paid.pointee.units))" : base
     }
 
-    private var isForeign: Bool { decoder.event.pointee.isForeign && !decoder.paid.pointee.rate.isOrderCurrency }
+    private var isForeign: Bool {
+        decoder.event.pointee.isForeignCurrency && !decoder.paid.pointee.rate.isOrderCurrency
+    }
 
     /// Formats an amount in the record's own currency.
     private func formatInRecordCurrency(_ units: Int64) -> String {

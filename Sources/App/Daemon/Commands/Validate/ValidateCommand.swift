@@ -11,7 +11,7 @@ struct ValidateCommand {
     private let configuration: Configuration
     private let input: OfflineInput
     /// The maximum number of records to inspect.
-    private static let records = 1_000
+    private static let maxRecords = 1_000
     /// The number of leading records that are shown even if they resemble earlier ones.
     private static let alwaysShownCount = 3
     /// The maximum number of record categories that are shown and counted separately.
@@ -76,15 +76,16 @@ struct ValidateCommand {
 
     private func inspect(file: String) throws(CommandFailure) -> Int32 {
         let option = input.topic == configuration.inputTopics[0] ? "" : "--input \(ShellText.word(input.topic)) "
-        let records = FileRecords(
+        let fileRecords = FileRecords(
             [file], input, command: "rfmd validate \(ShellText.word(path)) \(option)--sample")
-        return try inspectRecords([records], "'\(file)'")
+        return try inspectRecords([fileRecords], "'\(file)'")
     }
 
     private func inspect(topic: String) throws(CommandFailure) -> Int32 {
         let live = try LiveTopics(configuration)
         defer { live.close() }
-        return try inspectRecords(try live.records(of: topic, limit: ValidateCommand.records), "the topic '\(topic)'")
+        return try inspectRecords(
+            try live.records(of: topic, limit: ValidateCommand.maxRecords), "the topic '\(topic)'")
     }
 
     // MARK: Inspecting records
@@ -99,7 +100,7 @@ struct ValidateCommand {
         // partitions.
         var next: [OfflineRecord?] = []
         for source in sources { next.append(try source.next()) }
-        while read < ValidateCommand.records {
+        while read < ValidateCommand.maxRecords {
             let first = next.indices.filter { next[$0] != nil }.min {
                 next[$0]?.timestamp ?? 0 < next[$1]?.timestamp ?? 0
             }

@@ -4,14 +4,14 @@ import Model
 
 extension Parser {
     /// The names that `parseFitValue` accepts.
-    static let shopValueNames = ["horizon", "fitted", "percentile", "mean"]
+    static let fitValueNames = ["horizon", "fitted", "percentile", "mean"]
 
     /// Compiles a value of the fit to a constant. Returns nil if `name` is not such a value.
-    mutating func parseShopValue(_ name: String, offset: Int) throws(RuleProblem) -> Int32? {
+    mutating func parseFitValue(_ name: String, offset: Int) throws(RuleProblem) -> Int32? {
         switch name {
         case "fitted":
             reads.model = true
-            return settledByFit(scope.fit?.model != nil, offset: offset)
+            return constantFromFit(scope.fit?.model != nil, offset: offset)
         case "horizon":
             reads.model = true
             return constant(scope.fit?.model.map { Exact($0.horizon) } ?? .absent, .number, offset: offset)
@@ -32,9 +32,9 @@ extension Parser {
         }
     }
 
-    mutating func settledByFit(_ holds: Bool, offset: Int) -> Int32 {
+    mutating func constantFromFit(_ holds: Bool, offset: Int) -> Int32 {
         var node = Node(holds ? .always : .never, .boolean, offset: offset)
-        node.isSettledByFit = true
+        node.isConstantFromFit = true
         return append(node)
     }
 

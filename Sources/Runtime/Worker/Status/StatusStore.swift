@@ -137,14 +137,14 @@ package struct WorkerStatus: Sendable, Equatable {
 }
 
 /// Holds a worker's published status. Only the worker's thread writes it, and any thread may read it.
-package final class StatusBoard: Sendable {
+package final class StatusStore: Sendable {
     private let state = Mutex(WorkerStatus())
-    private let tickedAt = Atomic<Int64>(0)
+    private let lastProgressAt = Atomic<Int64>(0)
     private let clock: TrustedClock
 
     package init(clock: TrustedClock) {
         self.clock = clock
-        tick()
+        feedWatchdog()
     }
 
     package var status: WorkerStatus { state.withLock { $0 } }
@@ -152,8 +152,8 @@ package final class StatusBoard: Sendable {
     func update(_ body: (inout WorkerStatus) -> Void) { state.withLock { body(&$0) } }
 
     /// Tells the watchdog that the worker's thread is still making progress.
-    func tick() { tickedAt.store(clock.elapsed(), ordering: .relaxed) }
+    func feedWatchdog() { lastProgressAt.store(clock.elapsed(), ordering: .relaxed) }
 
     /// The time since the last call of `feedWatchdog`, in ms.
-    package var sinceTick: Int64 { clock.elapsed() - tickedAt.load(ordering: .relaxed) }
+    package var millisecondsSinceProgress: Int64 { clock.elapsed() - lastProgressAt.load(ordering: .relaxed) }
 }

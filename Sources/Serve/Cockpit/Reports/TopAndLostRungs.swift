@@ -25,7 +25,7 @@ struct LostRungs {
         let condition = names.map { RuleExpression.isOn(ladder, $0) }.joined(separator: " || ")
         return (
             names.count == 1 ? nil : condition,
-            MovementQuery(days: days, ladder: ladder, from: .somewhere, to: names.count == 1 ? names[0] : nil)
+            MovementQuery(days: days, ladder: ladder, from: .anyRung, to: names.count == 1 ? names[0] : nil)
         )
     }
 }
@@ -47,7 +47,7 @@ struct TopRung {
 
 extension LadderSource {
     /// Writes the fields `rank`, where 1 is the best, and `lost` of a rung.
-    func writeMeaning(of rung: Int, to json: JSONWriter) {
+    func writeRankAndLost(of rung: Int, to json: JSONWriter) {
         json.number("rank", ranking.firstIndex(of: rung).map { Int64($0 + 1) })
         json.bool("lost", isLost(rung))
     }

@@ -4,7 +4,7 @@ import Analysis
 import Model
 import Rules
 
-package enum PastReport: String, Sendable {
+package enum HistoricalReport: String, Sendable {
     case backtest, suggest
 
     /// Computes the report. In its text, each line is a paragraph, and tabs separate the cells of a table.
@@ -12,11 +12,12 @@ package enum PastReport: String, Sendable {
         _ history: ShopHistory, cut: Int64?, horizon: Int64?, asJSON: Bool
     ) throws(TimeSplit.Refusal) -> [UInt8] {
         let split = try TimeSplit(history, cut: cut, horizon: horizon)
-        let content: any PastReportContent = self == .backtest ? Backtest(history, split) : Suggestions(history, split)
+        let content: any HistoricalReportContent =
+            self == .backtest ? Backtest(history, split) : Suggestions(history, split)
         return asJSON ? json(content, history) : Array((lines(content, history).joined(separator: "\n") + "\n").utf8)
     }
 
-    private func json(_ content: any PastReportContent, _ history: ShopHistory) -> [UInt8] {
+    private func json(_ content: any HistoricalReportContent, _ history: ShopHistory) -> [UInt8] {
         let (json, split) = (JSONWriter(), content.split)
         json.object {
             json.string("source", history.isFromState ? "state" : "files")
@@ -32,7 +33,7 @@ package enum PastReport: String, Sendable {
         return json.out.array
     }
 
-    private func lines(_ content: any PastReportContent, _ history: ShopHistory) -> [String] {
+    private func lines(_ content: any HistoricalReportContent, _ history: ShopHistory) -> [String] {
         let split = content.split
         if content.customers == 0 {
             return [
@@ -49,7 +50,7 @@ package enum PastReport: String, Sendable {
     }
 }
 
-protocol PastReportContent {
+protocol HistoricalReportContent {
     var split: TimeSplit { get }
     var customers: Int { get }
     /// The data that the stored state lacks. `gaps` covers the main results, and `allGaps` covers every result.
@@ -66,8 +67,8 @@ enum ReportText {
     static func percent(_ share: Double?) -> String { share.map { fixed($0 * 100, places: 1) + " %" } ?? "-" }
 
     /// Returns the suffix that labels a result as an estimate, or an empty string if the result is exact.
-    static func mark(_ gaps: [ShopHistory.Gap]) -> String {
-        gaps.isEmpty ? "" : " (estimate: \(gaps.map(\.words).joined(separator: ", ")))"
+    static func estimateLabel(_ gaps: [ShopHistory.Gap]) -> String {
+        gaps.isEmpty ? "" : " (estimate: \(gaps.map(\.label).joined(separator: ", ")))"
     }
 
     static func table(_ separation: Separation) -> [String] {
@@ -87,7 +88,7 @@ enum ReportText {
 }
 
 extension ShopHistory.Gap {
-    fileprivate var words: String {
+    fileprivate var label: String {
         switch self {
         case .clicks: "past clicks"
         case .refundDates: "refund dates"

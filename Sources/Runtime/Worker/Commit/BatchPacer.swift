@@ -5,7 +5,7 @@
 /// Lets a batch linger while the worker is lagging. A full loop iteration means that more records are waiting than one
 /// iteration can apply. A transaction costs the broker and librdkafka the same whatever its size, so the batch is then
 /// allowed to grow, within `BatchBounds`.
-struct BatchPace {
+struct BatchPacer {
     private let bounds: BatchBounds
     /// When the batch's first slice was created, in ms, or nil if it has no slice yet.
     private var startedAt: Int64?
@@ -26,7 +26,7 @@ struct BatchPace {
 
     /// Returns true if the batch is too old to take more slices. This only happens while the previous batch is still
     /// being committed.
-    func hasReachedMaxAge(at now: Int64) -> Bool { startedAt.map { now - $0 >= bounds.milliseconds } ?? false }
+    func hasReachedMaxAge(at now: Int64) -> Bool { startedAt.map { now - $0 >= bounds.maxAgeMilliseconds } ?? false }
 
     func shouldLinger(at now: Int64) -> Bool {
         guard !isFirstBatch, recordsInIteration >= bounds.recordsPerFullIteration, let startedAt else { return false }

@@ -7,7 +7,7 @@ extension Ladder {
     ///
     /// Only top-level comparisons of an integer feature with a constant are analysed. Some unreachable rungs are
     /// therefore missed, but every rung that is reported really is unreachable.
-    package var hiddenRungs: [(rung: Int, by: Int)] {
+    package var unreachableRungs: [(rung: Int, by: Int)] {
         compiled.indices.compactMap { rung in
             let required = compiled[rung].bounds(joinedBy: .and)
             let above = compiled[..<rung].firstIndex { higher in

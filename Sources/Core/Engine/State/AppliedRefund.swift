@@ -41,9 +41,9 @@ extension Entry {
     static func tag(ofOrder key: UInt64) -> UInt64 { key >> orderBits }
 
     /// The tag of the order that this entry belongs to.
-    var orderTag: UInt64 { Entry.tag(ofOrder: kind == .seen ? UInt64(bitPattern: value) : key) }
+    var orderTag: UInt64 { Entry.tag(ofOrder: kind == .appliedEvent ? UInt64(bitPattern: value) : key) }
 
-    var isRefund: Bool { kind == .seen && !flags.contains(.line) }
+    var isRefund: Bool { kind == .appliedEvent && !flags.contains(.line) }
 
     func isRefund(_ event: UInt64, of order: UInt64) -> Bool {
         isRefund && (key ^ event) >> Entry.eventBits == 0 && orderTag == Entry.tag(ofOrder: order)
@@ -62,7 +62,7 @@ extension Engine {
     func forEachRefund(
         of order: UInt64, _ row: UnsafeMutablePointer<CustomerRow>, _ body: (UnsafeMutablePointer<Entry>) -> Void
     ) {
-        if !row.pointee.contents.contains(.seen) { return }
+        if !row.pointee.contents.contains(.otherEntries) { return }
         let tag = Entry.tag(ofOrder: order)
         let first = store.first(of: row)
         for index in 0..<Int(row.pointee.entryCount) where first[index].isRefund && first[index].orderTag == tag {
@@ -73,7 +73,7 @@ extension Engine {
     /// Returns true if this refund was already applied. A refund is retained for as long as its order is, or while it
     /// is pending.
     func wasRefundApplied(_ event: UInt64, of order: UInt64, _ row: UnsafeMutablePointer<CustomerRow>) -> Bool {
-        if !row.pointee.contents.contains(.seen) { return false }
+        if !row.pointee.contents.contains(.otherEntries) { return false }
         let entries = store.entries(of: row)
         if let summary = store.summary(of: row) {
             return summary.index(of: event, count: entries.count) { entries[$0].isRefund(event, of: order) } != nil
@@ -91,7 +91,7 @@ extension Engine {
     /// Removes and returns the pending refunds of an order that has arrived. `rate` is the rate at which the order was
     /// paid, or nil for the base currency.
     func takePendingRefunds(
-        for order: UInt64, at rate: PaidRate?, _ row: UnsafeMutablePointer<CustomerRow>
+        for order: UInt64, at rate: ExchangeRate?, _ row: UnsafeMutablePointer<CustomerRow>
     ) -> [MatchedRefund] {
         var matched: [MatchedRefund] = []
         while let refund = find(.pendingRefund, order, row) {

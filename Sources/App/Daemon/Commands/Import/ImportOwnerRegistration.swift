@@ -8,7 +8,7 @@ import KafkaTransport
 import Model
 import Worker
 
-struct ImportedOwners {
+struct ImportOwnerRegistration {
     private let topic: String
     private let client: ClientOptions
     /// The shop that the orders belong to. It is nil if no input looks up the customer of an order, or if there are
@@ -56,9 +56,10 @@ struct ImportedOwners {
     /// Fences the intake by initialising a producer with its transactional id. The intake restarts at once and reloads
     /// its topic, including the new records.
     private func restartIntake() throws(TransportFailure) {
-        let producer = try TransactionalProducer(client, name: "intake", messageBytes: ImportedOwners.messageBytes)
+        let producer = try TransactionalProducer(
+            client, name: "intake", messageBytes: ImportOwnerRegistration.messageBytes)
         defer { producer.close() }
-        let until = TrustedClock.monotonic() + ImportedOwners.timeoutMilliseconds
+        let until = TrustedClock.monotonic() + ImportOwnerRegistration.timeoutMilliseconds
         try producer.initialize { TrustedClock.monotonic() > until }
     }
 }

@@ -2,7 +2,7 @@
 // totals. Minor units are a currency's smallest unit, such as cents.
 
 /// A foreign currency, with the exchange rate that applied when the record was read.
-public struct PaidRate: BitwiseCopyable, Equatable, Sendable {
+public struct ExchangeRate: BitwiseCopyable, Equatable, Sendable {
     /// The letters of the currency code, packed into an integer. It is 0 if the currency is not known yet.
     package var currency: UInt32
     /// The currency's number of decimal places.
@@ -51,23 +51,23 @@ public struct PaidRate: BitwiseCopyable, Equatable, Sendable {
 }
 
 /// A record's original amount and currency, which are kept in addition to the amount in the base currency.
-public struct Paid: BitwiseCopyable, Equatable, Sendable {
+public struct PaidAmount: BitwiseCopyable, Equatable, Sendable {
     /// The amount in minor units of its currency. If the record names no currency, `digits` gives the scale.
     package var units: Int64
     /// The number of decimal places in `units` when the currency is that of the order. The value `alreadyMinorUnits`
     /// means that they need no scaling.
     package var digits: Int32
-    package var rate: PaidRate
+    package var rate: ExchangeRate
 
     package static let alreadyMinorUnits: Int32 = 7
 
-    package init(units: Int64, digits: Int32 = Paid.alreadyMinorUnits, rate: PaidRate = .orderCurrency) {
+    package init(units: Int64, digits: Int32 = PaidAmount.alreadyMinorUnits, rate: ExchangeRate = .orderCurrency) {
         (self.units, self.digits, self.rate) = (units, digits, rate)
     }
 
     /// Returns the amount in minor units of a currency with `places` decimal places, rounded half to even.
     package func minorUnits(places: Int) -> Int64 {
-        if digits == Paid.alreadyMinorUnits { return units }
+        if digits == PaidAmount.alreadyMinorUnits { return units }
         let shift = places - Int(digits)
         guard let factor = Int128.power(ofTen: abs(shift)) else { return Limits.orderMinorUnits }
         let exact = shift >= 0 ? Int128(units) * factor : Int128(units).dividedHalfToEven(by: factor)
@@ -75,9 +75,9 @@ public struct Paid: BitwiseCopyable, Equatable, Sendable {
     }
 }
 
-extension PaidRate {
+extension ExchangeRate {
     /// The placeholder for a refund that names no currency and is therefore in the currency of its order.
-    package static let orderCurrency = PaidRate(currency: 0, exponent: 0, coefficient: 0, scale: 0)
+    package static let orderCurrency = ExchangeRate(currency: 0, exponent: 0, coefficient: 0, scale: 0)
 
     @inline(__always) package var isOrderCurrency: Bool { currency == 0 }
 }

@@ -4,8 +4,8 @@
 import Model
 
 /// The fixed-size part of a customer, exactly as it is laid out in the file: 38 bytes, little-endian, without padding.
-struct CustomerImage: BitwiseCopyable {
-    static let bytes = MemoryLayout<CustomerImage>.size
+struct EncodedCustomerHeader: BitwiseCopyable {
+    static let bytes = MemoryLayout<EncodedCustomerHeader>.size
 
     let ordinal: UInt32
     let rungs: (UInt8, UInt8, UInt8, UInt8)
@@ -78,35 +78,37 @@ struct CustomerImage: BitwiseCopyable {
 
     /// The size of the encoded customer without the sections.
     @inline(__always) var bytesBeforeSections: Int {
-        CustomerImage.bytes + Int(idLength) + rolledUpBytes + activityBytes + entryBytes
+        EncodedCustomerHeader.bytes + Int(idLength) + rolledUpBytes + activityBytes + entryBytes
     }
 }
 
 /// One encoded customer in a snapshot: the header, the id, the rolled-up orders and the activity if present, the
 /// entries, and any sections.
 struct EncodedCustomer {
-    let image: CustomerImage
+    let header: EncodedCustomerHeader
     /// The whole encoded customer.
     let bytes: UnsafeRawBufferPointer
     /// The number of days with a rolled-up order, if a section states it.
     fileprivate var rolledUpDays: UInt32?
 
-    private var rolledUpOffset: Int { CustomerImage.bytes + Int(image.idLength) }
-    private var entriesOffset: Int { rolledUpOffset + image.rolledUpBytes + image.activityBytes }
+    private var rolledUpOffset: Int { EncodedCustomerHeader.bytes + Int(header.idLength) }
+    private var entriesOffset: Int { rolledUpOffset + header.rolledUpBytes + header.activityBytes }
 
-    var ordinal: Int { Int(image.ordinal) }
-    var id: UnsafeRawBufferPointer { UnsafeRawBufferPointer(rebasing: bytes[CustomerImage.bytes..<rolledUpOffset]) }
+    var ordinal: Int { Int(header.ordinal) }
+    var id: UnsafeRawBufferPointer {
+        UnsafeRawBufferPointer(rebasing: bytes[EncodedCustomerHeader.bytes..<rolledUpOffset])
+    }
     var entries: UnsafeRawBufferPointer {
-        UnsafeRawBufferPointer(rebasing: bytes[entriesOffset..<image.bytesBeforeSections])
+        UnsafeRawBufferPointer(rebasing: bytes[entriesOffset..<header.bytesBeforeSections])
     }
     /// The epoch of the entries, or nil if they are unpacked.
-    var epoch: UInt8? { image.parts.contains(.packed) ? image.epoch : nil }
+    var epoch: UInt8? { header.parts.contains(.packed) ? header.epoch : nil }
 
     var rolledUp: RolledUpOrders? {
-        if !image.parts.contains(.rolledUp) { return nil }
+        if !header.parts.contains(.rolledUp) { return nil }
         var rolledUp = RolledUpOrders(net: 0, first: 0, last: 0, count: 0)
         withUnsafeMutableBytes(of: &rolledUp) {
-            $0.copyBytes(from: bytes[rolledUpOffset...].prefix(image.rolledUpBytes))
+            $0.copyBytes(from: bytes[rolledUpOffset...].prefix(header.rolledUpBytes))
         }
         rolledUp.days = rolledUpDays ?? rolledUp.estimatedDays
         return rolledUp
@@ -115,9 +117,10 @@ struct EncodedCustomer {
     /// Reads the sections. Returns false unless an engine would have written exactly these.
     fileprivate mutating func readSections() -> Bool {
         let estimate = rolledUp?.estimatedDays
-        var reader = ByteReader(UnsafeRawBufferPointer(rebasing: bytes[(image.bytesBeforeSections + 4)...]))
+        var reader = ByteReader(UnsafeRawBufferPointer(rebasing: bytes[(header.bytesBeforeSections + 4)...]))
         do {
-            try reader.readSections { (section: CustomerImage.Section, reader) throws(ByteReader.Damaged) in
+            try reader.readSections {
+                (section: EncodedCustomerHeader.Section, reader) throws(ByteReader.CorruptDataError) in
                 switch section {
                 case .rolledUpDays: rolledUpDays = try reader.read(UInt32.self)
                 }
@@ -127,39 +130,39 @@ struct EncodedCustomer {
     }
 
     var activity: Activity? {
-        if !image.parts.contains(.activity) { return nil }
-        return bytes.loadUnaligned(fromByteOffset: rolledUpOffset + image.rolledUpBytes, as: Activity.self)
+        if !header.parts.contains(.activity) { return nil }
+        return bytes.loadUnaligned(fromByteOffset: rolledUpOffset + header.rolledUpBytes, as: Activity.self)
     }
 }
 
 /// Iterates over encoded customers in bytes that may be corrupt.
-struct CustomerScan {
+struct EncodedCustomerIterator {
     private var remaining: UnsafeRawBufferPointer
 
     init(_ bytes: UnsafeRawBufferPointer) { remaining = bytes }
 
     /// Returns the next customer, or nil at the end.
-    mutating func next() throws(Engine.DamagedState) -> EncodedCustomer? {
+    mutating func next() throws(Engine.CorruptState) -> EncodedCustomer? {
         if remaining.isEmpty { return nil }
-        guard remaining.count >= CustomerImage.bytes else { throw CustomerScan.truncated }
-        let image = remaining.loadUnaligned(as: CustomerImage.self)
-        guard image.idLength > 0, image.entryCount <= 2 * Limits.entriesPerCustomer + Limits.warnings + Limits.ladders
+        guard remaining.count >= EncodedCustomerHeader.bytes else { throw EncodedCustomerIterator.truncated }
+        let header = remaining.loadUnaligned(as: EncodedCustomerHeader.self)
+        guard header.idLength > 0, header.entryCount <= 2 * Limits.entriesPerCustomer + Limits.warnings + Limits.ladders
         else {
-            throw Engine.DamagedState(reason: "customer \(image.ordinal) is out of range")
+            throw Engine.CorruptState(reason: "customer \(header.ordinal) is out of range")
         }
-        var length = image.bytesBeforeSections
-        if image.parts.contains(.sections) {
-            guard remaining.count >= length + 4 else { throw CustomerScan.truncated }
+        var length = header.bytesBeforeSections
+        if header.parts.contains(.sections) {
+            guard remaining.count >= length + 4 else { throw EncodedCustomerIterator.truncated }
             length += 4 + Int(remaining.loadUnaligned(fromByteOffset: length, as: UInt32.self))
         }
-        guard remaining.count >= length else { throw CustomerScan.truncated }
+        guard remaining.count >= length else { throw EncodedCustomerIterator.truncated }
         defer { remaining = UnsafeRawBufferPointer(rebasing: remaining[length...]) }
-        var customer = EncodedCustomer(image: image, bytes: UnsafeRawBufferPointer(rebasing: remaining[..<length]))
-        if image.parts.contains(.sections) && !customer.readSections() {
-            throw Engine.DamagedState(reason: "customer \(image.ordinal) has an invalid section")
+        var customer = EncodedCustomer(header: header, bytes: UnsafeRawBufferPointer(rebasing: remaining[..<length]))
+        if header.parts.contains(.sections) && !customer.readSections() {
+            throw Engine.CorruptState(reason: "customer \(header.ordinal) has an invalid section")
         }
         return customer
     }
 
-    private static var truncated: Engine.DamagedState { Engine.DamagedState(reason: "a customer is cut off") }
+    private static var truncated: Engine.CorruptState { Engine.CorruptState(reason: "a customer is cut off") }
 }

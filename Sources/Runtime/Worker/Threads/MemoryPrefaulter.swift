@@ -3,7 +3,7 @@
 import Engine
 
 /// Only one thread may call this class. The executor is created on first use, so a small state never needs one.
-final class MemoryToucher {
+final class MemoryPrefaulter {
     private let executors: any ExecutorFactory
     private let priority: ExecutorPriority
     private var executor: (any BackgroundExecutor)?

@@ -2,7 +2,7 @@
 // same memory for each chunk.
 import Model
 
-package final class RunWriter {
+package final class MessageWriter {
     /// A chunk is flushed when it reaches this many bytes or messages. That is enough to amortise the call, and little
     /// enough to still be in the CPU cache.
     private static let flushBytes = 128 << 10
@@ -10,7 +10,7 @@ package final class RunWriter {
 
     private let sink: any TransactionSink
     /// The buffer that receives the key and value of the next message.
-    package private(set) var bytes = RunWriter.makeBuffer()
+    package private(set) var bytes = MessageWriter.makeBuffer()
     private var topics: [String] = []
     private var messages: [OutputMessage] = []
     /// The header lists of the current chunk. The empty list comes first, followed by the lists that all chunks share.
@@ -32,14 +32,14 @@ package final class RunWriter {
     package func reset() {
         topics = []
         flushedCount = 0
-        clearRun()
+        clearChunk()
     }
 
-    private func clearRun() {
+    private func clearChunk() {
         messages.removeAll(keepingCapacity: true)
         headers.removeSubrange(sharedHeaderCount...)
         // Replace the buffer after a huge message. Otherwise it would hold on to that memory forever.
-        if bytes.count > 4 * RunWriter.flushBytes { bytes = RunWriter.makeBuffer() } else { bytes.removeAll() }
+        if bytes.count > 4 * MessageWriter.flushBytes { bytes = MessageWriter.makeBuffer() } else { bytes.removeAll() }
     }
 
     /// The index that the next message will have within its transaction.
@@ -87,13 +87,13 @@ package final class RunWriter {
 
     private func add(_ message: OutputMessage) throws(TransportFailure) {
         messages.append(message)
-        if bytes.count >= RunWriter.flushBytes || messages.count >= RunWriter.flushMessages { try flush() }
+        if bytes.count >= MessageWriter.flushBytes || messages.count >= MessageWriter.flushMessages { try flush() }
     }
 
     private func flush() throws(TransportFailure) {
-        try sink.produce(MessageRun(topics: topics, bytes: bytes.bytes, messages: messages, headers: headers))
+        try sink.produce(MessageChunk(topics: topics, bytes: bytes.bytes, messages: messages, headers: headers))
         flushedCount += messages.count
-        clearRun()
+        clearChunk()
     }
 
     /// Flushes the remaining messages and commits the transaction.

@@ -6,7 +6,7 @@ import Intake
 import KafkaTransport
 import Worker
 
-enum Backlog {
+enum BacklogCheck {
     /// How long the daemon may take to process the records that the inputs hold when the check starts, in ms.
     private static let timeoutMilliseconds: Int64 = 10_000
 

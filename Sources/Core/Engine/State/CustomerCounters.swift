@@ -4,7 +4,7 @@ import Model
 import Rules
 
 /// The counts are derived from the rows and are not part of the state.
-struct Headcount {
+struct CustomerCounters {
     private static let rungsPerLadder = Int(UInt8.max) + 1
     /// The number of customers on each rung of each ladder, counting only those that the current rules version has
     /// evaluated. Values that are not rungs of that version have counters too, which are never read.
@@ -17,8 +17,8 @@ struct Headcount {
 
     @inline(__always)
     private(set) subscript(ladder: Int, rung: UInt8) -> Int {
-        get { rungs[ladder &* Headcount.rungsPerLadder &+ Int(rung)] }
-        nonmutating set { rungs[ladder &* Headcount.rungsPerLadder &+ Int(rung)] = newValue }
+        get { rungs[ladder &* CustomerCounters.rungsPerLadder &+ Int(rung)] }
+        nonmutating set { rungs[ladder &* CustomerCounters.rungsPerLadder &+ Int(rung)] = newValue }
     }
 
     /// Resets the counts for a new rules version, which numbers its rungs differently.
@@ -42,7 +42,7 @@ struct Headcount {
 
 extension Engine {
     /// The number of customers whose rungs or warnings may change without an event.
-    package var pendingDeadlines: Int { headcount.deadlines }
+    package var pendingDeadlines: Int { customerCounters.deadlines }
 
     /// Returns the number of customers by rung name. Returns nil if there is no such ladder, or while customers are
     /// still being re-evaluated under a new rules version.
@@ -51,6 +51,6 @@ extension Engine {
             return nil
         }
         let rungs = rules.ladders[index].source.rungs.enumerated()
-        return Dictionary(rungs.map { ($1.name, headcount[index, UInt8($0)]) }, uniquingKeysWith: +)
+        return Dictionary(rungs.map { ($1.name, customerCounters[index, UInt8($0)]) }, uniquingKeysWith: +)
     }
 }
