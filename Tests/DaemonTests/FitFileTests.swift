@@ -31,7 +31,7 @@ import Testing
         if !hasModel { fit.model = nil }
         let values: [(Int64, Int)] = [(.max, 6), (.min, 0), (-5, 3), (1_500, 2), (0, 0)]
         for (index, (coefficient, scale)) in values.enumerated() {
-            fit.statistics["percentile(recency, \(index))"] = Model.Decimal(coefficient: coefficient, scale: scale)
+            fit.statistics["mean(recency-\(index))"] = Model.Decimal(coefficient: coefficient, scale: scale)
         }
         fit.statistics.updateValue(nil, forKey: "mean(\(String(repeating: "recency+", count: 200))1)")
         #expect(try load(FitFile.text(fit)).get().encoded == fit.encoded)
@@ -50,6 +50,9 @@ import Testing
         ("w2: 0.125", "w2: -0.125", "model.w2: expected a number from 0.0 to 100.0: the risk must not fall"),
         ("w3: -0.75", "w5: -0.75", "model.w5: there is no such key"),
         ("123.45", "1.2345678", "at most 6 decimal places"),
+        ("b: 1.5", "b: 1,5", "the decimal mark is a point"),
+        ("123.45", "123,45", "the decimal mark is a point"),
+        ("123.45", "-123.45", "expected 0 or more: no customer has a negative value"),
         ("123.45", "[1]", "expected a string, found a list"),
         ("statistics:\n  \"mean(spend_total)\": 123.45", "statistics: {}", "the rules need mean(spend_total)"),
     ])
@@ -61,6 +64,26 @@ import Testing
             try load(text.replacing(valid, with: invalid)).get()
         }.problems
         #expect(problems.contains { $0.location?.line == line && $0.description.contains(message) }, "\(problems)")
+    }
+
+    @Test func thePercentilesOfOneExpressionMustNotFall() throws {
+        let start = FitFile.text(FitFileTests.fit)
+        let ordered = """
+              "percentile(recency, 100)": 30
+              "percentile(recency, 5)": 9.5
+              "percentile(recency, 20)": 9.50
+              "percentile(recency, 40)": null
+              "percentile(spend_total, 50)": 1
+
+            """
+        #expect(try load(start + ordered).get().statistics.count == 6)
+        let problems = try #require(throws: SettingsProblems.self) {
+            try load(start + ordered.replacing(": 30", with: ": 9")).get()
+        }.problems
+        let line = start.count { $0 == "\n" } + 1
+        try #require(problems.count == 1, "\(problems)")
+        #expect(problems[0].location?.line == line)
+        #expect(problems[0].message.hasPrefix("is less than percentile(recency, 20), which is 9.50"))
     }
 
     @Test func everyMissingKeyIsNamed() throws {

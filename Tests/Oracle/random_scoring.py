@@ -126,9 +126,15 @@ class ScoringWorkload:
         random, config = self.random, configure(self.given)
         statistics = {name: self._statistic(name) for name in config.statistics}
         for dimension in ("recency", "frequency", "monetary"):
-            names = config.scorer.quintile_names(dimension)
-            # Quintiles are often equal in real shops.
-            statistics.update(zip(names, sorted(map(self._statistic, names), key=float), strict=True))
+            statistics.update((name, self._statistic(name)) for name in config.scorer.quintile_names(dimension))
+        # The percentiles of one expression must not fall. They may be equal, as they often are in real shops.
+        series = {}
+        for name in statistics:
+            if name.startswith("percentile"):
+                series.setdefault(name.rpartition(",")[0], []).append(name)
+        for names in series.values():
+            names.sort(key=lambda name: float(name.rpartition(",")[2].removesuffix(")")))
+            statistics.update(zip(names, sorted((statistics[name] for name in names), key=float), strict=True))
         if random.random() < 0.1:
             return {"statistics": statistics}
         weights = [random.uniform(-1, 1), random.uniform(0.3, 1.2), random.choice([0, random.uniform(0, 0.6)]),

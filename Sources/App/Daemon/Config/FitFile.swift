@@ -69,8 +69,9 @@ enum FitFile {
         func number(_ key: String, in range: ClosedRange<Double>, _ reason: String = "") -> Double {
             guard let text = document.modelNumbers[key] else { return 1 }
             if let value = Double(text.value), range.contains(value) { return value }
+            let hint = decimalMarkHint(text.value) ?? reason
             problems.add(
-                text.location, text.key, "expected a number from \(range.lowerBound) to \(range.upperBound)\(reason)")
+                text.location, text.key, "expected a number from \(range.lowerBound) to \(range.upperBound)\(hint)")
             return 1
         }
         let parameter = { number($0, in: ChurnModel.parameterRange) }
@@ -95,11 +96,49 @@ enum FitFile {
                 problems.add(
                     text.location, text.key,
                     "expected null, or a number such as 123.45 with at most \(Fit.statisticScales.upperBound) decimal places"
-                )
+                        + (decimalMarkHint(text.value) ?? ""))
+            }
+            // No feature is negative, so only an expression with a minus sign can be.
+            if let text, let value, value.coefficient < 0, !name.contains("-") {
+                problems.add(text.location, text.key, "expected 0 or more: no customer has a negative value")
             }
             statistics.updateValue(value, forKey: name)
         }
+        checkPercentileOrder(document, problems)
         return statistics
+    }
+
+    private struct Percentile {
+        var name: String
+        /// The name up to its comma, which all percentiles of one expression share.
+        var series: String
+        var percent: Double
+        var value: Double
+        var text: Located<String>
+    }
+
+    /// Reports each percentile that is less than the next lower one of the same expression.
+    private static func checkPercentileOrder(_ document: FitDocument, _ problems: Problems) {
+        var percentiles: [Percentile] = []
+        for (name, text) in document.statistics where name.hasPrefix("percentile(") {
+            guard let text, decimal(text.value) != nil, let value = Double(text.value),
+                let comma = name.lastIndex(of: ","), let percent = Double(name[comma...].dropFirst(2).dropLast())
+            else { continue }
+            percentiles.append(
+                Percentile(name: name, series: String(name[..<comma]), percent: percent, value: value, text: text))
+        }
+        percentiles.sort { $0.series == $1.series ? $0.percent < $1.percent : $0.series < $1.series }
+        for (lower, higher) in zip(percentiles, percentiles.dropFirst()) {
+            guard lower.series == higher.series, higher.value < lower.value else { continue }
+            problems.add(
+                higher.text.location, higher.text.key,
+                "is less than \(lower.name), which is \(lower.text.value): a higher percentile cannot have a lower value"
+            )
+        }
+    }
+
+    private static func decimalMarkHint(_ text: String) -> String? {
+        text.contains(",") ? ": the decimal mark is a point, and a number has no commas" : nil
     }
 
     /// Parses the output of `Decimal.text`. Unlike `Decimal.init`, it keeps the scale, which is part of the fit's id.
