@@ -55,6 +55,13 @@ import Testing
         #expect(try rfmd("fit", events).outputText == rfmd("fit", events, "-c", adaptive).outputText)
     }
 
+    @Test func aReplayRunsUntilTheEndOfADate() throws {
+        let date = try rfmd("replay", events, "-c", adaptive, "--until", "2025-06-30").outputText
+        let time = try rfmd("replay", events, "-c", adaptive, "--until", "2025-06-30T23:59:59.999Z").outputText
+        let plain = try rfmd("replay", events, "-c", adaptive).outputText
+        #expect(date == time && date != plain)
+    }
+
     @Test func nothingAfterUntilIsSeen() throws {
         let early = orders.filter { $0.day <= SampleOrder.start + 243 }
         let later = [
@@ -112,6 +119,7 @@ import Testing
         let mistakes: [(arguments: [String], status: Int32, message: String)] = [
             ([events, "--horizon", "90"], 64, "expected 1d to 365d"),
             ([events, "--until", "2024-02-30"], 64, "neither a date"),
+            ([events, "--until", "9999-01-01"], 64, "--until must be from"),
             (["--until", "2024-02-01"], 64, "--until needs event files"),
             ([events, "--state", "s.snapshot"], 64, "either event files or --state"),
             ([events, "--json", "-o", "-"], 64, "cannot be combined"),

@@ -267,9 +267,9 @@ package enum OptionTable {
                         "write the final state of every customer, one JSON object per line; if the name ends with .snapshot, write a snapshot for 'rfmd query --state' instead"
                 ),
                 Option(
-                    "until", "RFC3339",
+                    "until", "TIME",
                     help:
-                        "advance the clock to this time after the last event (default with --topic: now, unless time.clock is event)"
+                        "after the last event, advance the clock to this RFC 3339 time, or to the end of this date (default with --topic: now, unless time.clock is event)"
                 ),
             ], operands: "[FILE...|-]", operandCount: 0...10_000),
         CommandSpec(

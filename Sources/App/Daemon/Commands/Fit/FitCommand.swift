@@ -58,6 +58,11 @@ enum FitCommand {
     private static func fitFiles(_ invocation: Invocation, horizon: Int64?) throws(CommandExit) -> FitReport {
         let configuration = try invocation.configurationForFiles()
         let until = try invocation.endOfDayOrTime("until", in: configuration.version.zone)
+        if let until, !(Limits.earliestTime...Limits.latestTime).contains(until) {
+            throw .usage(
+                invocation,
+                "--until must be from \(CivilTime.text(Limits.earliestTime)) to \(CivilTime.text(Limits.latestTime))")
+        }
         let replayer = Replayer(configuration, try invocation.replayPlan(configuration), cutoff: until)
         try CommandExit.reporting(invocation) { () throws(CommandFailure) in
             try replayer.run(until: until)

@@ -56,9 +56,7 @@ extension Invocation {
         let endOfDay = CivilTime.parse(text + "T00:00:00Z").map {
             zone.timestamp(ofLocal: $0 + CivilTime.millisecondsPerDay) - 1
         }
-        if let time = endOfDay ?? CivilTime.parse(text), (Limits.earliestTime...Limits.latestTime).contains(time) {
-            return time
-        }
+        if let time = endOfDay ?? CivilTime.parse(text) { return time }
         throw .usage(
             self, "--\(option): '\(text)' is neither a date such as 2026-11-23 nor a time such as 2026-11-23T00:00:00Z")
     }

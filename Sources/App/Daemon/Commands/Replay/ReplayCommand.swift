@@ -29,13 +29,8 @@ final class ReplayCommand {
                     return ExitCode.configuration
                 }
             }
-            var until: Int64?
-            if let text = invocation.value("until") {
-                guard let time = CivilTime.parse(text) else {
-                    throw .usage(invocation, "--until: '\(text)' is not an RFC 3339 time such as 2026-11-23T00:00:00Z")
-                }
-                until = time
-            } else if readsTopics && !configuration.settings.time.usesEventClock {
+            var until = try invocation.endOfDayOrTime("until", in: configuration.version.zone)
+            if until == nil && readsTopics && !configuration.settings.time.usesEventClock {
                 // The topics are read up to the present, so the time since a customer's last event counts as inactivity.
                 until = TrustedClock().now()
             }
