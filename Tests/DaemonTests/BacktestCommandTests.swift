@@ -109,6 +109,14 @@ import Testing
         #expect(run.errorText.contains(advice) && run.output.isEmpty, "\(run.errorText)")
     }
 
+    @Test func theAdviceForALateCutKeepsToOneHorizon() throws {
+        let message = try runs.rfmd(["backtest", events, "-c", adaptive, "--cut", "2024-12-30"], status: 1).errorText
+        let match = try #require(message.firstMatch(of: /of the horizon's ([0-9]+) days/))
+        let days = try #require(Int64(match.1))
+        let lastCut = CivilTime.text(SampleOrder("", day: SampleOrder.start + 365 - days).time).prefix(10)
+        #expect(message.contains("to \(lastCut) with a horizon of \(days)d"), "\(message)")
+    }
+
     @Test func aWarningIsJudgedFromTheDayOfItsRaise() throws {
         // Raises count from day 101 to day 190, and each comes 10 days after an order.
         let file = try shop([

@@ -33,15 +33,17 @@ package struct TimeSplit: Sendable, Equatable {
         let days = horizon ?? history.population(on: cut).usualHorizon
         (self.cut, self.horizon) = (cut, days)
         if given != nil && (cut < firstDay || cut + days > lastDay) {
-            let latest = latest
+            // A derived horizon depends on the cut, so the advice keeps to the one that the message names.
+            let lastCut = cut < firstDay ? latest : lastDay - days
+            let condition = horizon == nil && cut >= firstDay ? " with a horizon of \(days)d" : ""
             let problem =
                 cut < firstDay
                 ? "is before the first order on \(CivilTime.text(day: firstDay))"
                 : "leaves \(max(0, lastDay - cut)) of the horizon's \(days) days, because the orders end on \(CivilTime.text(day: lastDay))"
             let advice =
-                latest < firstDay
+                lastCut < firstDay
                 ? "the orders cover only \(max(0, lastDay - firstDay)) days, so choose a shorter horizon"
-                : "choose a cut from \(CivilTime.text(day: firstDay)) to \(CivilTime.text(day: latest))"
+                : "choose a cut from \(CivilTime.text(day: firstDay)) to \(CivilTime.text(day: lastCut))\(condition)"
                     + (cut < firstDay || cut >= lastDay ? "" : ", or a horizon of at most \(lastDay - cut)d")
             throw Refusal(message: "the cut \(CivilTime.text(day: cut)) \(problem): \(advice)")
         }
