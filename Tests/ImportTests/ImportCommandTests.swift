@@ -70,7 +70,7 @@ import Testing
         #expect(try Command.run("python3", ["-c", script]).status == 0)
         let result = try run([folder.url("all.zip").path, "--currency", "EUR"])
         #expect(
-            result.outputText.contains("2 orders of 1 customers, from 2025-04-03 to 2025-04-14"), "\(result.errorText)")
+            result.outputText.contains("2 orders of 1 customer, from 2025-04-03 to 2025-04-14"), "\(result.errorText)")
     }
 
     /// An order that an earlier export listed as paid stops counting, even though the exports were imported separately.

@@ -54,7 +54,7 @@ struct LiveRecordsTests {
             owners(importer) == [
                 "5830114279681 7402118864129", "5830114341121 bo@x.de", "5830114402561 7402118864129",
             ])
-        #expect(summary == "1 customers are named as in the live records, such as 'ann@x.de' as '7402118864129'\n")
+        #expect(summary == "1 customer is named as in the live records, such as 'ann@x.de' as '7402118864129'\n")
     }
 
     /// The customer export has a number for everyone, including customers who buy as guests.
@@ -132,7 +132,7 @@ struct LiveRecordsTests {
         let importer = try importer("order no,date,customer no,total\nA-1,2025-09-14,17,30.00\n")
         let summary = try records(importer, [LiveOrder(customer: "ann@x.de", order: "A-1", isImported: true)]).join()
         #expect(owners(importer) == ["A-1 ann@x.de"])
-        #expect(summary == "1 orders were assigned to another customer id by an earlier import, and keep it\n")
+        #expect(summary == "1 order was assigned to another customer id by an earlier import, and keeps it\n")
     }
 
     /// A till restarts its numbering every year. This year's order must not replace last year's order with that number.

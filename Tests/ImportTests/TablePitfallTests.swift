@@ -321,7 +321,7 @@ struct TablePitfallTests {
         #expect(summaries(importer.events) == ["7402118864129 9.00", "7402118896897 8.00", "cy@example.com 7.00"])
         #expect(
             importer.report.contains(
-                "1 customers with 1 orders are not in customers.csv, and keep their original ids, such as 'cy@example.com'."
+                "1 customer with 1 order is not in customers.csv, and keeps their original id, such as 'cy@example.com'."
             ),
             "\(importer.report)")
         let refusal = #expect(throws: Refusal.self) {
@@ -352,7 +352,7 @@ struct TablePitfallTests {
             #expect(report.contains("\(name): ") && report.contains("It is left out\n"), "\(report)")
             #expect(
                 report.contains(
-                    "the numbers of 1 customers whom the orders identify differently: --customers 'exports/\(name)'")
+                    "the numbers of 1 customer whom the orders identify differently: --customers 'exports/\(name)'")
                     == (name != "p.csv"), "\(report)")
             // The dates are in the shop's local time.
             #expect(report.contains("from 2025-09-14 to 2025-10-01\n"))

@@ -111,7 +111,8 @@ extension Importer {
                 ))
         }
         let widths = (lines.map(\.role.count).max() ?? 0, lines.map { min($0.column.count, 32) }.max() ?? 0)
-        return lines.reduce("\(table.name): \(parsed.rows) rows, \(table.format)\(header)\(time)\n") { text, line in
+        return lines.reduce("\(table.name): \(parsed.rows.counted("row")), \(table.format)\(header)\(time)\n") {
+            text, line in
             "\(text)  \(line.role.padded(widths.0))  \(line.column.padded(widths.1))  \(line.reason)\n"
         }
     }
@@ -185,14 +186,14 @@ extension Importer {
         for skipped in skippedTables {
             if case .returns = skipped.kind {
                 text +=
-                    "\(skipped.table.name): no amounts. \(skipped.matchCount) orders that it lists were returned in full\n"
+                    "\(skipped.table.name): no amounts. \(skipped.matchCount.counted("order that it lists was", "orders that it lists were")) returned in full\n"
                 continue
             }
             let contents = skipped.kind == .customers ? "one row for each customer, and no orders" : "no orders"
             text += "\(skipped.table.name): \(contents). It is left out\n"
             if skipped.matchCount == 0 { continue }
             text +=
-                "  It has the numbers of \(skipped.matchCount) customers whom the orders identify differently: --customers \(skipped.path.shellQuoted) identifies them by number\n"
+                "  It has the numbers of \(skipped.matchCount.counted("customer")) whom the orders identify differently: --customers \(skipped.path.shellQuoted) identifies them by number\n"
         }
         return text.isEmpty ? "" : "\(text)\n"
     }
@@ -205,9 +206,10 @@ extension Importer {
         let orders = settlement.orders.count {
             unmatched.contains(ledger.customers[Int(ledger.orders[Int($0.ledgerIndex)].customer)])
         }
+        let isOne = unmatched.count == 1
         let examples = unmatched.sorted().prefix(3).map { "'\($0)'" }.joined(separator: ", ")
         return
-            "  \(unmatched.count) customers with \(orders) orders are not in \(knownCustomers.file), and keep their original ids, such as \(examples).\n"
+            "  \(unmatched.count.counted("customer")) with \(orders.counted("order")) \(isOne ? "is" : "are") not in \(knownCustomers.file), and \(isOne ? "keeps their original id" : "keep their original ids"), such as \(examples).\n"
             + "    Anyone who has a customer number would become two customers: export all customers again. Guests have no number\n"
     }
 
@@ -228,7 +230,8 @@ extension Importer {
             ledger.orders[Int(first.ledgerIndex)].day(of: first.time),
             ledger.orders[Int(last.ledgerIndex)].day(of: last.time)
         )
-        var text = "\(settlement.orders.count) orders of \(customers.count) customers, from \(from) to \(until)\n"
+        var text =
+            "\(settlement.orders.count.counted("order")) of \(customers.count.counted("customer")), from \(from) to \(until)\n"
         for (currency, sum) in zip(ledger.currencies, sums) where sum.count > 0 {
             text += "  \(currency.code) \(money(sum.paid, currency.exponent))"
             text += sum.returned > 0 ? ", of which \(money(sum.returned, currency.exponent)) was refunded\n" : "\n"
@@ -303,7 +306,7 @@ extension Importer {
         let words = status.map { Array(parsed.table.profiles[$0].valueCounts.keys) } ?? []
         let sales = words.filter { [.sale, .partlyReturned].contains(StatusWords.meaning($0)) }.sorted()
         return
-            "\(settlement.partlyReturned.count) orders were partly refunded by an unknown amount, as in row \(order.row) of \(parsed.table.name). "
+            "\(settlement.partlyReturned.count.counted("order was", "orders were")) partly refunded by an unknown amount, as in row \(order.row) of \(parsed.table.name). "
             + "Export them with a column of refunds, or let them count in full: --sales \(sales.joined(separator: ",").shellQuoted)"
     }
 

@@ -134,7 +134,7 @@ struct RecountCommand {
         do throws(SnapshotFailure) {
             let count = try FileSnapshotStorage(folder: folder, instance: configuration.instance).removeAll(
                 group: client.group)
-            printOut("deleted: \(count) \(count == 1 ? "snapshot" : "snapshots") in \(folder)\n")
+            printOut("deleted: \(count.counted("snapshot")) in \(folder)\n")
         } catch { throw CommandFailure(message: error.text) }
     }
 }

@@ -31,7 +31,7 @@ struct FitStatus {
         }
         if isMissing, previous?.isMissing != true || inForce != previous?.inForce {
             let reason = inForce.map {
-                "the fit \($0.fit.id) has no model: \($0.fit.customers) customers and \($0.fit.historyDays) days of history were too few"
+                "the fit \($0.fit.id) has no model: \($0.fit.customers.counted("customer")) and \($0.fit.historyDays.counted("day")) of history were too few"
             }
             logger.warning(
                 .fitMissing, "the rules read values that are absent until there is a fit",

@@ -208,11 +208,11 @@ package final class LiveRecords {
             ledger.customers[Int($0.key)] < ledger.customers[Int($1.key)]
         }) {
             text +=
-                "\(renamed.count) customers are named as in the live records, such as '\(ledger.customers[Int(fileCustomer)])' as '\(ledger.customers[Int(liveID)])'\n"
+                "\(renamed.count.counted("customer is", "customers are")) named as in the live records, such as '\(ledger.customers[Int(fileCustomer)])' as '\(ledger.customers[Int(liveID)])'\n"
         }
         if keptFromEarlierImport > 0 {
             text +=
-                "\(keptFromEarlierImport) orders were assigned to another customer id by an earlier import, and keep it\n"
+                "\(keptFromEarlierImport.counted("order was", "orders were")) assigned to another customer id by an earlier import, and \(keptFromEarlierImport == 1 ? "keeps" : "keep") it\n"
         }
         return text
     }

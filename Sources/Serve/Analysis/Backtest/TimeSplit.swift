@@ -39,10 +39,10 @@ package struct TimeSplit: Sendable, Equatable {
             let problem =
                 cut < firstDay
                 ? "is before the first order on \(CivilTime.text(day: firstDay))"
-                : "leaves \(max(0, lastDay - cut)) of the horizon's \(days) days, because the orders end on \(CivilTime.text(day: lastDay))"
+                : "leaves \(max(0, lastDay - cut)) of the horizon's \(days.counted("day")), because the orders end on \(CivilTime.text(day: lastDay))"
             let advice =
                 lastCut < firstDay
-                ? "the orders cover only \(max(0, lastDay - firstDay)) days, so choose a shorter horizon"
+                ? "the orders cover only \(max(0, lastDay - firstDay).counted("day")), so choose a shorter horizon"
                 : "choose a cut from \(CivilTime.text(day: firstDay)) to \(CivilTime.text(day: lastCut))\(condition)"
                     + (cut < firstDay || cut >= lastDay ? "" : ", or a horizon of at most \(lastDay - cut)d")
             throw Refusal(message: "the cut \(CivilTime.text(day: cut)) \(problem): \(advice)")

@@ -1,4 +1,5 @@
 // What a reader must know about a result: which fit scored it, why it has no risks, and whether it lacks orders.
+import Model
 
 extension Cockpit {
     /// The response header that carries each caveat of a result that is not JSON.
@@ -32,7 +33,7 @@ struct Caveats: Sendable {
     /// Returns nil if no customer lacks orders.
     static func sentence(incompleteCustomers count: Int) -> String? {
         if count == 0 { return nil }
-        return "a limit has rolled up orders of \(count) \(count == 1 ? "customer" : "customers") early, "
+        return "a limit has rolled up orders of \(count.counted("customer")) early, "
             + "so their values in long windows are too low (docs/limits.md)"
     }
 

@@ -35,13 +35,13 @@ package enum PastReport: String, Sendable {
         let split = content.split
         if content.customers == 0 {
             return [
-                "There is nothing to test yet: the orders cover \(max(0, split.lastDay - split.firstDay)) days, and no customer had one \(split.horizon) days before their end. Wait for more orders, or choose a shorter horizon."
+                "There is nothing to test yet: the orders cover \(max(0, split.lastDay - split.firstDay).counted("day")), and no customer had one \(split.horizon.counted("day")) before their end. Wait for more orders, or choose a shorter horizon."
             ]
         }
         let sample =
             history.sampledShare < 1 ? ", which is a sample of \(ReportText.percent(history.sampledShare))" : ""
         let heading =
-            "Cut: \(CivilTime.text(day: split.cut)). Horizon: \(split.horizon) days, to \(CivilTime.text(day: split.cut + split.horizon)). Customers with an order by the cut: \(content.customers)\(sample)."
+            "Cut: \(CivilTime.text(day: split.cut)). Horizon: \(split.horizon.counted("day")), to \(CivilTime.text(day: split.cut + split.horizon)). Customers with an order by the cut: \(content.customers)\(sample)."
         let notes = [ShopHistory.Gap.clicks, .refundDates, .rolledUpOrders].filter(content.allGaps.contains).map(\.note)
         let footer = notes.isEmpty ? [] : ["", (notes + ["Event files give exact results."]).joined(separator: " ")]
         return [heading, ""] + content.lines + footer

@@ -14,7 +14,7 @@ extension CustomerDetails {
             lines.append("\(String(decoding: customer.id, as: UTF8.self)): \(customer.rungs.joined(separator: ", "))")
             if let recency = customer.recency, let last = customer.lastOrder {
                 lines.append(
-                    "last order \(day(last)), \(recency) days ago; \(customer.ordersTotal) orders, \(money(customer.spendTotal)) in total"
+                    "last order \(day(last)), \(recency.counted("day")) ago; \(customer.ordersTotal.counted("order")), \(money(customer.spendTotal)) in total"
                 )
             } else {
                 lines.append("no order yet; last seen \(day(customer.lastEvent))")

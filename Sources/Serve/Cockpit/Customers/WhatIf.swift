@@ -168,7 +168,7 @@ final class WhatIfSearch: @unchecked Sendable {
         let caveat =
             Caveats.sentence(incompleteCustomers: lock.withLock { incompleteCustomers }).map { $0 + "\n" } ?? ""
         return lines.joined() + caveat
-            + "\(moved) of \(customers) customers would move, and \(events) events would be sent\n"
+            + "\(moved) of \(customers.counted("customer")) would move, and \(events.counted("event")) would be sent\n"
     }
 }
 

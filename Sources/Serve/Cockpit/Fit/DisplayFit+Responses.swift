@@ -15,7 +15,7 @@ extension DisplayFit {
     var origin: String? {
         fit.map { fit in
             let kind = (isProvisional ? "provisional " : "") + (isPrivate ? "private fit" : "fit in force")
-            let data = "\(fit.customers) customers as of \(dayText(rules.zone.day(of: fit.asOf)))"
+            let data = "\(fit.customers.counted("customer")) as of \(dayText(rules.zone.day(of: fit.asOf)))"
             return "these values come from the \(kind) (\(data))" + (isPrivate ? ", which is only for display" : "")
         }
     }

@@ -27,7 +27,7 @@ package enum DeadLetterText {
         )
     }
 
-    static func countText(_ count: Int) -> String { count == 1 ? "1 dead letter" : "\(count) dead letters" }
+    static func countText(_ count: Int) -> String { count.counted("dead letter") }
 
     private static func pad(_ text: String, _ width: Int) -> String {
         text + String(repeating: " ", count: max(0, width - text.count))

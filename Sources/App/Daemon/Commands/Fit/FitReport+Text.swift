@@ -8,7 +8,7 @@ extension FitReport {
     var text: String {
         if fit.customers == 0 { return "There is nothing to fit yet: no customer has an order.\n" }
         let heading =
-            "Fit \(fit.id): \(fit.customers) customers and \(fit.historyDays) days of orders, up to \(CivilTime.text(fit.asOf))."
+            "Fit \(fit.id): \(fit.customers.counted("customer")) and \(fit.historyDays.counted("day")) of orders, up to \(CivilTime.text(fit.asOf))."
         return [[heading], modelLines, statisticLines, moveLines].map { $0.joined(separator: "\n") + "\n" }
             .joined(separator: "\n")
     }
@@ -17,7 +17,7 @@ extension FitReport {
         guard let model = fit.model else {
             return [paragraph("There is no churn model yet, because \(fit.missingModelReason ?? "").")]
         }
-        var sentences = ["churn_risk is the probability of no order in the next \(model.horizon) days."]
+        var sentences = ["churn_risk is the probability of no order in the next \(model.horizon.counted("day"))."]
         if fit.isProvisional {
             sentences.append(
                 "The model is provisional: it needs \(model.horizon + ChurnModel.minHistoryDays) days of orders to learn from its own past predictions."
@@ -31,10 +31,10 @@ extension FitReport {
         let gap = max(1, model.horizon / 2)
         let rows = [1, 2, 5].map { (days: Int64) in
             let history = PurchaseHistory(days: days, span: (days - 1) * gap, spend: Double(days) * model.meanSpend)
-            return [days == 1 ? "1 order" : "\(days) orders, \(gap) days apart"]
+            return [days == 1 ? "1 order" : "\(days) orders, \(gap.counted("day")) apart"]
                 + silences.map { percent(model.risk(history, recency: $0)) }
         }
-        let titles = ["", "on the day of the last order"] + silences.dropFirst().map { "\($0) days later" }
+        let titles = ["", "on the day of the last order"] + silences.dropFirst().map { "\($0.counted("day")) later" }
         return [paragraph(sentences.joined(separator: " "))] + table([titles] + rows)
     }
 
@@ -50,7 +50,7 @@ extension FitReport {
     }
 
     private var moveLines: [String] {
-        var lines = ["With this fit, \(moves.moved) of \(moves.customers) customers would move."]
+        var lines = ["With this fit, \(moves.moved) of \(moves.customers.counted("customer")) would move."]
         for ladder in moves.ladders {
             lines.append("On \(ladder.name), \(ladder.moved) would move (\(percent(ladder.share))):")
             lines += table(
@@ -58,7 +58,8 @@ extension FitReport {
                     .map { ["\($0.move.from ?? "none") -> \($0.move.to)", "\($0.customers)"] })
         }
         if moves.silentWarnings > 0 {
-            lines.append("As a first fit, it would raise \(moves.silentWarnings) warnings without sending events.")
+            lines.append(
+                "As a first fit, it would raise \(moves.silentWarnings.counted("warning")) without sending events.")
         }
         return lines
     }

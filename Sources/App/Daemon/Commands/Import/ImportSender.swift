@@ -40,7 +40,7 @@ struct ImportSender {
         if let (source, count) = try IntakeLag(configuration).unreadRecords(in: live) {
             throw CommandFailure(
                 message:
-                    "nothing was sent: the intake has not yet read \(count) records, some of them in '\(source)', so the live customer ids are not known. "
+                    "nothing was sent: the intake has not yet read \(count.counted("record, which is", "records, some of them")) in '\(source)', so the live customer ids are not known. "
                     + "Start rfmd, and send again when `rfmd status` shows no lag")
         }
         let scan = LiveTopicScan(importer, configuration.version.money)
@@ -66,7 +66,7 @@ struct ImportSender {
                 ? ""
                 : "The customers of these orders could not be registered with the intake: this user needs Write on '\(configuration.outputs.intake)' and on the transactional ids "
                     + "'\(client.group)/'. Until then, a refund that carries only the id of one of these orders becomes a dead letter\n"
-            return "\(joinReport)\(count) events were sent to '\(topic)'\n\(hint)"
+            return "\(joinReport)\(count.counted("event was", "events were")) sent to '\(topic)'\n\(hint)"
         } catch {
             throw CommandFailure(
                 message:

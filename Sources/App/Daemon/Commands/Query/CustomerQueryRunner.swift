@@ -69,7 +69,11 @@ final class CustomerQueryRunner {
         guard local != nil || live?.client.isReachable == true, let status = try? send(HTTPRequest("/v1/status")).text
         else { return }
         let unavailable = status.ranges(of: #""state":"away""#).count
-        if unavailable > 0 { printError("\(unavailable) shards are unavailable: their customers are missing\n") }
+        if unavailable > 0 {
+            printError(
+                "\(unavailable.counted("shard is unavailable: its", "shards are unavailable: their")) customers are missing\n"
+            )
+        }
         guard let seconds = status.firstMatch(of: /"behind_seconds":([0-9]+)/).flatMap({ Int64($0.1) }), seconds > 10
         else { return }
         printError(

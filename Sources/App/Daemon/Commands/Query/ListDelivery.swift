@@ -110,10 +110,11 @@ struct ListDelivery {
     private func message(to addresses: [String]) -> [UInt8] {
         let boundary = "rfmd-\(Digest(of: table).description)"
         let head = [
-            "To: \(addresses.joined(separator: ", "))", "Subject: \(list.name): \(customers) customers",
+            "To: \(addresses.joined(separator: ", "))", "Subject: \(list.name): \(customers.counted("customer"))",
             "MIME-Version: 1.0", "Content-Type: multipart/mixed; boundary=\"\(boundary)\"", "", "--\(boundary)",
             "Content-Type: text/plain; charset=utf-8", "",
-            "\(customers) customers are on the list \(list.name). It is attached.", "", "--\(boundary)",
+            "\(customers.counted("customer is", "customers are")) on the list \(list.name). It is attached.", "",
+            "--\(boundary)",
             "Content-Type: text/csv; charset=utf-8", "Content-Transfer-Encoding: base64",
             "Content-Disposition: attachment; filename=\"\(fileName)\"", "", "",
         ]

@@ -1,5 +1,6 @@
 // `rfmd query --list NAME` runs a query that is saved in the configuration, and can deliver its result.
 import HTTPServer
+import Model
 import Settings
 
 struct NamedList {
@@ -45,7 +46,7 @@ struct NamedList {
         let customers = max(0, NamedList.rows(of: table.body) - 1)
         do throws(ListDelivery.Failure) {
             let destinations = try ListDelivery(list: list, table: table.body, customers: customers).run()
-            printOut("\(customers) customers: \(destinations.joined(separator: ", "))\n")
+            printOut("\(customers.counted("customer")): \(destinations.joined(separator: ", "))\n")
             return ExitCode.success
         } catch { return fail(error.text) }
     }

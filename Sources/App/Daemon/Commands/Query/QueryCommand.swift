@@ -1,6 +1,7 @@
 // `rfmd query`, `rfmd explain` and `rfmd whatif` run customer queries from the command line.
 import Codec
 import HTTPServer
+import Model
 import Options
 import Settings
 
@@ -69,7 +70,8 @@ enum QueryCommand {
             let count = try runner.send(HTTPRequest("/v1/count.txt", parameters))
             let totals = count.text.split(separator: "\n").joined().split(separator: "\t")
             let sum = totals.count > 1 ? "; the sum of \(parameters["sum"] ?? "") is \(totals[1])" : ""
-            printOut("\n\(totals.first ?? "0") customers\(sum)\n")
+            let customers = Int(totals.first ?? "0") ?? 0
+            printOut("\n\(customers.counted("customer"))\(sum)\n")
             return ExitCode.success
         } catch {
             printError("rfmd query: \(error.text)\n")

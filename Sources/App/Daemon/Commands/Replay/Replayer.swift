@@ -168,7 +168,7 @@ final class Replayer {
         }
         throw CommandFailure(
             message: DeadLetterText.escaped(
-                "none of \(counts.consumed) records could be used (\(parts.joined(separator: "; "))). 'rfmd validate' with --sample or --topic shows why"
+                "none of \(counts.consumed.counted("record")) could be used (\(parts.joined(separator: "; "))). 'rfmd validate' with --sample or --topic shows why"
             ))
     }
 
@@ -176,6 +176,7 @@ final class Replayer {
     var rejectionSummary: String? {
         if counts.rejected == 0 { return nil }
         let reasons = reasons.map { "\($0.count) \($0.name)" }.joined(separator: ", ")
-        return "\(counts.rejected) of \(counts.consumed) records were rejected (\(reasons)): 'rfmd replay' lists them"
+        return
+            "\(counts.rejected) of \(counts.consumed.counted("record")) \(counts.rejected == 1 ? "was" : "were") rejected (\(reasons)): 'rfmd replay' lists them"
     }
 }

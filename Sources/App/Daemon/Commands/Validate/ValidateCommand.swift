@@ -121,7 +121,7 @@ struct ValidateCommand {
             next[first] = try sources[first].next()
         }
         if read == 0 { throw CommandFailure(message: "\(name) holds no records") }
-        printOut("\n\(read) \(read == 1 ? "record" : "records"):\n")
+        printOut("\n\(read.counted("record")):\n")
         for (category, count) in categories + (others > 0 ? [("others", others)] : []) {
             let number = String(count)
             let padding = String(repeating: " ", count: max(0, 6 - number.count))
@@ -173,7 +173,7 @@ struct ValidateCommand {
         } else if let need = IntakeNeed.allCases.first(where: { inspector.intakeNeeds[$0] != nil }) {
             let count = inspector.intakeNeeds[need] ?? 0
             reason =
-                "\(count) \(count == 1 ? "record" : "records") cannot be read directly: \(need.rawValue)."
+                "\(count.counted("record")) cannot be read directly: \(need.rawValue)."
         }
         if let reason {
             let location = configuration.settings.inputs.first { $0.topic.value == input.topic }?.topic.location
