@@ -128,6 +128,9 @@ import Testing
         ("!!(recency <= 24)", "!(!(recency < 24))"),
         ("!(false || recency > 24) && recency <= 24", "!(recency > 24) && recency < 24"),
         ("-recency >= -24", "-recency > -24"), ("!(-recency < -24)", "!(-recency <= -24)"),
+        ("-recency >= 66 - horizon", "-recency > 66 - horizon"),
+        ("-recency >= -4 * horizon / 15", "-recency > -4 * horizon / 15"),
+        ("-(horizon - 66) <= -recency", "-(horizon - 66) < -recency"),
         ("since_order <= typical_gap * 0.48", "since_order < typical_gap * 0.48"),
         ("recency <= horizon - 66", "recency < horizon - 66"), ("churn_risk <= 0.3131", "churn_risk <= 0.313"),
     ])

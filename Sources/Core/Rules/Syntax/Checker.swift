@@ -342,7 +342,7 @@ extension Parser {
         let isOnLeft = Condition.isConstant(left, nodes) && !Condition.isConstant(right, nodes)
         let threshold = nodes[Int(isOnLeft ? left : right)]
         let isUpperBound = comparison.impliesLeftIsNotGreater(if: !isNegated) != isOnLeft
-        let isNegative = threshold.kind == .constant && threshold.constant.numerator < 0
+        let isNegative = (constantValue(of: threshold) ?? 0) < 0
         let (wide, narrow) = (Int128(margin), Int128(LadderSource.noMargin))
         let factor =
             isUpperBound != isNegative
@@ -351,6 +351,22 @@ extension Parser {
         let moved = try arithmetic(
             .multiply, isOnLeft ? left : right, constant(factor, .number, offset: offset), offset: offset)
         return isOnLeft ? (moved, right) : (left, moved)
+    }
+
+    /// Returns the approximate value of an expression, or nil if it reads a feature. If the value is absent, the result
+    /// has no meaning.
+    private func constantValue(of node: Node) -> Double? {
+        if node.kind == .constant { return Double(node.constant.numerator) / Double(node.constant.denominator) }
+        guard node.left >= 0, let left = constantValue(of: nodes[Int(node.left)]) else { return nil }
+        if node.kind == .negate { return -left }
+        guard node.right >= 0, let right = constantValue(of: nodes[Int(node.right)]) else { return nil }
+        switch node.kind {
+        case .add: return left + right
+        case .subtract: return left - right
+        case .multiply: return left * right
+        case .divide: return left / right
+        default: return nil
+        }
     }
 
     private mutating func compareText(
