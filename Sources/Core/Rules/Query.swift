@@ -104,7 +104,7 @@ package final class Query: Sendable {
     }
 
     /// True if the filter, the order or the sum reads the churn model, a score or a statistic.
-    package var readsFit: Bool { reads.contains { $0.model || $0.scores || !$0.statistics.isEmpty } }
+    package var readsFit: Bool { reads.contains(where: \.mayUseFit) }
 
     package var readsModel: Bool { reads.contains(where: \.model) }
 

@@ -15,7 +15,7 @@ package struct RuleInputs: Sendable, Equatable {
             let names = reads.statistics.flatMap { $0.expression.split { !$0.isLetter && $0 != "_" } }
             if rule.nodes.contains(where: \.dependsOnClicks) { readsClicks = true }
             if names.contains(where: { clickFeatures.contains(String($0)) }) { readsClicks = true }
-            if reads.model || reads.scores || !reads.statistics.isEmpty { readsFit = true }
+            if reads.mayUseFit { readsFit = true }
             for (index, window) in rules.windows.enumerated() where rule.windows & 1 << UInt32(index) != 0 {
                 days = max(days, Int64(window))
             }

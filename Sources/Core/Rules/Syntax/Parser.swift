@@ -60,6 +60,9 @@ struct RuleReads {
     var statistics: [Statistic] = []
     /// Bit n is set if the rule names ladder n.
     var ladders: UInt8 = 0
+
+    /// True if the rule itself reads the model, a statistic or a score, even one whose cut points are configured.
+    var mayUseFit: Bool { model || scores || !statistics.isEmpty }
 }
 
 /// The kind of expression that the caller expects.

@@ -36,7 +36,7 @@ package struct RuleText: Sendable, Equatable {
             let part: Part
             var range = token.range
             if index >= 2, tokens[index - 2].kind == .name("today"), case .symbol = tokens[index - 1].kind,
-                let date = RuleText.date(in: bytes, at: token)
+                let date = RuleText.date(at: token, &lexer)
             {
                 (range, part) = (date, .date(piece(date)))
             } else if case .number = token.kind {
@@ -58,11 +58,11 @@ package struct RuleText: Sendable, Equatable {
     }
 
     /// Returns the range of the date that starts at `token`. The lexer splits an unquoted date into several tokens.
-    private static func date(in bytes: [UInt8], at token: (kind: Token.Kind, range: Range<Int>)) -> Range<Int>? {
+    private static func date(at token: (kind: Token.Kind, range: Range<Int>), _ lexer: inout Lexer) -> Range<Int>? {
         var start = token.range.lowerBound
         if case .text = token.kind { start += 1 }
-        let date = bytes[start...].prefix { "0123456789-".utf8.contains($0) }
-        return CalendarDate(String(decoding: date, as: UTF8.self)) == nil ? nil : date.indices
+        if CalendarDate(lexer.takeDate(from: start)) == nil { return nil }
+        return start..<lexer.position
     }
 
     /// The names that the rule uses, such as features and ladders.
