@@ -1,5 +1,6 @@
 // The caveats that accompany a query result: which fitted model produced its scores, why it has no churn risks, and
 // whether some orders are missing from it.
+import Model
 
 extension Cockpit {
     /// The response header that carries each caveat of a result that is not JSON.
@@ -34,7 +35,7 @@ struct Caveats: Sendable {
     /// Returns nil if no customer lacks orders.
     static func sentence(incompleteCustomers count: Int) -> String? {
         if count == 0 { return nil }
-        return "a limit has rolled up orders of \(count) \(count == 1 ? "customer" : "customers") early, "
+        return "a limit has rolled up orders of \(count.counted("customer")) early, "
             + "so their values in long windows are too low (docs/limits.md)"
     }
 
