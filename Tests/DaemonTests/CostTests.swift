@@ -35,6 +35,17 @@ struct CostTests {
             try CostTests.configuration.write(to: configuration, atomically: false, encoding: .utf8)
             return ["replay", "--config", configuration.path, input.path]
         },
+        // The same with the churn model. Its series and its search for timers must not run longer than they need to.
+        Part(name: "adaptive", maxInstructions: 40_000, maxAllocations: 0.1) { events, folder in
+            let (input, configuration, fit) = (
+                folder.url("\(events).ndjson"), folder.url("rfmd.yaml"), folder.url("fit.yaml")
+            )
+            try CostTests.records(events).write(to: input, atomically: false, encoding: .utf8)
+            try (CostTests.configuration + "preset: adaptive\n")
+                .write(to: configuration, atomically: false, encoding: .utf8)
+            try CostTests.fit.write(to: fit, atomically: false, encoding: .utf8)
+            return ["replay", "--config", configuration.path, "--fit", fit.path, input.path]
+        },
     ]
 
     /// Measures the difference between two runs, which cancels the cost of starting the process.
@@ -88,6 +99,19 @@ struct CostTests {
         inputs: [ { topic: events } ]
         time: { clock: event }
         money: { currency: USD }
+
+        """
+
+    /// A model in which hardly anybody drops out, which makes the series for `expected_orders` converge slowly.
+    static let fit = """
+        format: 1
+        as_of: 2021-01-01T00:00:00.000Z
+        customers: 1000
+        history_days: 366
+        currency: USD
+        model: { horizon: 90d, r: 900, alpha: 110000, a: 0.01, b: 70, mean_spend: 55, w0: 0, w1: 1, w2: 0, w3: 0, w4: 0 }
+        statistics:
+          "percentile(spend(365d), 80)": 240
 
         """
 

@@ -2,49 +2,43 @@
 import Model
 
 extension RuleCode {
-    /// A customer who ordered within this many days will probably order again before a prediction crosses its
-    /// threshold. One evaluation shows that it will not cross until then, and the search is put off.
-    private static let recentDays: Int64 = 14
-
     /// Evaluates a comparison of a `.daily` feature, and returns a lower bound for the time at which its result changes.
     ///
     /// Such a feature moves in one direction only as recency grows, and so does the difference between the two sides.
     /// Bisection therefore finds the first day on which the sign of that difference changes.
+    ///
+    /// Most customers order again before that day. The search therefore looks only a limited time ahead, which grows
+    /// with the recency. If one evaluation shows that nothing changes until then, a timer resumes the search there.
     @inline(never)
-    func dailyOutlook(_ comparison: UnsafePointer<Node>, _ features: Features, _ constants: RuleConstants) -> (
-        holds: Bool, until: Int64
-    ) {
+    func evaluateDailyComparison(_ comparison: UnsafePointer<Node>, _ features: Features, _ constants: RuleConstants)
+        -> (holds: Bool, until: Int64)
+    {
         // The feature is on the left, so the right side is the same on every day.
         let right = comparison.pointee.wideLimbs > 0 ? nil : exact(Int(comparison.pointee.right), features)
-        func order(_ features: Features) -> Int? {
+        func sign(_ features: Features) -> Int? {
             guard let right else { return wideDifferenceSign(comparison, features) }
             let left = exact(Int(comparison.pointee.left), features)
             return left.isAbsent || right.isAbsent ? nil : Exact.compare(left, right)
         }
-        guard features.ordersTotal > 0, let orderNow = order(features) else { return (false, .max) }
+        guard features.ordersTotal > 0, let signNow = sign(features) else { return (false, .max) }
         var later = features
         func hasChanged(recency: Int64) -> Bool {
             later.day = features.lastOrderDay + recency
-            return order(later) != orderNow
+            return sign(later) != signNow
         }
-        func outlook(untilRecency recency: Int64?) -> (holds: Bool, until: Int64) {
+        func result(untilRecency recency: Int64?) -> (holds: Bool, until: Int64) {
             let until = RuleCode.start(ofDay: recency.map { features.lastOrderDay + $0 }, features, constants)
-            return (comparison.pointee.comparison.holds(orderNow), until)
+            return (comparison.pointee.comparison.holds(signNow), until)
         }
-        var (before, after) = (features.recency, ChurnModel.maxRecency)
-        if before < RuleCode.recentDays {
-            guard hasChanged(recency: RuleCode.recentDays) else {
-                return outlook(untilRecency: RuleCode.recentDays + 1)
-            }
-            after = RuleCode.recentDays
-        } else if before >= after || !hasChanged(recency: after) {
-            return outlook(untilRecency: nil)
+        var (before, after) = (features.recency, min(4 * features.recency + 30, ChurnModel.maxRecency))
+        guard before < after, hasChanged(recency: after) else {
+            return result(untilRecency: after < ChurnModel.maxRecency ? after + 1 : nil)
         }
         while after - before > 1 {
             let middle = (before + after) / 2
             if hasChanged(recency: middle) { after = middle } else { before = middle }
         }
-        return outlook(untilRecency: after)
+        return result(untilRecency: after)
     }
 
     /// Returns the time at which a later day begins, or Int64.max for nil. If the date is about to move backwards, that

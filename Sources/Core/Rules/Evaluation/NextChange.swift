@@ -111,7 +111,7 @@ extension RuleCode {
         var until = node.pointee.windows == 0 ? Int64.max : nextWindowChange(node.pointee.windows, features, constants)
         if node.pointee.timeVaryingNode >= 0 {
             if pointer(Int(node.pointee.timeVaryingNode)).pointee.changesDaily {
-                let daily = dailyOutlook(node, features, constants)
+                let daily = evaluateDailyComparison(node, features, constants)
                 return RuleResult(holds: daily.holds, until: min(until, daily.until), dependsOnClicks: false)
             }
             until = min(until, crossing(node, features, constants))

@@ -38,8 +38,9 @@ package enum Exponential {
 
     /// Returns log2(x) for finite x > 0, with an error below 4 units in the last place of max(1, |log2 x|).
     package static func log2(_ x: Double) -> Double {
-        var exponent = Double(x.exponent)
-        var m = x.significand
+        // `x.exponent` and `x.significand` are calls into the standard library, which a normal number can do without.
+        var exponent = Double(x.isNormal ? Int(x.exponentBitPattern) - 1_023 : x.exponent)
+        var m = x.isNormal ? Double(bitPattern: x.significandBitPattern | 1_023 << 52) : x.significand
         if m > 1.414_213_562_373_095 {
             m /= 2
             exponent += 1

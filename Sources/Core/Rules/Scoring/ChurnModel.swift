@@ -109,9 +109,9 @@ package struct ChurnModel: BitwiseCopyable, Sendable, Equatable {
     /// The series of a real shop ends after a few hundred terms. This bounds the time that an absurd model can take.
     private static let maxTerms = 20_000.0
 
-    /// Returns the expected spend within the horizon, in major units. The shop's mean counts as one more purchase.
-    package func expectedSpend(_ history: PurchaseHistory, recency: Int64) -> Double {
-        expectedOrders(history, recency: recency) * (history.spend + meanSpend) / Double(history.days + 1)
+    /// Returns the expected spend on that many orders, in major units. The shop's mean counts as one more purchase.
+    package func expectedSpend(_ history: PurchaseHistory, orders: Double) -> Double {
+        orders * (history.spend + meanSpend) / Double(history.days + 1)
     }
 
     private func noOrderIfAlive(_ history: PurchaseHistory, _ recency: Int64) -> Double {

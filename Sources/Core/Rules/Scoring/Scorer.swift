@@ -1,7 +1,7 @@
 // Computes one customer's predictions and scores for rules, events and queries.
 import Model
 
-/// The fitted constants of a ruleset, together with the customer who is being evaluated. Whoever evaluates rules keeps
+/// The fitted constants of a ruleset, together with the customer who is being evaluated. Each engine or reader keeps
 /// a copy, and calls `load` for each customer.
 ///
 /// Predictions are rounded to integers before a rule sees them. Comparisons are therefore exact, and an event shows
@@ -19,11 +19,12 @@ package struct Scorer: BitwiseCopyable, Sendable {
 
     /// The customer's purchases, or nil if they have no order.
     private var history: PurchaseHistory?
-    /// The risk on the day of the last order, and the two other risks that were computed last. Several warnings
-    /// usually need the same ones: today's, and one for their timers. -1 marks an empty place.
-    private var baseRisk: Int64 = -1
-    private var cachedRecencies = SIMD2<Int64>(repeating: -1)
-    private var cachedRisks = SIMD2<Int64>(repeating: -1)
+    /// The customer's risks that were computed last, in the slot that the low bits of the recency select. Several
+    /// warnings usually need the same ones. A recency of -1 marks an empty slot.
+    private var cachedRecencies = InlineArray<32, Int16>(repeating: -1)
+    private var cachedRisks = InlineArray<32, Int32>(repeating: 0)
+    /// The expected orders that were computed last. An event needs them twice, and they take the longest to compute.
+    private var cachedOrders: (recency: Int64, expected: Double) = (-1, 0)
 
     package init(_ settings: ScoreSettings, _ fit: Fit?, window: Int?, currencyExponent: Int) {
         model = fit?.model
@@ -46,8 +47,8 @@ package struct Scorer: BitwiseCopyable, Sendable {
     package mutating func load(purchaseDays: Int64, span: Int64, spend: Int64) {
         history =
             purchaseDays == 0 ? nil : PurchaseHistory(days: purchaseDays, span: span, spend: Double(spend) / minorUnits)
-        baseRisk = -1
-        cachedRecencies = SIMD2(repeating: -1)
+        cachedRecencies = InlineArray(repeating: -1)
+        cachedOrders.recency = -1
     }
 
     /// Returns a score of the selected customer in its unit, or nil if it is absent.
@@ -59,10 +60,10 @@ package struct Scorer: BitwiseCopyable, Sendable {
         case .churnRisk: return risk(history, recency: recency)
         case .baseRisk: return risk(history, recency: 0)
         case .pAlive: return model.map { Scorer.rounded($0.alive(history, recency: recency) * 1e6) }
-        case .expectedOrders: return model.map { Scorer.rounded($0.expectedOrders(history, recency: recency) * 1e6) }
+        case .expectedOrders: return expectedOrders(history, recency: recency).map { Scorer.rounded($0 * 1e6) }
         case .expectedSpend:
-            return model.map { [minorUnits] in Scorer.rounded($0.expectedSpend(history, recency: recency) * minorUnits)
-            }
+            guard let model, let orders = expectedOrders(history, recency: recency) else { return nil }
+            return Scorer.rounded(model.expectedSpend(history, orders: orders) * minorUnits)
         case .recency: return Scorer.cutsBelow(recency, recencyCuts).map { 5 - $0 }
         case .frequency: return window.flatMap { Scorer.cutsBelow(windows[$0].orders, frequencyCuts) }.map { 1 + $0 }
         case .monetary: return window.flatMap { Scorer.cutsBelow(windows[$0].spend, monetaryCuts) }.map { 1 + $0 }
@@ -76,17 +77,21 @@ package struct Scorer: BitwiseCopyable, Sendable {
         }
     }
 
+    @inline(__always)
     private mutating func risk(_ history: PurchaseHistory, recency: Int64) -> Int64? {
-        guard let model else { return nil }
-        if recency == 0 && baseRisk >= 0 { return baseRisk }
-        for place in 0..<2 where cachedRecencies[place] == recency { return cachedRisks[place] }
-        let risk = Scorer.rounded(model.risk(history, recency: recency) * 1e6)
-        if recency == 0 {
-            baseRisk = risk
-        } else {
-            (cachedRecencies, cachedRisks) = (SIMD2(recency, cachedRecencies[0]), SIMD2(risk, cachedRisks[0]))
+        let slot = Int(recency & 31)
+        if cachedRecencies[slot] != recency {
+            guard let model else { return nil }
+            cachedRisks[slot] = Int32(Scorer.rounded(model.risk(history, recency: recency) * 1e6))
+            cachedRecencies[slot] = Int16(recency)
         }
-        return risk
+        return Int64(cachedRisks[slot])
+    }
+
+    private mutating func expectedOrders(_ history: PurchaseHistory, recency: Int64) -> Double? {
+        guard let model else { return nil }
+        if cachedOrders.recency != recency { cachedOrders = (recency, model.expectedOrders(history, recency: recency)) }
+        return cachedOrders.expected
     }
 
     /// Rounds a value that is not negative to the nearest integer, up to 2^62.
