@@ -135,7 +135,7 @@ enum SnapshotRepair {
 
     private static func identity(_ bytes: [UInt8]) -> SnapshotIdentity? {
         bytes.withUnsafeBytes { raw in
-            do throws(ByteReader.Damaged) {
+            do throws(ByteReader.CorruptDataError) {
                 var reader = ByteReader(raw)
                 let batch: UInt64 = try reader.read()
                 let chain = try reader.readDigest()

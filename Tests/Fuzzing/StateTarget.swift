@@ -38,7 +38,7 @@ struct StateCheck {
         let header = UnsafeRawBufferPointer(rebasing: bytes.prefix(StateCheck.headerBytes))
         let customers = UnsafeRawBufferPointer(rebasing: bytes.dropFirst(StateCheck.headerBytes))
         let engine = StateCheck.engine()
-        do throws(Engine.DamagedState) {
+        do throws(Engine.CorruptState) {
             try restore(engine, header, customers)
         } catch {
             try Finding.require(!error.reason.isEmpty, "rejected without a reason")
@@ -55,7 +55,7 @@ struct StateCheck {
             written.customers.array == StateCheck.sortedByOrdinal(customers),
             "the written customers differ from the restored ones")
         let restoredCopy = StateCheck.engine()
-        do throws(Engine.DamagedState) {
+        do throws(Engine.CorruptState) {
             try restore(restoredCopy, written.header.bytes, written.customers.bytes)
         } catch { throw Finding("the engine's own snapshot is rejected: \(error.reason)") }
         try Finding.require(restoredCopy.stateDigest() == engine.stateDigest(), "the digest differs")
@@ -70,7 +70,7 @@ struct StateCheck {
         // The resulting state must also survive a snapshot and a restore.
         let finalSnapshot = StateCheck.snapshot(engine)
         let finalCopy = Engine(rules: rules.now, hashKey: 7)
-        do throws(Engine.DamagedState) {
+        do throws(Engine.CorruptState) {
             try finalCopy.restoreHeader(finalSnapshot.header.bytes, oldRules: rules.before)
             try finalCopy.restoreCustomers(finalSnapshot.customers.bytes)
             try finalCopy.finishRestore()

@@ -78,7 +78,7 @@ import Worker
     private func restore(_ identity: SnapshotIdentity, into engine: Engine, oldRules: Ruleset? = nil) throws {
         var isFirst = true
         try storage.load(identity) { (bytes) throws(SnapshotFailure) in
-            do throws(Engine.DamagedState) {
+            do throws(Engine.CorruptState) {
                 if isFirst {
                     try engine.restoreHeader(bytes, oldRules: oldRules)
                 } else {
@@ -220,7 +220,7 @@ import Worker
                 }
             }
             let restored = Engine(rules: EngineRoundTripTests.rules, hashKey: seed)
-            do throws(Engine.DamagedState) {
+            do throws(Engine.CorruptState) {
                 let (header, customers) = (chunk(changed.header), chunk(changed.customers))
                 try restored.restoreHeader(header.bytes, oldRules: EngineRoundTripTests.rules)
                 try restored.restoreCustomers(customers.bytes)

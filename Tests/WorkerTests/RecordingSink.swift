@@ -15,14 +15,14 @@ final class RecordingSink: TransactionSink {
     }
 
     var recorded: [RecordedMessage] = []
-    var runBytes: [Int] = []
+    var chunkBytes: [Int] = []
     var outcomes: [CommitOutcome] = []
     var onWaitForMarkers: () -> Void = {}
 
     func initialize(cancelled: @escaping () -> Bool) {}
 
     func produce(_ run: MessageChunk) {
-        runBytes.append(run.bytes.count)
+        chunkBytes.append(run.bytes.count)
         recorded += run.messages.map { message in
             RecordedMessage(
                 topic: run.topics[message.topic], partition: message.partition,

@@ -256,7 +256,7 @@ package enum OptionTable {
             options: [
                 configOption(isRequired: true),
                 input,
-                Option("fit", "FILE", help: "decide with this fit, written by 'rfmd fit --output FILE'"),
+                Option("fit", "FILE", help: "use this fit, written by 'rfmd fit --output FILE'"),
                 Option(
                     "topic", "TOPIC", help: "read this topic from its beginning to its current end; may be repeated"),
                 Option(
@@ -330,7 +330,7 @@ package enum OptionTable {
         CommandSpec(
             "fit", "learn the churn model and the tiers' cut points from the shop's own orders", group: .customers,
             details: """
-                Prints what it found, and who would move. It learns from the event files that are named, which it \
+                Prints the fit, and the customers it would move. It learns from the event files that are named, which it \
                 reads like 'rfmd replay', or else from the daemon's state.
 
                 If there is no configuration file, the files must hold native events in USD, and the rules are those \

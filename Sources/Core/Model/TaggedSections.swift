@@ -19,7 +19,7 @@ extension ByteBuffer {
 extension ByteReader {
     /// Reads sections up to the end of the bytes. `body` must read all of each section's contents.
     package mutating func readSections<Tag: RawRepresentable<UInt16>>(
-        _ body: (Tag, inout ByteReader) throws(Damaged) -> Void
+        _ body: (Tag, inout ByteReader) throws(CorruptDataError) -> Void
     ) throws(CorruptDataError) {
         var previous: UInt16 = 0
         while remaining > 0 {

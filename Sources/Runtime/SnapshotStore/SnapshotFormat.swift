@@ -62,7 +62,7 @@ enum SnapshotFormat {
 
     /// Decodes the first `preludeBytes` of a file.
     static func prelude(_ bytes: UnsafeRawBufferPointer) throws(Corruption) -> Prelude {
-        do throws(ByteReader.Damaged) {
+        do throws(ByteReader.CorruptDataError) {
             var reader = ByteReader(bytes)
             let found: UInt64 = try reader.read()
             let version: UInt32 = try reader.read()
@@ -79,7 +79,7 @@ enum SnapshotFormat {
 
     /// Verifies and decodes a complete header. The caller has already checked its prelude.
     static func identity(_ header: UnsafeRawBufferPointer) throws(Corruption) -> (SnapshotIdentity, digest: Digest) {
-        do throws(ByteReader.Damaged) {
+        do throws(ByteReader.CorruptDataError) {
             let digestedBytes = UnsafeRawBufferPointer(rebasing: header.dropLast(digestBytes))
             var digestReader = ByteReader(UnsafeRawBufferPointer(rebasing: header.suffix(digestBytes)))
             let digest = try digestReader.readDigest()
@@ -150,7 +150,7 @@ struct SnapshotFooter: Equatable {
 
     /// Verifies and decodes the footer from the last bytes of a file. `size` is the size of the file.
     init(_ bytes: UnsafeRawBufferPointer, size: Int) throws(Corruption) {
-        do throws(ByteReader.Damaged) {
+        do throws(ByteReader.CorruptDataError) {
             var reader = ByteReader(bytes)
             let magic: UInt64 = try reader.read()
             chunks = try reader.read()

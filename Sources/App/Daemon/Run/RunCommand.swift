@@ -216,7 +216,7 @@ struct RunCommand {
             if !isReady && service.isReady {
                 isReady = true
                 startup.complete()
-                logger.notice(.ready, "ready: records flow")
+                logger.notice(.ready, "ready: processing records")
             }
             if !isReady && !isStopping && isAlive {
                 let brokersUnreachable = service.workers.contains { $0.status.connectionProblem != nil }

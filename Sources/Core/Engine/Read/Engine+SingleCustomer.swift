@@ -10,7 +10,7 @@ extension Engine {
         let (header, customer) = (ByteBuffer(capacity: 256), ByteBuffer(capacity: 4_096))
         appendHeader(to: header, customers: 1)
         encode(ordinal, as: 0, into: customer)
-        do throws(DamagedState) {
+        do throws(CorruptState) {
             try single.restoreHeader(header.bytes, oldRules: sweep?.oldRules)
             try single.restoreCustomers(customer.bytes)
             try single.finishRestore()

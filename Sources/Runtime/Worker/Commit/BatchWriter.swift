@@ -126,7 +126,7 @@ final class BatchWriter: TransactionWriter {
             while cursor.effects.offset < end {
                 if cursor.count == limit { return }
                 let effect: Effect
-                do throws(ByteReader.Damaged) { effect = try cursor.effects.readEffect() } catch {
+                do throws(ByteReader.CorruptDataError) { effect = try cursor.effects.readEffect() } catch {
                     preconditionFailure("the engine produced a corrupt effect")
                 }
                 let subject = encoder.templateIndex(of: effect)

@@ -36,7 +36,7 @@ struct EffectTally {
     /// batch has few groups.
     private var groups: [(subject: Int, first: Effect, count: UInt64)] = []
 
-    /// Counts one effect. `subject` is the result of `EventEncoder.subject(of:)`.
+    /// Counts one effect. `subject` is the result of `EventEncoder.templateIndex(of:)`.
     mutating func count(_ effect: Effect, subject: Int) {
         let none = UnsafeRawBufferPointer(start: nil, count: 0)
         let index = groups.firstIndex {

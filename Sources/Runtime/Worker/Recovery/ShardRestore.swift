@@ -115,7 +115,7 @@ struct ShardRestore {
         do throws(SnapshotFailure) {
             try context.storage.load(identity) { (chunk: UnsafeRawBufferPointer) throws(SnapshotFailure) in
                 context.feedWatchdog()
-                do throws(Engine.DamagedState) {
+                do throws(Engine.CorruptState) {
                     if let shard {
                         try shard.engine.restoreCustomers(chunk)
                         indexer.index(shard.engine)
@@ -136,7 +136,7 @@ struct ShardRestore {
             }
             guard let shard else { throw .damaged(file: file, reason: "the snapshot contains no state") }
             guard indexer.wait() else { throw .io(file: file, reason: "loading was cancelled") }
-            do throws(Engine.DamagedState) { try shard.engine.finishRestore() } catch {
+            do throws(Engine.CorruptState) { try shard.engine.finishRestore() } catch {
                 throw .damaged(file: file, reason: error.reason)
             }
         } catch {

@@ -54,7 +54,7 @@ final class SnapshotProgress {
     static func split(header: UnsafeRawBufferPointer) throws(Engine.CorruptState) -> (
         previousVersion: Digest?, engine: UnsafeRawBufferPointer
     ) {
-        do throws(ByteReader.Damaged) {
+        do throws(ByteReader.CorruptDataError) {
             var reader = ByteReader(header)
             let digest = try reader.readDigest()
             return (digest == .zero ? nil : digest, try reader.readBytes(reader.remaining))

@@ -27,7 +27,7 @@ struct Caveats: Sendable {
     var sentences: [String] {
         var sentences: [String] = []
         if readsModel, let reason = display.missingModelReason {
-            sentences.append("there is no churn model, so churn_risk and its relatives are absent: \(reason)")
+            sentences.append("there is no churn model, so churn_risk and the other predictions are absent: \(reason)")
         }
         return sentences + [Caveats.sentence(incompleteCustomers: incompleteCustomers)].compactMap(\.self)
     }

@@ -222,7 +222,7 @@ struct ShardAudit {
         _ body: (String, [UInt8], [UInt8]) -> Void
     ) throws(Violation) {
         let text = ByteBuffer()
-        do throws(ByteReader.Damaged) {
+        do throws(ByteReader.CorruptDataError) {
             var reader = ByteReader(engine.effects.bytes)
             while reader.remaining > 0 {
                 let effect = try reader.readEffect()
@@ -282,7 +282,7 @@ struct ShardAudit {
         var hasHeader = false
         do throws(SnapshotFailure) {
             try storage.load(identity) { (chunk: UnsafeRawBufferPointer) throws(SnapshotFailure) in
-                do throws(Engine.DamagedState) {
+                do throws(Engine.CorruptState) {
                     if hasHeader { return try engine.restoreCustomers(chunk) }
                     hasHeader = true
                     // The digest of the previous rules version (16 bytes) precedes the engine's own header.
@@ -292,7 +292,7 @@ struct ShardAudit {
                     try engine.restoreHeader(UnsafeRawBufferPointer(rebasing: chunk.dropFirst(16)), oldRules: old)
                 } catch { throw .damaged(file: "", reason: error.reason) }
             }
-            do throws(Engine.DamagedState) { try engine.finishRestore() } catch {
+            do throws(Engine.CorruptState) { try engine.finishRestore() } catch {
                 throw .damaged(file: "", reason: error.reason)
             }
         } catch { return .failure(error) }

@@ -105,7 +105,7 @@ struct FitPublishing {
             throw CommandFailure(message: "the fit \(fit.id) was not applied: \(reason)")
         }
         try topic.publish(fit)
-        printOut("Published the fit \(fit.id). Every running daemon of the group takes it up within seconds.\n")
+        printOut("Published the fit \(fit.id). Every running daemon of the group loads it within seconds.\n")
     }
 
     // MARK: Scheduled refits

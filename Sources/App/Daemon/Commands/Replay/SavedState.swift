@@ -72,7 +72,7 @@ enum SavedState {
                     guard let engine = restored?.engine else {
                         preconditionFailure("a snapshot chunk arrived before the snapshot's identity")
                     }
-                    do throws(Engine.DamagedState) {
+                    do throws(Engine.CorruptState) {
                         if hasHeader { return try engine.restoreCustomers(chunk) }
                         hasHeader = true
                         try engine.restoreHeader(chunk, oldRules: nil)
@@ -81,7 +81,7 @@ enum SavedState {
             guard let (engine, version) = restored, hasHeader else {
                 throw .damaged(file: path, reason: "it contains no state")
             }
-            do throws(Engine.DamagedState) { try engine.finishRestore() } catch {
+            do throws(Engine.CorruptState) { try engine.finishRestore() } catch {
                 throw .damaged(file: path, reason: error.reason)
             }
             return StaticShard(engine, version)

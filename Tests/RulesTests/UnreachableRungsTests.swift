@@ -4,7 +4,7 @@ import Testing
 
 @testable import Rules
 
-@Suite struct HiddenRungsTests {
+@Suite struct UnreachableRungsTests {
     @Test(arguments: [
         (["spend(365d) >= 100", "spend(365d) >= 500"], [1]), (["spend(365d) >= 500", "spend(365d) >= 100"], []),
         (["recency < 90", "recency <= 89"], [1]), (["recency < 90", "recency <= 90"], []),

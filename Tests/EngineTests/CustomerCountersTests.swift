@@ -5,7 +5,7 @@ import Rules
 import TestSupport
 import Testing
 
-@Suite struct HeadcountTests {
+@Suite struct CustomerCountersTests {
     private func rules(_ rungs: [(String, String?)]) throws -> Ruleset {
         try Ruleset(
             ladders: [LadderSource(name: "tier", rungs: rungs.map { .init(name: $0, rule: $1) })], warnings: [],
