@@ -110,7 +110,7 @@ chaos: deps-test
 	@test -n "$(KAFKA_HOME)" || { echo "chaos needs a broker: set KAFKA_HOME to a Kafka distribution" >&2; exit 1; }
 	$(RELEASE) --product rfmd
 	RFMD_BINARY=$(CURDIR)/.build/release/rfmd RFMD_CHAOS_MINUTES=$(MINUTES) $(if $(SEED),RFMD_TEST_SEED=$(SEED)) \
-	    swift test --no-parallel --disable-xctest --filter nothingIsLostOrDoubledInChaos
+	    swift test --no-parallel --disable-xctest --filter noEventIsLostOrDuplicatedUnderRandomFaults
 
 # Runs libFuzzer with the address sanitizer on TARGET for SECONDS. Findings go to .build/fuzz/found (docs/development/testing.md).
 SECONDS ?= 60

@@ -56,11 +56,11 @@ private struct RulesCheck {
         var result = (holds: false, until: Int64.max)
         var holds = false
         customer.withScoredFeatures(at: now, scope: scope) { features, constants in
-            let outlook = compiled.evaluate(features, constants)
-            result = (outlook.holds, outlook.until)
+            let evaluation = compiled.evaluate(features, constants)
+            result = (evaluation.holds, evaluation.until)
             holds = compiled.holds(features, constants)
         }
-        try Finding.require(result.holds == holds, "'\(text)' holds: \(holds), but its outlook says \(result.holds)")
+        try Finding.require(result.holds == holds, "'\(text)' holds: \(holds), but its evaluation says \(result.holds)")
         try Finding.require(result.until > now, "'\(text)' changes at \(result.until), which is not after \(now)")
         if RulesCheck.scoringNames.contains(where: { text.utf8.firstRange(of: $0.utf8) != nil }) {
             // The first samples are those next to both ends.

@@ -49,19 +49,22 @@ struct LiveRecordsTests {
 
     @Test func liveCustomerIdsTakePrecedence() throws {
         let importer = try importer(Self.shop)
-        let summary = try records(importer, Self.live).join()
+        let summary = try records(importer, Self.live).reconcile()
         #expect(
             owners(importer) == [
                 "5830114279681 7402118864129", "5830114341121 bo@x.de", "5830114402561 7402118864129",
             ])
-        #expect(summary == "1 customer is named as in the live records, such as 'ann@x.de' as '7402118864129'\n")
+        #expect(
+            summary
+                == "1 customer gets the id that the live records use; for example, 'ann@x.de' becomes '7402118864129'\n"
+        )
     }
 
     /// The customer export has a number for everyone, including customers who buy as guests.
     @Test func guestKeepsTheirLiveIdDespiteACustomerNumber() throws {
         let customers = "Customer ID,Email\n7402118864129,ann@x.de\n7402118896897,bo@x.de\n"
         let importer = try importer(Self.shop, customers: customers)
-        _ = try records(importer, Self.live).join()
+        _ = try records(importer, Self.live).reconcile()
         #expect(
             owners(importer) == [
                 "5830114279681 7402118864129", "5830114341121 bo@x.de", "5830114402561 7402118864129",
@@ -74,7 +77,7 @@ struct LiveRecordsTests {
             LiveOrder(customer: number % 10 < 6 ? "user\(number)@x.de" : "\(500 + number)", order: "\(1_000 + number)")
         }
         let importer = try importer("Order Number,Order Date,Email,Order Total\n" + rows.joined())
-        _ = try records(importer, live).join()
+        _ = try records(importer, live).reconcile()
         #expect(Set(importer.customers) == Set(live.map(\.customer)))
     }
 
@@ -85,7 +88,7 @@ struct LiveRecordsTests {
             LiveOrder(customer: number % 10 < 8 ? "user\(number)@x.de" : "\(500 + number)", order: "\(1_000 + number)")
         }
         let importer = try importer("Order Number,Order Date,Email,Order Total\n" + rows.joined())
-        let refusal = #expect(throws: Refusal.self) { try records(importer, live).join() }
+        let refusal = #expect(throws: Refusal.self) { try records(importer, live).reconcile() }
         let message = try #require(refusal?.message)
         #expect(message.contains("in the files, as 'user28@x.de', and by number in the live records, as '528'"))
         #expect(
@@ -96,7 +99,7 @@ struct LiveRecordsTests {
 
     @Test func reusedOrderNumberDoesNotMatchALiveOrder() throws {
         let importer = try importer("receipt no,date,customer no,total\n17,2024-09-14,K1,30.00\n")
-        _ = try records(importer, [LiveOrder(customer: "K2", order: "17")]).join()
+        _ = try records(importer, [LiveOrder(customer: "K2", order: "17")]).reconcile()
         #expect(owners(importer) == ["17 K1"])
     }
 
@@ -113,7 +116,7 @@ struct LiveRecordsTests {
             let live = [LiveOrder(customer: "K1", order: "A-2"), LiveOrder(customer: "K2", order: "A-3")]
             let records = records(importer, live)
             records.isTruncated = isTruncated
-            _ = try records.join()
+            _ = try records.reconcile()
             var knownOrders: [String: Bool] = [:]
             let ids = importer.events.map { $0["order_id"] ?? "" }
             var index = 0
@@ -130,9 +133,12 @@ struct LiveRecordsTests {
 
     @Test func ordersKeepTheCustomerIdsOfAnEarlierImport() throws {
         let importer = try importer("order no,date,customer no,total\nA-1,2025-09-14,17,30.00\n")
-        let summary = try records(importer, [LiveOrder(customer: "ann@x.de", order: "A-1", isImported: true)]).join()
+        let summary = try records(importer, [LiveOrder(customer: "ann@x.de", order: "A-1", isImported: true)])
+            .reconcile()
         #expect(owners(importer) == ["A-1 ann@x.de"])
-        #expect(summary == "1 order was assigned to another customer id by an earlier import, and keeps it\n")
+        #expect(
+            summary
+                == "1 order was assigned to another customer id by an earlier import, and stays with that customer\n")
     }
 
     /// A till restarts its numbering every year. This year's order must not replace last year's order with that number.
@@ -144,7 +150,7 @@ struct LiveRecordsTests {
                 LiveOrder(customer: "ann", order: "2", isImported: true),
                 LiveOrder(customer: "ann", order: "2/2026-01-20", day: 128, isImported: true),
             ]
-            _ = try records(importer, before).join()
+            _ = try records(importer, before).reconcile()
             #expect(owners(importer) == ["2/2026-01-20 ann", "3 ann"])
         }
     }
@@ -156,8 +162,8 @@ struct LiveRecordsTests {
         let importer = try importer(file)
         let records = records(importer, [LiveOrder(customer: "ann", order: "A-17")])
         records.addRefund(of: "A-17", at: LiveRecordsTests.day)
-        _ = try records.join()
+        _ = try records.reconcile()
         records.addRefund(of: "A-17", at: LiveRecordsTests.day + 5 * CivilTime.millisecondsPerDay)
-        #expect(throws: Refusal.self) { _ = try records.join() }
+        #expect(throws: Refusal.self) { _ = try records.reconcile() }
     }
 }

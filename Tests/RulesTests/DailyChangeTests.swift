@@ -1,4 +1,5 @@
-// Tests the timers of predictions, scores and dates against an evaluation of the rule on every single day.
+// Checks that rules on predictions, scores or dates never change their result before their timer fires, by evaluating
+// them on every day.
 import Model
 import Rules
 import SlowRules
@@ -16,13 +17,13 @@ import Testing
             weights: [max(0, number(-0.2...1.5)), max(0, number(-0.3...0.8)), number(-1...0.5), number(-0.5...0.5)])
     }
 
-    /// Returns a comparison of a daily feature with a threshold that customers often cross.
+    /// Returns a comparison of a feature that can change every day, with a threshold that customers often cross.
     private static func randomRule(_ random: inout RandomSource) -> String {
-        let share = "0.\(random.int(1...9))\(random.int(0...9))"
+        let probability = "0.\(random.int(1...9))\(random.int(0...9))"
         let sides = random.pick([
-            ("churn_risk", share), ("churn_risk", "(1 + 2 * base_risk) / 3"), ("1 - churn_risk", share),
-            ("churn_risk * spend(30d)", "20"), ("p_alive", share), ("-p_alive / 2", "-0.2"),
-            ("expected_orders", share), ("expected_spend", "\(random.int(1...60))"),
+            ("churn_risk", probability), ("churn_risk", "(1 + 2 * base_risk) / 3"), ("1 - churn_risk", probability),
+            ("churn_risk * spend(30d)", "20"), ("p_alive", probability), ("-p_alive / 2", "-0.2"),
+            ("expected_orders", probability), ("expected_spend", "\(random.int(1...60))"),
             ("churn_risk * 0.123456789123456789 * 0.987654321987654321", "0.08"),
             ("r_score", "\(random.int(1...5))"), ("value_score", "\(random.pick([8, 25, 42, 50, 67]))"),
         ])
@@ -31,7 +32,7 @@ import Testing
     }
 
     @Test(arguments: 0..<4)
-    func aPredictionNeverChangesBeforeItsTimer(block: Int) throws {
+    func ruleResultNeverChangesBeforeItsTimerFires(block: Int) throws {
         let day = DailyChangeTests.day
         var changes = 0
         for seed in block * 60..<(block + 1) * 60 {
@@ -43,53 +44,60 @@ import Testing
             scope.scores.monetary.cuts = [0, 3_000, 9_000, 20_000]
             let zone = random.pick(TestZones.all)
             var now = random.pick(zone.transitions + [1_760_000_000_000]) + random.int64(-20 * day...day)
-            let silence = random.pick([0, 0, 13, 14, 15, 40] as [Int64])
-            let ages = [silence] + (0..<random.int(0...12)).map { _ in silence + random.int64(0...300) }
+            let daysSinceLastOrder = random.pick([0, 0, 13, 30, 31, 40] as [Int64])
+            let ages =
+                [daysSinceLastOrder] + (0..<random.int(0...12)).map { _ in daysSinceLastOrder + random.int64(0...300) }
             let customer = Customer(daysAgo: ages, amount: random.int64(0...9_000), now: now, zone: zone)
             let text = DailyChangeTests.randomRule(&random)
             let rule = try CompiledRule(text, scope: &scope)
             var previous: Bool?
             for _ in 0..<8 where now != .max {
-                let outlook = customer.withScoredFeatures(at: now, scope: scope, rule.evaluate)
+                let result = customer.withScoredFeatures(at: now, scope: scope, rule.evaluate)
                 let wrongDays = customer.withScoredFeatures(at: now, scope: scope) { features, constants in
                     var later = features
-                    let lastDay = zone.day(of: min(outlook.until - 1, now + 300 * day))
+                    let lastDay = zone.day(of: min(result.until - 1, now + 300 * day))
                     return stride(from: features.day, through: lastDay, by: 1).filter {
                         later.day = $0
-                        return rule.holds(later, constants) != outlook.holds
+                        return rule.holds(later, constants) != result.holds
                     }
                 }
-                try #require(outlook.until > now && wrongDays.isEmpty, "seed \(seed): \(text)")
-                // Orders may have left their windows by the last moment, which the loop above does not see.
-                let lastMoment = min(outlook.until - 1, now + 5_000 * day)
+                try #require(result.until > now && wrongDays.isEmpty, "seed \(seed): \(text)")
+                // Orders may age out of their windows just before the timer fires. The loop above does not see that.
+                let lastMoment = min(result.until - 1, now + 5_000 * day)
                 let stillHolds = customer.withScoredFeatures(at: lastMoment, scope: scope, rule.holds)
-                #expect(stillHolds == outlook.holds, "seed \(seed): \(text)")
-                if previous == !outlook.holds { changes += 1 }
-                (previous, now) = (outlook.holds, outlook.until)
+                #expect(stillHolds == result.holds, "seed \(seed): \(text)")
+                if previous == !result.holds { changes += 1 }
+                (previous, now) = (result.holds, result.until)
             }
         }
         #expect(changes > 15, "too few rules changed their result")
     }
 
-    @Test func aRecentBuyerNeedsOneExtraTimerAtMost() throws {
+    @Test func timersLookFurtherAheadAsRecencyGrows() throws {
         let (day, now) = (DailyChangeTests.day, 20_000 * DailyChangeTests.day)
         let customer = Customer(daysAgo: [0, 50, 100, 150, 200], now: now)
-        let first = try customer.outlook(of: "churn_risk >= 0.5", at: now).until
-        #expect(try customer.outlook(of: "churn_risk >= 0.5", at: first).until == now + 82 * day)
-        #expect(try customer.outlook(of: "churn_risk >= 0.5", at: now + 82 * day).until == .max)
-        #expect(try customer.outlook(of: "churn_risk > 1", at: first).until == .max)
+        func timerDays(_ rule: String) throws -> [Int64] {
+            var (days, timer) = ([Int64](), try customer.evaluate(rule: rule, at: now).until)
+            while timer != .max {
+                days.append((timer - now) / day)
+                timer = try customer.evaluate(rule: rule, at: timer).until
+            }
+            return days
+        }
+        #expect(try timerDays("churn_risk >= 0.5") == [31, 82, 359, 1_467])
+        #expect(try timerDays("churn_risk > 1") == [31, 155, 651, 2_635])
     }
 
     /// Returns the times in `range` at which `rule` changes its result, following only its timers.
     private func changes(of rule: String, in range: Range<Int64>, _ zone: ZoneTable) throws -> [Int64] {
         let customer = Customer(zone: zone)
         var changes: [Int64] = []
-        var outlook = try customer.outlook(of: rule, at: range.lowerBound)
-        while outlook.until < range.upperBound {
-            let next = try customer.outlook(of: rule, at: outlook.until)
-            try #require(next.until > outlook.until, "\(rule)")
-            if next.holds != outlook.holds { changes.append(outlook.until) }
-            outlook = next
+        var result = try customer.evaluate(rule: rule, at: range.lowerBound)
+        while result.until < range.upperBound {
+            let next = try customer.evaluate(rule: rule, at: result.until)
+            try #require(next.until > result.until, "\(rule)")
+            if next.holds != result.holds { changes.append(result.until) }
+            result = next
         }
         return changes
     }
@@ -100,7 +108,7 @@ import Testing
         let zone = TestZones.all[zoneIndex]
         let start = try #require(CivilTime.parse("2026-01-15T12:00:00Z"))
         let end = try #require(CivilTime.parse("2029-03-15T12:00:00Z"))
-        // The date can change only at a midnight by one of the zone's offsets, or at a transition.
+        // The date can change only at midnight in one of the zone's UTC offsets, or at a transition.
         let midnights = (start / DailyChangeTests.day...end / DailyChangeTests.day).flatMap { day in
             Set(zone.offsets).map { day * DailyChangeTests.day - $0 }
         }
@@ -110,11 +118,11 @@ import Testing
             ("<", { $0 < $1 }), ("<=", { $0 <= $1 }), (">", { $0 > $1 }), (">=", { $0 >= $1 }), ("==", { $0 == $1 }),
             ("!=", { $0 != $1 }),
         ]
-        let written = [
+        let dateLiterals = [
             "01-01", "02-28", "02-29", "03-01", "04-24", "10-31", "11-01", "12-31", "2026-11-01", "2026-10-31",
             "2026-12-31", "2028-02-29", "2020-05-05",
         ]
-        for date in written {
+        for date in dateLiterals {
             let digits = try #require(Int64(date.filter(\.isNumber)))
             let yearFactor: Int64 = date.count > 5 ? 10_000 : 0
             let values: [Int64] = dates.map { $0.year * yearFactor + $0.month * 100 + $0.day }

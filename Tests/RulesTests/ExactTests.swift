@@ -51,12 +51,12 @@ import Testing
         let shared = SharedConstants(zone: .utc, windows: scope.windows, halfLives: scope.halfLives)
         defer { withExtendedLifetime(shared) {} }
         let constants = shared.constants
-        // The outlook is the rule's current result, and the earliest time at which that can change.
-        let outlook = compiled.evaluate(features, constants)
-        #expect(outlook.holds == compiled.holds(features, constants))
+        // `evaluate` returns the rule's current result, and the earliest time at which that can change.
+        let result = compiled.evaluate(features, constants)
+        #expect(result.holds == compiled.holds(features, constants))
         // Every one of these rules is a single comparison.
         let measured = compiled.conditions.map { $0.measure(compiled.code, features, constants).holds }
-        #expect(measured == [outlook.holds])
+        #expect(measured == [result.holds])
     }
 
     @Test func literalsKeepTheirDigits() throws {

@@ -68,7 +68,7 @@ import Testing
         }
     }
 
-    private func outlook(of text: String, _ customer: Customer, at time: Int64) throws -> RuleResult {
+    private func evaluate(rule text: String, _ customer: Customer, at time: Int64) throws -> RuleResult {
         var scope = scope()
         let rule = try CompiledRule(text, scope: &scope)
         var result = RuleResult(holds: false, until: .max, dependsOnClicks: false)
@@ -92,8 +92,8 @@ import Testing
                 var flippedRules = 0
                 for symbol in ["<", ">="] {
                     let rule = comparison(feature, symbol, halfOf: first + second)
-                    let predicted = try outlook(of: rule, customer, at: now)
-                    let actual = try outlook(of: rule, customer, at: later)
+                    let predicted = try evaluate(rule: rule, customer, at: now)
+                    let actual = try evaluate(rule: rule, customer, at: later)
                     if predicted.holds == actual.holds { continue }
                     flippedRules += 1
                     #expect(predicted.until <= later, "'\(rule)' changes within \(later - now) ms without a timer")

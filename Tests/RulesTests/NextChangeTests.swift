@@ -73,11 +73,11 @@ import Testing
             let rule = generator.condition()
             var scope = scope()
             guard let compiled = try? CompiledRule(rule.text, scope: &scope) else { continue }
-            var outlook = RuleResult(holds: false, until: .max, dependsOnClicks: true)
-            customer.withFeatures(at: now, scope: scope) { outlook = compiled.evaluate($0, $1) }
-            if outlook.dependsOnClicks { continue }
+            var result = RuleResult(holds: false, until: .max, dependsOnClicks: true)
+            customer.withFeatures(at: now, scope: scope) { result = compiled.evaluate($0, $1) }
+            if result.dependsOnClicks { continue }
             independentRules += 1
-            let end = min(outlook.until, now + 400 * NextChangeTests.day)
+            let end = min(result.until, now + 400 * NextChangeTests.day)
             var at = now
             for _ in 0..<12 {
                 at = generator.random.int64(at...max(at, end - 1))
@@ -86,7 +86,7 @@ import Testing
                 for sampleTime in [at, end - 1] where sampleTime >= at && sampleTime < end {
                     customer.withFeatures(at: sampleTime, scope: scope) { features, constants in
                         #expect(
-                            compiled.holds(features, constants) == outlook.holds,
+                            compiled.holds(features, constants) == result.holds,
                             "seed \(seed), zone \(zone.name): '\(rule.text)' at \(CivilTime.text(sampleTime))")
                     }
                 }
@@ -144,11 +144,11 @@ import Testing
             customer.lastEvent = now - 5
             var scope = scope()
             let compiled = try CompiledRule(rule, scope: &scope)
-            var outlook = RuleResult(holds: false, until: .max, dependsOnClicks: false)
-            customer.withFeatures(at: now, scope: scope) { outlook = compiled.evaluate($0, $1) }
-            let change = outlook.until
+            var result = RuleResult(holds: false, until: .max, dependsOnClicks: false)
+            customer.withFeatures(at: now, scope: scope) { result = compiled.evaluate($0, $1) }
+            let change = result.until
             try #require(change != .max, "\(rule)")
-            for (sampleTime, expected) in [(change - 1, outlook.holds), (change, !outlook.holds)] {
+            for (sampleTime, expected) in [(change - 1, result.holds), (change, !result.holds)] {
                 customer.withFeatures(at: sampleTime, scope: scope) { features, constants in
                     #expect(
                         compiled.holds(features, constants) == expected,

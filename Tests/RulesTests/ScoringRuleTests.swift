@@ -12,7 +12,7 @@ import Testing
     private func holds(_ rule: String, margin: Int64 = LadderSource.noMargin, _ scope: RuleScope = fittedScope())
         throws -> Bool
     {
-        try customer.outlook(of: rule, margin: margin, at: now, scope: scope).holds
+        try customer.evaluate(rule: rule, margin: margin, at: now, scope: scope).holds
     }
 
     /// The reference was computed with unrounded weights. The exact values come from Tests/Oracle/churn_model.py.
@@ -53,7 +53,7 @@ import Testing
             #expect(try !holds("\(name) >= 0 || \(name) < 0 || \(name) != 1 || fitted", scope))
             #expect(try !holds("\(name) * 0.123456789123456789 * 0.123456789123456789 * 0.123456789 >= 0", scope))
         }
-        let prospect = try Customer(zone: .utc).outlook(of: "\(name) >= 0", at: now)
+        let prospect = try Customer(zone: .utc).evaluate(rule: "\(name) >= 0", at: now)
         #expect(prospect.holds == (name == "horizon") && prospect.until == .max)
     }
 

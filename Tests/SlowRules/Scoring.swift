@@ -46,8 +46,8 @@ extension Customer {
     }
 
     /// Compiles `rule`, loosened by `margin` thousandths, and evaluates it.
-    package func outlook(
-        of rule: String, margin: Int64 = LadderSource.noMargin, at now: Int64, scope: RuleScope = fittedScope()
+    package func evaluate(
+        rule: String, margin: Int64 = LadderSource.noMargin, at now: Int64, scope: RuleScope = fittedScope()
     ) throws -> RuleResult {
         var scope = scope
         let compiled = try CompiledRule(rule, margin: margin, scope: &scope)

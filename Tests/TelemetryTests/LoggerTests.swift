@@ -136,7 +136,7 @@ import Testing
         #expect(pipe.text() == "")
     }
 
-    /// Suppression goes by the text, so different messages with the same code do not suppress each other.
+    /// Suppression is keyed on the text, so different messages with the same code do not suppress each other.
     @Test func doesNotSuppressDistinctWarnings() {
         let pipe = Pipe()
         let logger = Logger(format: .priority, descriptor: pipe.writing, clock: Clock().clock)
@@ -144,7 +144,7 @@ import Testing
         #expect(pipe.text().split(separator: "\n").count == 1_000)
     }
 
-    @Test func journalFieldsAreFramedAndNotEscaped() {
+    @Test func journaldFieldsAreFramedAndNotEscaped() {
         let entry = LogEntry(
             level: .warning, code: .recordsRejected, message: "rejected", fields: [("customer.id", LoggerTests.forged)],
             timestamp: 0, file: "A/B.swift", line: 7)

@@ -15,8 +15,8 @@ extension BrokerTests {
         private static let minutes =
             ProcessInfo.processInfo.environment["RFMD_CHAOS_MINUTES"].flatMap { Double($0) } ?? 0.25
 
-        @Test func nothingIsLostOrDoubledInChaos() throws {
-            let random = TestRandom("nothingIsLostOrDoubledInChaos")
+        @Test func noEventIsLostOrDuplicatedUnderRandomFaults() throws {
+            let random = TestRandom("noEventIsLostOrDuplicatedUnderRandomFaults")
             let problem = try ChaosRun(seed: random.seed, minutes: Chaos.minutes).run()
             if let problem { Issue.record(Comment(rawValue: problem)) }
         }

@@ -36,7 +36,7 @@ struct DaemonMetrics {
     var text: String {
         var metrics = MetricsText()
         metrics.add(
-            "rfmd_build_info", .gauge, "The version of this program, and the number of its engine.",
+            "rfmd_build_info", .gauge, "The version of this program, and its engine number.",
             [([("version", programVersion), ("engine", String(Engine.revision))], 1)])
         metrics.add("rfmd_ready", .gauge, "1 if /readyz reports that records are being processed.", isReady ? 1 : 0)
         metrics.add(
@@ -107,7 +107,7 @@ struct DaemonMetrics {
         if let longest = workers.compactMap(\.recoveryMilliseconds).max() {
             for name in ["rfmd_restore_duration_seconds", "rfmd_recovery_duration_seconds"] {
                 metrics.add(
-                    name, .gauge, "How long the last recovery took, until every shard processed new records.",
+                    name, .gauge, "How long the last recovery took, until every shard was processing new records.",
                     Double(longest) / 1_000)
             }
         }

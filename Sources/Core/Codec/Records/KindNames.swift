@@ -29,7 +29,7 @@ struct KindNames {
             let normalised = KindNames.lowercasedAndTrimmed(text)
             return names.first { $0.text.elementsEqual(normalised) }?.kind
         }
-        return matchesTypeSuffix ? find(atEndOf: text) ?? find(atEndOf: KindNames.withoutRevision(text)) : nil
+        return matchesTypeSuffix ? find(atEndOf: text) ?? find(atEndOf: KindNames.withoutVersionSuffix(text)) : nil
     }
 
     static func lowercasedAndTrimmed(_ text: some BidirectionalCollection<UInt8>) -> [UInt8] {
@@ -56,7 +56,7 @@ struct KindNames {
     }
 
     /// Removes a trailing schema revision from a type, so that `com.shop.purchase.v2` is a purchase too.
-    private static func withoutRevision(_ type: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer {
+    private static func withoutVersionSuffix(_ type: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer {
         guard let dot = type.lastIndex(of: 0x2E) else { return type }
         let last = type[(dot + 1)...]
         let isRevision = last.count > 1 && last.first == 0x76 && last.dropFirst().allSatisfy { 0x30...0x39 ~= $0 }

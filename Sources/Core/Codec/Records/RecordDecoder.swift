@@ -51,7 +51,7 @@ package final class RecordDecoder {
     package private(set) var skippedKinds: [[UInt8]] = []
     package static let maxSkippedKinds = 8
     /// The reasons found so far why this topic needs the intake, the stage that converts records to rfmd's own format.
-    package private(set) var intakeNeeds: Set<IntakeNeed> = []
+    package private(set) var intakeNeeds: Set<IntakeReason> = []
     private static let skippedKindBytes = 64
     let currencyName: UnsafeRawBufferPointer
     let rates: [(name: [UInt8], rate: ExchangeRate)]
@@ -220,7 +220,7 @@ package final class RecordDecoder {
     /// Adds advice to set `intake: true` to a rejection, if the intake could read the record.
     @inline(never)
     private func withIntakeAdvice(_ rejection: Rejection, _ value: UnsafeRawBufferPointer?) -> Rejection {
-        guard let value, let need = IntakeNeed(rejection, value) else { return rejection }
+        guard let value, let need = IntakeReason(rejection, value) else { return rejection }
         intakeNeeds.insert(need)
         var rejection = rejection
         rejection.expected = need.expected

@@ -4,8 +4,8 @@ import Model
 import Rules
 
 extension Engine {
-    /// Evaluates all ladders and warnings for one customer at `now`, and sets the customer's next deadline. Their
-    /// earlier deadlines must already have fired.
+    /// Evaluates all ladders and warnings for one customer at `now`, and sets the customer's next timer (`due`). The
+    /// customer's earlier timers must already have fired.
     func decide(
         _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at now: Int64, cause: Cause, mute: Mute,
         event: UnsafeRawBufferPointer?
@@ -16,7 +16,7 @@ extension Engine {
             ordinal: ordinal, decidedAt: now, cause: cause, mute: mute, event: event,
             recency: features.ordersTotal == 0 ? -1 : Int32(truncatingIfNeeded: features.recency))
         var inheritedCauses = InheritedCauses()
-        var due = Int64.max
+        var nextTimer = Int64.max
         var dependsOnClicks = false
         // These point into memory that `rules` owns, without reference counting. That is safe because the engine keeps
         // `rules` alive.
@@ -27,7 +27,7 @@ extension Engine {
             var decision = inheritedCauses.decision(forRulesNaming: code.namedLadders, decision)
             if code.delaysDowngrades { decision = delayDowngrade(&placement, on: ladder, row, features, decision) }
             let rung = placement.rung
-            due = min(due, placement.until)
+            nextTimer = min(nextTimer, placement.until)
             if placement.dependsOnClicks { dependsOnClicks = true }
             rungStringIDs[ladder] = code.stringID(ofRung: rung)
             let before = row.pointee.rung(ladder)
@@ -47,14 +47,15 @@ extension Engine {
             let code = table.warnings[warning]
             let result = code.rule.evaluate(features, constants)
             let decision = inheritedCauses.decision(forRulesNaming: code.namedLadders, decision)
-            due = min(due, decideWarning(warning, code, row, result, features, decision))
+            nextTimer = min(nextTimer, decideWarning(warning, code, row, result, features, decision))
             if result.dependsOnClicks { dependsOnClicks = true }
         }
-        customerCounters.moveDeadline(from: row.pointee.due, to: due)
-        row.pointee.due = due
+        customerCounters.moveDeadline(from: row.pointee.due, to: nextTimer)
+        row.pointee.due = nextTimer
         row.pointee.ignoresClicks = !dependsOnClicks
     }
 
+    /// The circumstances of one evaluation of the rules, which all of its effects share.
     struct Decision {
         var ordinal: Int
         var decidedAt: Int64
@@ -135,11 +136,11 @@ extension Engine {
     }
 
     private func add(_ rolledUp: RolledUpOrders, to features: inout Features) {
-        let hasOthers = features.ordersTotal > 0
+        let hasRetainedOrders = features.ordersTotal > 0
         features.ordersTotal += Int64(rolledUp.count)
         features.spendTotal += rolledUp.net
-        features.firstOrder = hasOthers ? min(rolledUp.first, features.firstOrder) : rolledUp.first
-        if !hasOthers || features.lastOrder < rolledUp.last {
+        features.firstOrder = hasRetainedOrders ? min(rolledUp.first, features.firstOrder) : rolledUp.first
+        if !hasRetainedOrders || features.lastOrder < rolledUp.last {
             features.lastOrder = rolledUp.last
             features.lastOrderDay = rules.constants.zone.day(of: rolledUp.last)
         }

@@ -1,5 +1,5 @@
-// Compares the files with the records in the live topics, to find each order's existing customer, each customer's live
-// id, and the orders that rfmd may already know.
+// Compares the import files with the records in the live topics. It finds each order's existing customer, each
+// customer's id in those topics, and the orders that rfmd may already know.
 import Model
 
 /// Receives every record of the live topics and keeps only what concerns the files. Memory use therefore grows with the
@@ -18,19 +18,19 @@ package final class LiveRecords {
 
     private let importer: Importer
     private let ledger: OrderLedger
-    /// Ledger indexes by order id. The index is -1 if two orders share an id, as with a till that restarts its
+    /// Ledger indexes by order id. The index is -1 if two orders share an id, as with a cash register that restarts its
     /// numbering every day.
     private var orderIndexes: [String: Int32] = [:]
     private var owners: [Int32: Owner] = [:]
     /// Maps a customer's id in the files to their id in the live records. Both are indexes into the ledger's customers.
     private var liveIDs: [Int32: Int32] = [:]
-    /// A sample of live customer ids, large enough to show which kinds are in use.
+    /// A sample of live customer ids, large enough to show which id formats are in use.
     private var sampledLiveIDs: Set<String> = []
     /// The number of live orders within the files' time span that are in the files, and the number that are not.
     private var (liveOrdersInFiles, liveOrdersNotInFiles) = (0, 0)
-    private let span: ClosedRange<Int64>
+    private let fileTimeRange: ClosedRange<Int64>
 
-    /// The refunded orders from files with an unknown export time, each with the latest time in its file.
+    /// The refunded orders from files with an unknown export time, mapped to the newest timestamp in that file.
     private var refundedAsOf: [Int32: Int64] = [:]
     /// For each order in `refundedAsOf`, the time of the latest live refund that is newer than the order's file.
     /// `lastUpdates` holds the time of the latest live order update.
@@ -44,7 +44,7 @@ package final class LiveRecords {
     package init(_ importer: Importer) {
         (self.importer, ledger) = (importer, importer.ledger)
         let settled = importer.settlement.orders
-        span = (settled.first?.time ?? 0)...(settled.last?.time ?? 0)
+        fileTimeRange = (settled.first?.time ?? 0)...(settled.last?.time ?? 0)
         for order in settled where order.returned > 0 {
             let isExportTimeKnown = importer.tables[Int(ledger.orders[Int(order.ledgerIndex)].table)].isExportTimeKnown
             if !isExportTimeKnown { refundedAsOf[order.ledgerIndex] = order.updatedAt }
@@ -63,7 +63,7 @@ package final class LiveRecords {
     package func add(customer: String, order: (id: String, time: Int64)?, isImported: Bool) -> Bool {
         if !isImported { recordCustomerID(customer) }
         guard let order else { return false }
-        let isInSpan = !isImported && span.contains(order.time)
+        let isInSpan = !isImported && fileTimeRange.contains(order.time)
         let candidate = orderIndexes[order.id] ?? orderIndexes[LiveRecords.withoutDateSuffix(order)]
         guard let index = candidate, index >= 0, isSame(order, as: ledger.orders[Int(index)]) else {
             // Two systems may date one order a few days apart, but not months apart. This is a different order with the
@@ -112,7 +112,7 @@ package final class LiveRecords {
         if let fileCustomer = ledger.index(ofCustomer: liveID) { liveIDs[fileCustomer] = fileCustomer }
     }
 
-    /// Returns whether a live order is the same as an imported order with that id. Short numbers may be reused every
+    /// Returns whether a live order is the same as an imported order with that id. Short order ids may be reused every
     /// year or every day, so their times must be closer.
     private func isSame(_ live: (id: String, time: Int64), as order: Order) -> Bool {
         guard let time = order.time else { return false }
@@ -120,7 +120,7 @@ package final class LiveRecords {
         return abs(live.time - time) <= tolerance
     }
 
-    // MARK: Joining
+    // MARK: Reconciling
 
     /// The number of imported orders that also appear in the live topics.
     package var sharedOrders: Int { owners.count }
@@ -129,14 +129,14 @@ package final class LiveRecords {
     /// with it. Returns a summary for the user.
     ///
     /// Throws, and changes nothing, if one person would become two customers or a refund might be deducted twice.
-    package func join() throws(Refusal) -> String {
+    package func reconcile() throws(Refusal) -> String {
         let matchedIDs = matchedCustomers()
         if let problem = mismatch(matchedIDs) { throw Refusal(problem) }
         // A live refund is harmless if a live order update follows it, because the latest update wins over the files.
         if let index = laterRefunds.first(where: { $1 > lastUpdates[$0] ?? .min })?.key {
             throw Refusal(
-                "the order '\(ledger.orders[Int(index)].id)' had a refund after the last day in the files, and they may already include it: say when they were "
-                    + "exported, such as --exported 2026-11-23T09:00:00Z")
+                "the order '\(ledger.orders[Int(index)].id)' had a refund after the last day in the files, and the files may already include that refund: "
+                    + "give the export time, such as --exported 2026-11-23T09:00:00Z")
         }
         var renamed: [Int32: Int32] = [:]
         var keptFromEarlierImport = 0
@@ -168,9 +168,8 @@ package final class LiveRecords {
     private func matchedCustomers() -> [Int32: Int32] {
         var matchedIDs = liveIDs
         if isTruncated {
-            // The records with the customer's number may have been deleted, leaving only those in which they were a
-            // guest.
-            matchedIDs = matchedIDs.filter { $0 == $1 || !hasLiveIDs(CustomerIDKind(ledger.customers[Int($0)])) }
+            // Records with the customer's account id may have expired, leaving only their guest orders.
+            matchedIDs = matchedIDs.filter { $0 == $1 || !liveTopicsUse(CustomerIDKind(ledger.customers[Int($0)])) }
         }
         // A customer whose orders appear under another live id gets that id. If there are several, the latest order
         // decides.
@@ -184,7 +183,7 @@ package final class LiveRecords {
 
     private lazy var liveKinds = Set(sampledLiveIDs.map(CustomerIDKind.init))
 
-    private func hasLiveIDs(_ kind: CustomerIDKind) -> Bool { liveKinds.contains(kind) }
+    private func liveTopicsUse(_ kind: CustomerIDKind) -> Bool { liveKinds.contains(kind) }
 
     private func mismatch(_ matchedIDs: [Int32: Int32]) -> String? {
         let fileCustomers = Set(importer.settlement.orders.map { ledger.orders[Int($0.ledgerIndex)].customer })
@@ -193,7 +192,7 @@ package final class LiveRecords {
             matched[ledger.customers[Int(fileCustomer)]] = ledger.customers[Int(liveID)]
         }
         var imported = Set(fileCustomers.map { ledger.customers[Int($0)] })
-        // A customer without a number in the customer export is a guest.
+        // A customer without an account id in the customer export is a guest.
         if !importer.knownCustomers.file.isEmpty {
             for guest in importer.knownCustomers.unmatched(among: imported) where matched[guest] == nil {
                 imported.remove(guest)
@@ -208,11 +207,11 @@ package final class LiveRecords {
             ledger.customers[Int($0.key)] < ledger.customers[Int($1.key)]
         }) {
             text +=
-                "\(renamed.count.counted("customer is", "customers are")) named as in the live records, such as '\(ledger.customers[Int(fileCustomer)])' as '\(ledger.customers[Int(liveID)])'\n"
+                "\(renamed.count.counted("customer gets the id", "customers get the ids")) that the live records use; for example, '\(ledger.customers[Int(fileCustomer)])' becomes '\(ledger.customers[Int(liveID)])'\n"
         }
         if keptFromEarlierImport > 0 {
             text +=
-                "\(keptFromEarlierImport.counted("order was", "orders were")) assigned to another customer id by an earlier import, and \(keptFromEarlierImport == 1 ? "keeps" : "keep") it\n"
+                "\(keptFromEarlierImport.counted("order was", "orders were")) assigned to another customer id by an earlier import, and \(keptFromEarlierImport == 1 ? "stays" : "stay") with that customer\n"
         }
         return text
     }

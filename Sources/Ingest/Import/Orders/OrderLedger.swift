@@ -1,4 +1,4 @@
-// The orders and returns of all tables. Memory use grows with the number of orders, not with the size of the files.
+// The orders and returns from all imported tables. Memory use grows with the number of orders, not with the size of the files.
 import Model
 
 /// An order, accumulated from the rows read so far. Amounts are in minor units of its currency.
@@ -17,17 +17,17 @@ struct Order {
     var row: Int32
     var status: OrderStatus?
     var isPaid = false
-    /// Whether this is a payment. It is assumed to pay an invoice if the customer has one.
+    /// Whether this is a payment. If the customer has invoices, it settles one of them and is not a new order.
     var isPayment = false
     /// The amount that was refunded and later recovered, as with a chargeback that the shop won.
     var reversedRefunds: Int64 = 0
-    /// Whether the order has a value in the status column that `--sales` applies to.
-    var hasValueInSalesOptionColumn = false
+    /// Whether the order has a value in the status column that `--sales` filters on.
+    var hasSalesFilterValue = false
     var isCancelled = false
     var isTest = false
     /// Whether the status says that the order was partly refunded.
-    var isPartlyReturned = false
-    /// The amounts of the rows that have one.
+    var isPartlyRefunded = false
+    /// The sum of the row amounts, skipping blanks.
     var amount = RowSum()
     var returned = RowSum()
     /// The shipping costs, which are added to the item prices.
@@ -38,10 +38,11 @@ struct Order {
     var deducted: Int64 = 0
     /// Whether `deducted` is a refund rather than a discount, because a row has a different time or is marked as a
     /// refund.
-    var isDeductionRefund = false
+    var deductionIsRefund = false
     /// Whether all of the order's rows are returns.
     var isReturn = false
-    /// Whether the same order in another table supersedes this one. That table is newer, or equally old and read first.
+    /// Whether the same order in another table supersedes this one. That table is newer, or has the same export time
+    /// and was read first.
     var isReplaced = false
     /// The index of the order with the same number in an earlier table, or -1.
     var duplicateOf: Int32 = -1
@@ -81,9 +82,9 @@ struct Return {
     var original: String
     /// If false, `original` may be the return's own number instead.
     var isOriginalCertain: Bool
-    /// Whether the refund status describes the order itself, rather than a separate refund. It only applies if no other
-    /// row sold the order.
-    var isOrderStatus: Bool
+    /// Whether the refund status describes the order itself, rather than a separate refund. It applies only if no other
+    /// row records the order as a sale.
+    var statusDescribesOrder: Bool
     var time: Int64?
     var minorUnits: Int64
     /// The product's index, or -1 if the file names no product.
@@ -145,8 +146,8 @@ final class OrderLedger {
     /// Returns the lookup key for an id. Personal names, which contain a space, are compared case-insensitively.
     private static func key(_ id: String) -> String { id.utf8.contains(0x20) ? id.lowercased() : id }
 
-    /// Resolves aliases, for the case that some tables identify customers only by address and others show whose address
-    /// it is. `appliesToTable` selects the tables whose customers are resolved.
+    /// Resolves aliases. Some tables give only an e-mail address, and others link that address to a customer
+    /// id. `appliesToTable` selects the tables whose customers are resolved.
     func resolveAliases(_ appliesToTable: [Bool]) {
         for index in orders.indices where orders[index].customer >= 0 && appliesToTable[Int(orders[index].table)] {
             if let known = customer(withAlias: customers[Int(orders[index].customer)]) {
@@ -155,8 +156,8 @@ final class OrderLedger {
         }
     }
 
-    /// Records another identifier of a customer, such as an e-mail address or a telephone number. The live records may
-    /// use it.
+    /// Records another identifier of a customer, such as an e-mail address or a telephone number. Records in Kafka may
+    /// identify the customer by it.
     func addAlias(_ name: String, of customer: Int32) {
         if customers[Int(customer)] == name || aliases[name] == customer { return }
         aliases[name] = aliases[name] == nil ? customer : -1
@@ -207,7 +208,7 @@ final class OrderLedger {
     /// Resolves orders that appear in several tables. The newest table wins, and the first one wins a tie.
     ///
     /// `exportTimes` and `layouts` are indexed by table. Tables with the same layout come from the same kind of export
-    /// and date an order in the same way. A layout of -1 gives no such guarantee.
+    /// and use the same date column. A layout of -1 gives no such guarantee.
     func resolveDuplicates(_ exportTimes: [Int64], _ layouts: [Int]) {
         for index in orders.indices where orders[index].duplicateOf >= 0 {
             var other = Int(orders[index].duplicateOf)

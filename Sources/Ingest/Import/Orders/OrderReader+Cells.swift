@@ -47,7 +47,7 @@ extension OrderReader {
     func status(_ row: Row) throws(Refusal) -> OrderStatus? {
         if let column = columns.balanceImpact, row.text(column).lowercased() == "memo" { return .open }
         var prevailingStatus: OrderStatus?
-        var (isPaid, isPartlyReturned) = (false, false)
+        var (isPaid, isPartlyRefunded) = (false, false)
         for column in columns.statuses where !row[column].isEmpty && !row[column].isSpreadsheetError {
             let text = row.text(column)
             let resolved: OrderStatus?
@@ -65,7 +65,7 @@ extension OrderReader {
             // An open item may only be waiting for shipment.
             if status == .open && columns.itemStatuses.contains(column) { continue }
             if status == .sale && columns.rowsAreInvoices && StatusWords.isSent(text) { status = .open }
-            if status == .partlyReturned { isPartlyReturned = true }
+            if status == .partlyReturned { isPartlyRefunded = true }
             if status == .refund && columns.paymentStatuses.contains(column) { status = .returned }
             if (status == .sale || status == .partlyReturned) && columns.paymentStatuses.contains(column) {
                 isPaid = true
@@ -75,7 +75,7 @@ extension OrderReader {
         if let column = columns.isPaid, ColumnProfile.yesOrNo(row.text(column)) == false { return .open }
         if isUnpaid(row) { return .open }
         // An order that is both open and paid is only waiting for shipment, so it counts.
-        return prevailingStatus == .open && isPaid ? (isPartlyReturned ? .partlyReturned : .sale) : prevailingStatus
+        return prevailingStatus == .open && isPaid ? (isPartlyRefunded ? .partlyReturned : .sale) : prevailingStatus
     }
 
     /// Returns whether the paid or owed column shows that nothing has been paid.

@@ -119,7 +119,7 @@ final class OrderReader {
         if hasInvoices, columns.statuses.contains(where: { StatusWords.isPayment(row.text($0)) }) {
             ledger.orders[index].isPayment = true
         }
-        if reportedStatus == .partlyReturned { ledger.orders[index].isPartlyReturned = true }
+        if reportedStatus == .partlyReturned { ledger.orders[index].isPartlyRefunded = true }
         // Decide this before applying discounts, because an order's discount may exceed the amount of its first row.
         let isReturn = isReturn(row, status, amount)
         if let undiscounted = amount, !columns.discounts.isEmpty {
@@ -388,7 +388,7 @@ final class OrderReader {
             ledger.orders[index].id = CustomerText.number(row.text(id))
         }
         if let chosen = columns.salesOptionColumn, !row[chosen].isEmpty {
-            ledger.orders[index].hasValueInSalesOptionColumn = true
+            ledger.orders[index].hasSalesFilterValue = true
         }
         if let paid = columns.paidAt, !row[paid].isEmpty { ledger.orders[index].isPaid = true }
         if let test = columns.test {
@@ -404,7 +404,7 @@ final class OrderReader {
 
     /// Turns an entry that has only returns into a sale. If the newest rows come first, a return precedes its sale.
     private func beginSale(_ index: Int, _ row: Row) {
-        ledger.orders[index].isDeductionRefund = true
+        ledger.orders[index].deductionIsRefund = true
         ledger.orders[index].isReturn = false
         (ledger.orders[index].customer, ledger.orders[index].time, ledger.orders[index].status) = (-1, nil, nil)
         ledger.orders[index].row = Int32(row.number)
@@ -442,7 +442,7 @@ final class OrderReader {
 
     private func addReturn(_ row: Row, _ index: Int, _ time: Int64?, _ amount: Int64, hasRefundStatus: Bool) {
         if ledger.orders[index].amount.rows == 0 { ledger.orders[index].isReturn = true }
-        if hasRefundStatus || time != ledger.orders[index].time { ledger.orders[index].isDeductionRefund = true }
+        if hasRefundStatus || time != ledger.orders[index].time { ledger.orders[index].deductionIsRefund = true }
         ledger.orders[index].deducted &+= abs(amount)
         let product = recordsSoldLines ? columns.product.map { ledger.product(row.text($0)) } : nil
         ledger.returns.append(
@@ -452,7 +452,7 @@ final class OrderReader {
                     CustomerText.number(row.text($0))
                 } ?? "",
                 isOriginalCertain: columns.originalOrderNumber != nil,
-                isOrderStatus: hasRefundStatus && statusesAreStates && !isReturnsTable && amount > 0,
+                statusDescribesOrder: hasRefundStatus && statusesAreStates && !isReturnsTable && amount > 0,
                 time: time,
                 minorUnits: abs(amount), product: product ?? -1,
                 itemCount: Int32(clamping: abs(Int64(itemCount(row) ?? 0))),

@@ -67,7 +67,7 @@ struct Settlement {
                 id: "")
         }
         returnIndexes = [:]
-        partlyReturned = orders.filter { ledger.orders[Int($0.ledgerIndex)].isPartlyReturned && $0.returned == 0 }
+        partlyReturned = orders.filter { ledger.orders[Int($0.ledgerIndex)].isPartlyRefunded && $0.returned == 0 }
         returns.sort { ($0.time, $0.order) < ($1.time, $1.order) }
         for table in excludedRows.indices {
             let sorted = excludedRows[table].sorted { $0.row < $1.row }
@@ -157,7 +157,7 @@ struct Settlement {
         let isUnpaid = columns.paidAt != nil && !order.isPaid
         if order.isTest { return .failure(Exclusion(reason: .test)) }
         if order.status == .open || isUnpaid { return .failure(Exclusion(reason: .open)) }
-        if !order.hasValueInSalesOptionColumn && columns.salesOptionColumn != nil {
+        if !order.hasSalesFilterValue && columns.salesOptionColumn != nil {
             return .failure(Exclusion(reason: .gone))
         }
         var returned =
@@ -173,7 +173,7 @@ struct Settlement {
         var amount = isAddedUp ? order.amount.sum : order.amount.first
         amount += order.shipping.isUniform ? order.shipping.first : order.shipping.sum
         if order.deducted > 0 {
-            if order.isDeductionRefund || order.deducted >= amount {
+            if order.deductionIsRefund || order.deducted >= amount {
                 returned = max(returned, order.deducted)
             } else {
                 amount -= order.deducted
@@ -240,7 +240,7 @@ struct Settlement {
                 continue
             }
             let (sale, order) = (settledIndexes[Int(refund.order)], ledger.orders[Int(refund.order)])
-            if sale >= 0, order.isDeductionRefund {
+            if sale >= 0, order.deductionIsRefund {
                 add(refund.minorUnits, at: refund.time, to: Int(sale), source: refund.order, id: "")
             }
         }
@@ -253,7 +253,7 @@ struct Settlement {
             if haveOriginalNumbers && !refund.original.isEmpty { refund.isOriginalCertain = true }
             let order = ledger.orders[Int(refund.order)]
             let reason: ExclusionReason
-            if refund.isOrderStatus {
+            if refund.statusDescribesOrder {
                 // The order may have counted as a sale in an earlier export.
                 if let order = cancellation(order, Int(refund.order), tables[Int(order.table)]) {
                     cancellations.append(order)

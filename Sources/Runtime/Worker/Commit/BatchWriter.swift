@@ -119,7 +119,7 @@ final class BatchWriter: TransactionWriter {
             guard let encoder = encoders[section.version] else {
                 preconditionFailure("the batch has no encoder for the rules version of its effects")
             }
-            // Caches the topic index of each subject (a ladder or a warning).
+            // Caches the topic index of each event template (a ladder or a warning).
             var topicIndexes = [Int?](repeating: nil, count: encoder.templateCount)
             var tally = EffectTally()
             defer { tally.add(to: &sent, encoder) }
@@ -129,12 +129,12 @@ final class BatchWriter: TransactionWriter {
                 do throws(ByteReader.CorruptDataError) { effect = try cursor.effects.readEffect() } catch {
                     preconditionFailure("the engine produced a corrupt effect")
                 }
-                let subject = encoder.templateIndex(of: effect)
-                let topic = topicIndexes[subject] ?? messageWriter.topicIndex(topic(of: effect))
-                topicIndexes[subject] = topic
-                try write(effect, subject, topic, cursor.idPrefix, cursor.count, encoder, part.shard)
+                let templateIndex = encoder.templateIndex(of: effect)
+                let topic = topicIndexes[templateIndex] ?? messageWriter.topicIndex(topic(of: effect))
+                topicIndexes[templateIndex] = topic
+                try write(effect, templateIndex, topic, cursor.idPrefix, cursor.count, encoder, part.shard)
                 cursor.count += 1
-                tally.count(effect, subject: subject)
+                tally.count(effect, templateIndex: templateIndex)
             }
         }
     }
@@ -148,7 +148,7 @@ final class BatchWriter: TransactionWriter {
     }
 
     private func write(
-        _ effect: Effect, _ subject: Int, _ topic: Int, _ idPrefix: [UInt8], _ sequenceNumber: Int,
+        _ effect: Effect, _ templateIndex: Int, _ topic: Int, _ idPrefix: [UInt8], _ sequenceNumber: Int,
         _ encoder: EventEncoder,
         _ partition: Int32
     ) throws(TransportFailure) {
@@ -160,7 +160,7 @@ final class BatchWriter: TransactionWriter {
         switch format {
         case .structured:
             encoder.appendStructured(
-                effect, templateIndex: subject, idPrefix: idPrefix, position: sequenceNumber, to: bytes)
+                effect, templateIndex: templateIndex, idPrefix: idPrefix, position: sequenceNumber, to: bytes)
         case .binary:
             encoder.appendData(effect, to: bytes)
             let id = String(decoding: idPrefix, as: UTF8.self) + String(sequenceNumber)

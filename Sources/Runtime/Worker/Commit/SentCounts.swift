@@ -34,16 +34,16 @@ package struct SentCounts: Sendable, Equatable {
 struct EffectTally {
     /// One entry per group of similar effects, represented by its first effect. A linear search is enough, because a
     /// batch has few groups.
-    private var groups: [(subject: Int, first: Effect, count: UInt64)] = []
+    private var groups: [(templateIndex: Int, first: Effect, count: UInt64)] = []
 
-    /// Counts one effect. `subject` is the result of `EventEncoder.templateIndex(of:)`.
-    mutating func count(_ effect: Effect, subject: Int) {
+    /// Counts one effect. `templateIndex` is the result of `EventEncoder.templateIndex(of:)`.
+    mutating func count(_ effect: Effect, templateIndex: Int) {
         let none = UnsafeRawBufferPointer(start: nil, count: 0)
         let index = groups.firstIndex {
-            $0.subject == subject && $0.first.rung == effect.rung && $0.first.kind == effect.kind
+            $0.templateIndex == templateIndex && $0.first.rung == effect.rung && $0.first.kind == effect.kind
                 && ($0.first.from ?? none).hasSameBytes(as: effect.from ?? none)
         }
-        if let index { groups[index].count += 1 } else { groups.append((subject, effect, 1)) }
+        if let index { groups[index].count += 1 } else { groups.append((templateIndex, effect, 1)) }
     }
 
     func add(to sent: inout SentCounts, _ encoder: EventEncoder) {

@@ -123,7 +123,7 @@ package struct WorkerStatus: Sendable, Equatable {
     package var skippedKinds: [String: Set<[UInt8]>] = [:]
 
     /// The inputs that have already been reported as needing the intake, with the reasons.
-    package var intakeNeeds: [String: Set<IntakeNeed>] = [:]
+    package var intakeNeeds: [String: Set<IntakeReason>] = [:]
 
     package struct LimitReached: Sendable, Hashable {
         package var shard: Int32

@@ -37,7 +37,7 @@ package enum WorkerEvent: Sendable, Equatable {
     /// only the first few are reported.
     case kindsSkipped(topic: String, kinds: [String])
     /// Only the intake can read this topic's records correctly. This is reported once.
-    case needsIntake(topic: String, IntakeNeed)
+    case needsIntake(topic: String, IntakeReason)
     /// These shards have reached a state limit and reject records that would exceed it. This is reported the first time
     /// it happens.
     case limitReached(RejectionReason, shards: [Int32])

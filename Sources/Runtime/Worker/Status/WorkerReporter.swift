@@ -38,14 +38,14 @@ struct WorkerReporter {
         nextSummaryAt = now + WorkerReporter.summaryIntervalMilliseconds
         reportRejected(session)
         reportSkipped(session)
-        reportIntakeNeeds(session)
+        reportInputsRequiringIntake(session)
     }
 
     /// Publishes the remaining counts at the end of a session, so that they are not lost.
     mutating func reportFinal(_ session: WorkerSession) {
         publish(session)
         reportRejected(session)
-        reportIntakeNeeds(session)
+        reportInputsRequiringIntake(session)
     }
 
     private mutating func publish(_ session: WorkerSession) {
@@ -129,10 +129,10 @@ struct WorkerReporter {
         }
     }
 
-    private func reportIntakeNeeds(_ session: WorkerSession) {
+    private func reportInputsRequiringIntake(_ session: WorkerSession) {
         for applier in session.shards.map(\.shard.applier) {
             for (mapping, decoder) in zip(applier.version.mappings, applier.decoders) {
-                for need in IntakeNeed.allCases where decoder.intakeNeeds.contains(need) {
+                for need in IntakeReason.allCases where decoder.intakeNeeds.contains(need) {
                     var isNew = false
                     session.context.control.statusStore.update {
                         isNew = $0.intakeNeeds[mapping.topic, default: []].insert(need).inserted

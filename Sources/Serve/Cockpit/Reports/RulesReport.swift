@@ -1,4 +1,4 @@
-// The dashboard's rules report, which lists the rule of each rung (segment) and warning with the number of customers
+// The cockpit's rules report, which lists the rule of each rung (segment) and warning with the number of customers
 // that it matches. Also parses the drafts with which users preview changed rules.
 import Codec
 import History

@@ -17,7 +17,7 @@ final class SimulatedCockpit: @unchecked Sendable {
         var chain: Digest
         /// The digest of the shard's state.
         var state: Digest
-        /// The time for which the query was evaluated, or nil before the first customer.
+        /// The time for which the query was evaluated, or nil while the shard has no customers.
         var asOf: Int64?
     }
 

@@ -49,7 +49,7 @@ struct ImportSender {
             try scan.read(mapping.topic, of: live, by: mapping) { progress.update("'\(mapping.topic)'", $0) }
         }
         progress.end()
-        let joinReport = try scan.join()
+        let joinReport = try scan.reconcile()
         guard let partitioner = scan.partitioner(among: partitions) else {
             throw CommandFailure(
                 message:

@@ -84,9 +84,9 @@ final class LiveTopicScan {
 
     /// Gives the customers in the files their live ids, and returns a report for the user. Throws if the import would
     /// duplicate a customer or an order.
-    func join() throws(CommandFailure) -> String {
+    func reconcile() throws(CommandFailure) -> String {
         let report: String
-        do throws(Refusal) { report = try records.join() } catch {
+        do throws(Refusal) { report = try records.reconcile() } catch {
             throw CommandFailure(message: "nothing was sent: \(error.message)")
         }
         if let problem = orderIDMismatch() { throw CommandFailure(message: "nothing was sent: \(problem)") }

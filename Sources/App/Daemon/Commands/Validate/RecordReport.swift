@@ -65,7 +65,7 @@ final class RecordInspector {
     /// The number of records whose key is unknown.
     private(set) var unknownKeys = 0
     /// The number of records that need the intake, by reason.
-    private(set) var intakeNeeds: [IntakeNeed: Int] = [:]
+    private(set) var intakeNeeds: [IntakeReason: Int] = [:]
     /// The path and values of a field that looks like a status, in orders that count only because no status is mapped.
     private(set) var unmappedStatus: (path: String, values: Set<String>)?
     /// The names of fields in orders that the mapping does not read, in order of appearance.
@@ -172,7 +172,7 @@ final class RecordInspector {
         switch decoder.decode(record.value, headers: context.attributes) {
         case .skipped: return RecordReport(outcome: .skipped(skipExplanation(record)))
         case .rejected(let rejection):
-            if let need = IntakeNeed(namedBy: rejection) { intakeNeeds[need, default: 0] += 1 }
+            if let need = IntakeReason(mentionedIn: rejection) { intakeNeeds[need, default: 0] += 1 }
             return RecordReport(outcome: .rejected(rejection, at: observed(rejection, record)))
         case .event: break
         }

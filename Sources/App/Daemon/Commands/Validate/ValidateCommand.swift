@@ -172,7 +172,7 @@ struct ValidateCommand {
         if let mismatch = inspector.firstKeyMismatch {
             reason =
                 "\(inspector.keyMismatches) have a key that is not the customer id. For example, the key is '\(mismatch.key)' and the customer is '\(mismatch.customer)'."
-        } else if let need = IntakeNeed.allCases.first(where: { inspector.intakeNeeds[$0] != nil }) {
+        } else if let need = IntakeReason.allCases.first(where: { inspector.intakeNeeds[$0] != nil }) {
             let count = inspector.intakeNeeds[need] ?? 0
             reason =
                 "\(count.counted("record")) cannot be read directly: \(need.rawValue)."

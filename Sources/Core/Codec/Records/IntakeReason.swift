@@ -2,8 +2,8 @@
 // intake is an optional stage that converts an input's records to rfmd's own format and repartitions them.
 
 /// A reason why an input needs the intake. Setting `intake: true` on the input fixes each of them.
-/// The raw values appear in the log field `because`, so they keep their spelling.
-package enum IntakeNeed: String, CaseIterable, Sendable {
+/// The raw values appear in the log field `because`, so do not change them.
+package enum IntakeReason: String, CaseIterable, Sendable {
     /// A schema registry serializer has prefixed the value with a zero byte and a schema id.
     case schema = "a schema registry's serializer wrote them"
     /// The fields are in a JSON document that is embedded in a string.
@@ -12,19 +12,19 @@ package enum IntakeNeed: String, CaseIterable, Sendable {
     /// Diagnoses a rejected record. Returns nil if nothing suggests that the intake could read it.
     init?(_ rejection: Rejection, _ value: UnsafeRawBufferPointer) {
         switch rejection.reason {
-        case .notJSON where IntakeNeed.hasSchemaPrefix(value): self = .schema
-        case .missingField where rejection.expected == nil && IntakeNeed.containsEmbeddedDocument(value):
+        case .notJSON where IntakeReason.hasSchemaPrefix(value): self = .schema
+        case .missingField where rejection.expected == nil && IntakeReason.containsEmbeddedDocument(value):
             self = .document
         default: return nil
         }
     }
 
     /// Returns the reason that a rejection's message already names, or nil if it names none.
-    package init?(namedBy rejection: Rejection) {
-        guard let need = [IntakeNeed.schema, .document].first(where: { $0.expected == rejection.expected }) else {
+    package init?(mentionedIn rejection: Rejection) {
+        guard let reason = [IntakeReason.schema, .document].first(where: { $0.expected == rejection.expected }) else {
             return nil
         }
-        self = need
+        self = reason
     }
 
     /// The text that follows "expected" in the rejection's message.
@@ -33,7 +33,7 @@ package enum IntakeNeed: String, CaseIterable, Sendable {
         case .schema:
             "plain JSON, but a schema registry's serializer wrote this record. To read it, set 'intake: true' on the input"
         case .document:
-            "a value. The record contains a JSON document inside a string. To read it, set 'intake: true' on the input"
+            "a value, but the record contains a JSON document inside a string. To read it, set 'intake: true' on the input"
         }
     }
 
