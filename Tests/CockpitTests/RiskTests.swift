@@ -68,6 +68,35 @@ import Testing
         #expect(try shop.text("/v1/customers/once", ["as": "text"]).contains("private fit (126 customers"))
     }
 
+    @Test(arguments: [
+        "scores", "fit", "incomplete_customers", "risk_over_time", "r_score", "churn_risk", "yearly_spend",
+        "risk_weighted_spend",
+    ])
+    func aLadderReplacesTheFieldWithItsName(name: String) throws {
+        let ladder = LadderSource(name: name, rungs: [LadderSource.Rung(name: "everyone", rule: nil)])
+        let shop = try TestShop(["ann": [(60, 100)]], ladders: [ladder], warnings: [RiskTests.silent])
+        for path in ["/v1/customers", "/v1/follow-up", "/v1/customers/ann"] {
+            let response = try shop.json(path)
+            let customer = response.objects("rows").first ?? response
+            #expect(customer.string(name) == "everyone", "\(path)")
+            // A parser hides duplicate keys, so the text is checked too. Other objects may have the same key.
+            let count = try shop.text(path).components(separatedBy: "\"\(name)\":").count - 1
+            #expect(count == RiskTests.count(ofKey: name, in: response), "\(path)")
+        }
+        for path in ["/v1/customers.csv", "/v1/follow-up.csv"] {
+            let lines = try shop.text(path).split(whereSeparator: \.isNewline).map { $0.components(separatedBy: ",") }
+            try #require(lines.count == 2)
+            #expect(Set(lines[0]).count == lines[0].count && lines[1].count == lines[0].count, "\(path)")
+        }
+    }
+
+    /// Returns how many objects in a JSON value have the key.
+    private static func count(ofKey key: String, in value: Any) -> Int {
+        if let items = value as? [Any] { return items.reduce(0) { $0 + count(ofKey: key, in: $1) } }
+        guard let object = value as? TestShop.JSON else { return 0 }
+        return (object[key] == nil ? 0 : 1) + count(ofKey: key, in: Array(object.values))
+    }
+
     @Test func thePastRiskUsesOnlyTheOrdersUpToEachDay() throws {
         let shop = try TestShop(["ann": [(50, 100), (20, 300)]], ladders: [], fit: TestShop.fit)
         let customer = try shop.json("/v1/customers/ann")

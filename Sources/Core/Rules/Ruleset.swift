@@ -165,6 +165,10 @@ package final class Ruleset: Sendable {
         "typical_gap", "activity", "activity_trend", "true", "false",
     ]
 
+    /// Returns whether a ladder has this name. A customer's row has a field for each ladder, so a field that was added
+    /// in a later release must be left out if its name is taken.
+    package func hasLadder(named name: String) -> Bool { ladders.contains { $0.source.name == name } }
+
     /// Returns the problem of every invalid rule, in the order of the definitions.
     package static func problems(
         ladders: [LadderSource], warnings: [WarningSource], currencyExponent: Int, halfLives: [Int64],

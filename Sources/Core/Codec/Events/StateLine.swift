@@ -5,10 +5,12 @@ import Rules
 package struct StateLine {
     private let rules: Ruleset
     private let windows: WindowKeys
+    private let writesScores: Bool
 
     package init(_ rules: Ruleset) {
         self.rules = rules
         windows = WindowKeys(rules)
+        writesScores = !rules.hasLadder(named: "scores")
     }
 
     package func append(_ customer: CustomerView, to buffer: ByteBuffer) {
@@ -47,7 +49,7 @@ package struct StateLine {
             buffer.appendJSON(warning)
         }
         buffer.append(contentsOf: "]")
-        if !customer.scores.isEmpty {
+        if writesScores && !customer.scores.isEmpty {
             buffer.append(contentsOf: ",\"scores\":")
             buffer.appendScoresJSON(exponent: rules.currencyExponent) { customer.scores[Int($0.rawValue)] }
         }

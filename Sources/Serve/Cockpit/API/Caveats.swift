@@ -19,9 +19,10 @@ struct Caveats: Sendable {
         (self.display, self.readsModel, self.incompleteCustomers) = (display, readsModel, incompleteCustomers)
     }
 
-    func write(to json: JSONWriter) {
-        display.write(to: json)
-        json.number("incomplete_customers", Int64(incompleteCustomers))
+    /// Writes the caveats as members of an object, except those whose keys are already `taken` in it.
+    func write(to json: JSONWriter, omitting taken: [String] = []) {
+        if !taken.contains("fit") { display.write(to: json) }
+        if !taken.contains("incomplete_customers") { json.number("incomplete_customers", Int64(incompleteCustomers)) }
     }
 
     var sentences: [String] {

@@ -81,9 +81,11 @@ struct CustomerDetails {
         let row = ByteBuffer(capacity: 1_024)
         scored.withCustomer(ordinal) { StateLine(rules).appendUnclosed($0, to: row) }
         json.members(row.array.dropFirst())
-        caveats.write(to: json)
-        let curve = caveats.display.model.flatMap { RiskCurve(ordinal, scored.scores, $0) }
-        if let curve { curve.write(to: json) } else { json.string(RiskCurve.key, nil) }
+        caveats.write(to: json, omitting: rules.ladders.map(\.source.name))
+        if !rules.hasLadder(named: RiskCurve.key) {
+            let curve = caveats.display.model.flatMap { RiskCurve(ordinal, scored.scores, $0) }
+            if let curve { curve.write(to: json) } else { json.string(RiskCurve.key, nil) }
+        }
         let features = reader.features(ordinal)
         json.object("average_order") {
             for (index, days) in rules.windows.enumerated().sorted(by: { $0.element < $1.element }) {

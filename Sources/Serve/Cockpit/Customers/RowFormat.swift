@@ -32,11 +32,14 @@ struct RowWriter {
     private let laddersWithGrace: [String]
 
     init(_ format: RowFormat, _ reader: ScoredReader) {
-        (self.format, self.reader, rules) = (format, reader, reader.decisions.query.rules)
+        let rules = reader.decisions.query.rules
+        (self.format, self.reader, self.rules) = (format, reader, rules)
         line = StateLine(rules)
         cells = CellWriter(isForSpreadsheet: format == .csv, zone: rules.zone)
-        scores = format == .table ? [.churnRisk, .recency, .frequency, .monetary] : Score.allCases
+        let shown: [Score] = format == .table ? [.churnRisk, .recency, .frequency, .monetary] : Score.allCases
+        scores = shown.filter { !rules.hasLadder(named: $0.name) }
         laddersWithGrace = rules.ladders.map(\.source).filter { $0.grace > 0 }.map(\.name)
+            .filter { !rules.hasLadder(named: "\($0)_downgrade_at") }
     }
 
     /// The windows in display order, shortest first.

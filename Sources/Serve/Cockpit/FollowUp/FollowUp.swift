@@ -122,7 +122,8 @@ final class FollowUpSearch: @unchecked Sendable {
             metadata: QueryMetadata(shardCount: 0), caveats: Caveats(display, readsModel: true),
             exponent: reader.query.rules.currencyExponent)
         partial.reasons = names.map { ($0, FollowUpSum()) }
-        partial.header = writer.header(FollowUpSearch.columns, last: FollowUpSearch.lastColumns)
+        let lastColumns = YearlySpend(0, risk: nil).fields(reader.query.rules).map { $0.name }
+        partial.header = writer.header(FollowUpSearch.columns, last: lastColumns)
         var top = ShardRanking(reader, limit: ranking.limit, .ascending, cutoff: ranking.cutoff)
         for ordinal in 0..<reader.customerCount {
             if ordinal % 8_192 == 8_191 && isDisconnected() { return }
@@ -180,7 +181,6 @@ final class FollowUpSearch: @unchecked Sendable {
     }
 
     private static let columns = ["reason", "due", "then", "value_at_risk", "typical_gap_days", "act_by"]
-    private static let lastColumns = ["yearly_spend", "risk_weighted_spend"]
 
     private func rowBytes(of ordinal: Int, _ entry: FollowUpEntry, _ entries: FollowUpEntries, _ writer: RowWriter)
         -> [UInt8]
@@ -189,6 +189,7 @@ final class FollowUpSearch: @unchecked Sendable {
         let (rules, exponent) = (reader.query.rules, reader.query.rules.currencyExponent)
         let nextRung = entry.due.map { rules.ladders[0].source.rungs[$0.rung].name }
         let metrics = CustomerMetrics(reader.features(ordinal), reader.query)
+        let spend = entry.spend.fields(rules)
         let out = ByteBuffer(capacity: 1_024)
         writer.append(
             ordinal, to: out,
@@ -197,7 +198,7 @@ final class FollowUpSearch: @unchecked Sendable {
                 json.timestamp("due", entry.due?.at)
                 json.string("then", nextRung)
                 metrics.write(to: json, exponent: exponent)
-                entry.spend.write(to: json, exponent: exponent)
+                for field in spend { json.money(field.name, field.amount, exponent: exponent) }
                 guard let mark = mark(ordinal, entry, entries) else { return json.string("done", nil) }
                 json.object("done") {
                     json.string("by", mark.by)
@@ -209,7 +210,7 @@ final class FollowUpSearch: @unchecked Sendable {
                 .money(metrics.typicalGapTenths, 1),
                 // The last day on which an order would keep the customer on their rung.
                 .text(entry.due.map { dayText(rules.zone.day(of: $0.at - 1)) } ?? ""),
-            ], last: [.money(entry.spend.amount, exponent), .money(entry.spend.riskWeighted, exponent)])
+            ], last: spend.map { CellWriter.Cell.money($0.amount, exponent) })
         return out.array
     }
 }

@@ -35,9 +35,10 @@ struct YearlySpend {
     /// The value by which the follow-up list is sorted.
     var priority: Int64 { riskWeighted ?? amount }
 
-    func write(to json: JSONWriter, exponent: Int) {
-        json.money("yearly_spend", amount, exponent: exponent)
-        json.money("risk_weighted_spend", riskWeighted, exponent: exponent)
+    /// Returns the fields that end a row of the follow-up list, without those whose names a ladder has.
+    func fields(_ rules: Ruleset) -> [(name: String, amount: Int64?)] {
+        let all: [(name: String, amount: Int64?)] = [("yearly_spend", amount), ("risk_weighted_spend", riskWeighted)]
+        return all.filter { !rules.hasLadder(named: $0.name) }
     }
 }
 

@@ -284,7 +284,7 @@ function tell() {
         ? ['stale', say(t('stale.title'), t('stale.text'))]
         : null,
     part ? ['partial', say(t('partial.title', { a: x.shards.answering, n: x.shards.all }), t('partial.text'))] : null,
-    x?.incomplete_customers
+    x?.incomplete_customers > 0
       ? ['incomplete', say(t('incomplete.title'), t('incomplete.text', { n: x.incomplete_customers }))]
       : null,
     waiting

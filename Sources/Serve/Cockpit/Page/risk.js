@@ -5,7 +5,8 @@ import { asTable, path, plot, text } from './charts.js';
 import { noModel, provisionalTag } from './fit.js';
 
 // Formats a risk. The model is never certain, so a risk is never shown as 0 % or 100 %.
-export const riskText = x => (x < 0.005 ? `<${pct(0.01)}` : x >= 0.995 ? `>${pct(0.99)}` : pct(x));
+export const riskText = x =>
+  x === undefined ? '–' : x < 0.005 ? `<${pct(0.01)}` : x >= 0.995 ? `>${pct(0.99)}` : pct(x);
 
 function curve({ first_day: firstDay, past, future }, label) {
   const risks = [...past, ...future],
@@ -50,6 +51,8 @@ function curve({ first_day: firstDay, past, future }, label) {
 
 export function riskCard({ fit, scores, risk_over_time: series, orders_total: orders }) {
   const title = t('risk.title');
+  // A ladder with the name of one of these fields replaces the field with its rung.
+  if ([fit, scores, series].some(field => typeof field === 'string')) return null;
   if (!series) return orders ? card({ title }, h('p', { class: 'quiet-text' }, noModel(fit))) : null;
   const label = t('risk.now', { x: riskText(scores.churn_risk), n: scores.horizon, base: riskText(scores.base_risk) });
   return card(
