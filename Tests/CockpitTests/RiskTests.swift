@@ -22,12 +22,12 @@ import Testing
     private func ids(_ list: TestShop.JSON) -> [String?] { list.objects("rows").map { $0.string("customer_id") } }
 
     /// The warnings come from the first fit, which raises them without events.
-    @Test func followUpsAreSortedByRiskTimesSpendAndIncludeLargeRisks() throws {
+    @Test func followUpsAreSortedByRiskTimesSpendAndRiskAloneListsNobody() throws {
         let shop = try TestShop(
             RiskTests.orders, ladders: Presets.fourTierLadders, warnings: [RiskTests.rising], fit: TestShop.fit)
         let list = try shop.json("/v1/follow-up")
-        #expect(ids(list) == ["lost and large", "once", "slipping", "small"])
-        #expect(list.objects("rows").map { $0.string("reason") } == ["large_risk", "large_risk", "rising", "rising"])
+        #expect(ids(list) == ["slipping", "small"])
+        #expect(list.object("reasons").keys.sorted() == ["done", "falling", "rising"])
         #expect(list.string("sorted_by") == "risk_weighted_spend" && list.object("fit").string("state") == "in_force")
         for row in list.objects("rows") {
             let risk = try #require(row.object("scores").number("churn_risk"))
@@ -36,6 +36,10 @@ import Testing
             #expect(abs(product - risk * spend) < 0.006)
         }
         #expect(ids(try shop.json("/v1/follow-up", ["reason": "rising"])) == ["slipping", "small"])
+        // The healthy customer has spent the most, but is unlikely to leave.
+        let silent = try TestShop(
+            RiskTests.orders, ladders: [], warnings: [RiskTests.silent], fit: TestShop.fit, followUp: "recency < 70")
+        #expect(ids(try silent.json("/v1/follow-up")) == ["once", "healthy"])
     }
 
     @Test func withoutAModelOrALadderTheListIsSortedBySpendAndSaysWhy() throws {

@@ -209,7 +209,7 @@ class Shop:
                 "yearly_spend": round(sum(float(r["yearly_spend"]) for r in part), 2),
             }
 
-        reasons = {name: total(r for r in waiting if r["reason"] == name) for name in ["falling", *WARNINGS, "large_risk"]}
+        reasons = {name: total(r for r in waiting if r["reason"] == name) for name in ["falling", *WARNINGS]}
         return {
             "sorted_by": "due" if isByDue else "risk_weighted_spend",
             "all": total(waiting),

@@ -9,7 +9,7 @@ import Rules
 import Worker
 
 struct FollowUpQuery: Sendable, Hashable {
-    /// `falling`, `large_risk` or the name of a warning. If nil, any reason matches.
+    /// `falling` or the name of a warning. If nil, any reason matches.
     var reason: String?
     /// Whether to include only customers who move to a lower rung (segment) within seven days.
     var isDueThisWeek: Bool

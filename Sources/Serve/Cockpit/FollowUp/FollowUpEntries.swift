@@ -9,7 +9,7 @@ struct FollowUpEntry {
     /// An index into the list of reasons.
     var reason: Int
     /// Distinguishes this occurrence of the reason from earlier ones. It is the time in milliseconds at which the
-    /// warning was raised, at which the customer would leave the top rung, or at which they last ordered.
+    /// warning was raised, or at which the customer would leave the top rung.
     var episode: Int64
     /// The customer's next downgrade on the first ladder.
     var due: (at: Int64, rung: Int)?
@@ -47,11 +47,9 @@ struct FollowUpEntries {
     private static let week: Int64 = 7 * CivilTime.millisecondsPerDay
     /// How far ahead to look for a customer's next move, in milliseconds.
     private static let horizon: Int64 = 180 * CivilTime.millisecondsPerDay
-    /// A risk is large if the risk-weighted spend equals at least this many of the shop's average purchases.
-    private static let largeRiskPurchases = 2.0
 
     /// `falling` is for customers who will leave the top rung within a week. The warnings follow in configuration
-    /// order. `large_risk` is for customers without another reason, whom the rules would otherwise overlook.
+    /// order.
     let reasons: [String]
     /// The reader for the rules in force. Its query has the values of `CustomerMetrics`.
     let reader: CustomerReader
@@ -61,13 +59,11 @@ struct FollowUpEntries {
     private let warnings: [Int]
     /// The string id of the top rung.
     private let topRung: Int32?
-    /// The ladder and the string ids of the rungs whose customers are listed only with a large risk.
+    /// The ladder and the string ids of the rungs whose customers are not listed.
     private let excluded: (ladder: Int, rungs: [Int32])?
-    /// The smallest risk-weighted spend that is a large risk, in minor units.
-    private let largeRiskThreshold: Int64
 
     /// `condition` is the rule that decides who may appear on the list. If it is nil, the list excludes customers who
-    /// ordered in the last week, and lost customers unless their risk is large.
+    /// ordered in the last week, and lost customers.
     init(_ shard: ShardView, _ condition: String?, _ display: DisplayFit) throws(Problem) {
         let rules = shard.engine.rules
         do throws(Query.Problem) {
@@ -77,17 +73,13 @@ struct FollowUpEntries {
         } catch {
             throw Problem(422, "invalid rule in cockpit.follow_up", error.problem.message, offset: error.problem.offset)
         }
-        reasons = ["falling"] + rules.warnings.map(\.source.name) + ["large_risk"]
+        reasons = ["falling"] + rules.warnings.map(\.source.name)
         warnings = rules.warnings.indices.sorted { rules.warnings[$0].rank > rules.warnings[$1].rank }
         topRung = TopRung(rules).map { rules.ladders[0].code.stringID(ofRung: $0.index) }
         excluded = (condition == nil ? LostRungs(rules) : nil).map { lost in
             let ladder = rules.ladders[lost.index]
             return (lost.index, ladder.source.rungs.indices.filter(ladder.source.isLost).map(ladder.code.stringID))
         }
-        let minorUnits = (0..<rules.currencyExponent).reduce(1.0) { units, _ in units * 10 }
-        largeRiskThreshold =
-            display.model.map { Int64(min(FollowUpEntries.largeRiskPurchases * $0.meanSpend * minorUnits + 1, 0x1p62)) }
-            ?? .max
     }
 
     func hasIncompleteWindow(_ ordinal: Int) -> Bool { scored.hasIncompleteWindow(ordinal) }
@@ -105,28 +97,20 @@ struct FollowUpEntries {
         let mayLeaveTopRung = changesSoon && features.rungStringIDs[0] == topRung
         let warning = warnings.first { features.openWarnings & 1 << UInt32($0) != 0 }
         let isExcluded = excluded.map { $0.rungs.contains(features.rungStringIDs[$0.ladder]) } ?? false
-        // The total spend bounds the risk-weighted spend, which spares most customers an evaluation of the model.
-        guard (warning != nil || mayLeaveTopRung) && !isExcluded || features.spendTotal >= largeRiskThreshold,
-            let spend = yearlySpend(ifEligible: ordinal)
-        else { return nil }
-        let isLargeRisk = spend.riskWeighted ?? 0 >= largeRiskThreshold
-        guard (warning != nil || mayLeaveTopRung) && !isExcluded || isLargeRisk else { return nil }
-
-        var entry = FollowUpEntry(
-            reason: reasons.count - 1, episode: features.lastOrder,
-            valueAtRisk: CustomerMetrics.valueAtRisk(features) ?? 0, spend: spend)
-        if usesFullHorizon || changesSoon {
-            let end = usesFullHorizon ? reader.timestamp + FollowUpEntries.horizon : weekEnd
-            entry.due = nextDowngrade(ordinal, from: features.rungStringIDs[0], before: end)
-        }
-        if let warning {
-            (entry.reason, entry.episode) = (1 + warning, reader.raiseTime(of: ordinal, warning: warning) ?? 0)
-        } else if mayLeaveTopRung, let due = entry.due, due.at < weekEnd {
-            (entry.reason, entry.episode) = (0, due.at)
-        } else if !isLargeRisk {
+        guard warning != nil || mayLeaveTopRung, !isExcluded, let spend = yearlySpend(ifEligible: ordinal) else {
             return nil
         }
-        return entry
+
+        let end = usesFullHorizon ? reader.timestamp + FollowUpEntries.horizon : weekEnd
+        let due =
+            usesFullHorizon || changesSoon ? nextDowngrade(ordinal, from: features.rungStringIDs[0], before: end) : nil
+        let value = CustomerMetrics.valueAtRisk(features) ?? 0
+        if let warning {
+            let episode = reader.raiseTime(of: ordinal, warning: warning) ?? 0
+            return FollowUpEntry(reason: 1 + warning, episode: episode, due: due, valueAtRisk: value, spend: spend)
+        }
+        guard let move = due, move.at < weekEnd else { return nil }
+        return FollowUpEntry(reason: 0, episode: move.at, due: move, valueAtRisk: value, spend: spend)
     }
 
     func isDueThisWeek(_ entry: FollowUpEntry) -> Bool {

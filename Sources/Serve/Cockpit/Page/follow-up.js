@@ -42,7 +42,7 @@ export function reason(row) {
   if (row.typical_gap_days === null) return t('reason.once', { n });
   if (row.typical_gap_days < 1) return t('reason.burst', { n });
   const gap = t('n.days', { n: Math.round(row.typical_gap_days) });
-  return t(row.reason === 'large_risk' && n <= row.typical_gap_days ? 'reason.large' : 'reason.overdue', { gap, n });
+  return t('reason.overdue', { gap, n });
 }
 
 const hasRisk = row => row.risk_weighted_spend !== null;
@@ -160,7 +160,7 @@ export default {
       isTicking = session.ticks && may('tick'),
       hasModel = !x.fit.no_model,
       // The reasons that are not warnings, and whether each can occur.
-      own = { falling: Boolean(ladder), large_risk: hasModel, done: session.ticks };
+      own = { falling: Boolean(ladder), done: session.ticks };
     const to = changes => href('follow-up', { ...q, page: null, ...changes });
     const tab = (key, words, sum) =>
       h(
