@@ -44,6 +44,36 @@ def resolved(item: Json) -> Json:
     return item
 
 
+def bases(schema: Json) -> list[str]:
+    """Returns the names of the schemas to which this one adds properties."""
+    parts = schema.get("allOf", [schema] if "properties" in schema else [])
+    return [part["$ref"].split("/")[-1] for part in parts if "$ref" in part]
+
+
+def nested(node: Json) -> list[Json]:
+    """Returns every object in a JSON value, including the value itself."""
+    if isinstance(node, dict):
+        return [node, *nested(list(node.values()))]
+    return [each for item in node for each in nested(item)] if isinstance(node, list) else []
+
+
+def close(schemas: Json) -> None:
+    """Makes undocumented fields errors. The published schemas allow them, so that a new field breaks no client."""
+    everything = nested(schemas)
+    # A base is closed by the schemas that extend it, and RFC 9457 lets a problem have further fields.
+    left_open = [schemas[name] for schema in everything for name in bases(schema)] + [schemas["Problem"]]
+    for schema in everything:
+        if False in (schema.get("additionalProperties"), schema.get("unevaluatedProperties")):
+            print(f"a response schema forbids new fields: {json.dumps(schema)[:300]}")
+        if "additionalProperties" in schema or any(schema is other for other in left_open):
+            continue
+        if bases(schema):
+            # A customer has a field for each ladder.
+            schema["unevaluatedProperties"] = {"type": "string"} if "CustomerFields" in bases(schema) else False
+        elif "properties" in schema:
+            schema["additionalProperties"] = False
+
+
 def errors(schema: Json, value: Json) -> list[str]:
     """Returns every schema violation in a value."""
     resolver = jsonschema.RefResolver("", document)
@@ -105,4 +135,5 @@ def main() -> None:
 document: Json = json.loads(request("GET", "/v1/openapi.json", None)[2])
 for component in document["components"]["schemas"].values():
     jsonschema.Draft202012Validator.check_schema(component)
+close(document["components"]["schemas"])
 main()
