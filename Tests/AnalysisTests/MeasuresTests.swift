@@ -72,6 +72,13 @@ private func isClose(_ value: Double?, _ expected: Double) -> Bool { value.map {
         #expect(KMeans([RFM](repeating: [1, 1, 1], count: 50), minorUnits: 100).centres.count == 1)
     }
 
+    @Test func kMeansRanksSilentCustomersBelowActiveOnesWhoSpentALittleLess() {
+        let groups: [RFM] = [[5, 30, 900_000], [5, 6, 60_000], [300, 6, 90_000], [300, 1, 900]]
+        let customers: [RFM] = groups.flatMap { [RFM](repeating: $0, count: 50) }
+        let model = KMeans(customers, minorUnits: 100)
+        #expect(groups.map(model.cluster(of:)) == [0, 1, 2, 3])
+    }
+
     @Test func theTreeFindsPlantedThresholds() {
         let kinds: [RFM] = [[12, 1, 12_399], [12, 1, 8_150], [47, 1, 12_399], [47, 1, 8_150]]
         let customers = Array(repeatElement(kinds, count: 50).joined())

@@ -184,6 +184,7 @@ import Testing
         let result = try runs.result("suggest", events, "-c", adaptive, "--horizon", "90d")
         let proposals = try #require(result.proposals)
         let text = try runs.rfmd(["suggest", events, "-c", adaptive, "--horizon", "90d"]).outputText
+        #expect(text.contains("percentiles of last year's buyers"))
         for proposal in proposals {
             let ladder = try #require(proposal.configuration)
             let rules = try runs.configuration("preset: none\n" + ladder)

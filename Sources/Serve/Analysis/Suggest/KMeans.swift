@@ -8,7 +8,7 @@ struct KMeans {
     private let minorUnits: Double
     private var mean = SIMD3<Double>.zero
     private var deviation = SIMD3<Double>.one
-    /// The centres, with the highest spend first. There are fewer than four if the customers are too alike.
+    /// The centres, best first by `merit`. There are fewer than four if the customers are too alike.
     private(set) var centres: [SIMD3<Double>] = []
 
     /// Tries five starts and keeps the tightest result. Four are the quartiles by each value and by all three together.
@@ -27,8 +27,12 @@ struct KMeans {
             return KMeans.refine(sorted, clusters: sorted.indices.map { $0 * KMeans.clusterCount / sorted.count })
         }
         results.append(KMeans.refine(points, clusters: KMeans.farthestFirst(points)))
-        centres = results.min { $0.error < $1.error }?.centres.sorted { $0.z > $1.z } ?? []
+        let tightest = results.min { $0.error < $1.error }?.centres ?? []
+        centres = tightest.sorted { KMeans.merit($0) > KMeans.merit($1) }
     }
+
+    /// Weighs the three standardised values equally. A long silence counts against a cluster.
+    private static func merit(_ centre: SIMD3<Double>) -> Double { centre.y + centre.z - centre.x }
 
     func cluster(of customer: RFM) -> Int { KMeans.nearest(to: point(customer), centres).index }
 

@@ -45,7 +45,7 @@ extension Suggestions: HistoricalReportContent {
 extension Suggestions.Method {
     fileprivate var title: String {
         switch self {
-        case .percentiles: "By spend percentiles"
+        case .percentiles: "By spend percentiles of last year's buyers"
         case .kmeans: "By K-Means"
         case .tree: "By a decision tree"
         }
