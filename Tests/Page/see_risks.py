@@ -159,6 +159,21 @@ def own_fitted_rules_in_words(place: Place) -> None:
         visit.quiet()
 
 
+def own_tiers_for_customers_without_an_order_may_be_empty(place: Place) -> None:
+    """A shop without clicks has no such customers, so a warning about their tier would never end."""
+    cases = [("orders_total == 0", 0, False), (None, 0, False), (None, 50, True), ("orders_total > 90", 0, True)]
+    script = """async ([expression, spend]) => {
+        const { imbalance } = await import('/rules.js');
+        const rung = { expression, yearly_spend: spend, customers: 0 };
+        return imbalance(rung, 0, [rung, { customers: 100 }]) !== null;
+    }"""
+    with Visit(place) as visit:
+        visit.open("rules")
+        for rule, spend, warns in cases:
+            expect(visit.page.evaluate(script, [rule, spend]) == warns, f"wrong warning for {rule} with spend {spend}")
+        visit.quiet()
+
+
 def own_the_fit_and_unbalanced_tiers(place: Place) -> None:
     """The Rules page has the fit's age, and a preview has revenue shares and warns of tiers that separate nobody."""
     with Visit(place) as visit:

@@ -125,10 +125,15 @@ function editor(rule, change) {
 
 const total = (rows, key) => rows.reduce((sum, row) => sum + row[key], 0);
 
+// Whether a rung is there for customers without an order, of whom a shop without clicks has none. It has no revenue,
+// and either its rule requires no order, or it has no rule and takes whoever the other rungs leave.
+const isForNonBuyers = ({ expression, yearly_spend: spend }) =>
+  spend === 0 && (!expression || /(^|&&)\s*orders_total\s*(==\s*0|<=\s*0|<\s*1)\s*($|&&)/.test(expression));
+
 // Warns if a rung holds so few or so many of the ladder's customers that it separates nobody.
-function imbalance(customers, rungs) {
+export function imbalance(entry, customers, rungs) {
   const share = customers / total(rungs, 'customers');
-  if (rungs.length < 2 || !(share < 0.02 || share >= 0.9)) return null;
+  if (rungs.length < 2 || !((share < 0.02 && !isForNonBuyers(entry)) || share >= 0.9)) return null;
   return caution(t(share < 0.02 ? 'rules.few' : 'rules.most', { x: pct(Math.floor(share * 1000) / 1000, 1) }));
 }
 
@@ -181,7 +186,7 @@ function effects(x) {
             h('u', { style: { left: `${(r.customers / most) * 100}%` } }),
           ),
           revenue > 0 ? h('span', { class: 'small' }, revenueShare(r)) : null,
-          imbalance(r.after, rows),
+          imbalance(r, r.after, rows),
         ),
       ),
     );
@@ -303,7 +308,11 @@ export default {
         rules
           .filter(r => r.ladder === l.name)
           .map(r =>
-            entry(r, h('h3', {}, mark(l.name, r.rung), rungName(l.name, r.rung)), imbalance(r.customers, l.rungs)),
+            entry(
+              r,
+              h('h3', {}, mark(l.name, r.rung), rungName(l.name, r.rung)),
+              imbalance(l.rungs.find(({ rung: name }) => name === r.rung), r.customers, l.rungs),
+            ),
           ),
       );
     // The main ladder is open, and others that the draft changes.
