@@ -16,6 +16,8 @@ final class Row {
 
     /// The line number in the file or the row number in the sheet, starting at 1.
     var number = 0
+    /// The days to add to a serial date in this row, so that it counts from 1899-12-30.
+    var serialDateOffset: Int64 = 0
     private(set) var cells: [Cell] = []
     private let bytes = ByteBuffer(capacity: 4_096)
     private var start = 0

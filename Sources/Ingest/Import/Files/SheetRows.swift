@@ -22,6 +22,8 @@ final class SheetRows: RowSource, XMLHandler {
     private var style = 0
     private var value: [UInt8] = []
     private var isInValue = false
+    /// The offset in `value` at which the current text element starts.
+    private var textStart = 0
     private var isInPhoneticRun = false
 
     /// The last row of each vertically merged range, by column and first row. XLSX lists merged ranges after the rows,
@@ -78,21 +80,23 @@ final class SheetRows: RowSource, XMLHandler {
     func begin(_ name: XMLName, _ attributes: XMLAttributes) {
         switch name {
         case "c": beginCell(attributes)
-        case "v": isInValue = true
-        case "t": isInValue = !isInPhoneticRun
+        case "v", "t": (isInValue, textStart) = (!isInPhoneticRun, value.count)
         case "rPh": isInPhoneticRun = true
         case "mergeCell": if let range = attributes.text("ref") { addMergedRange(range) }
         case "row":
             rowNumber = attributes["r"].map { SheetRows.number($0) } ?? rowNumber + 1
             row = spare.popLast() ?? Row()
             row.begin(rowNumber)
+            row.serialDateOffset = workbook.serialDateOffset
         default: break
         }
     }
 
     func end(_ name: XMLName) {
         switch name {
-        case "v", "t": isInValue = false
+        case "v", "t":
+            isInValue = false
+            if kind == .text { EscapedText.unescape(&value, from: textStart) }
         case "rPh": isInPhoneticRun = false
         case "c": endCell()
         case "row":
@@ -115,6 +119,7 @@ final class SheetRows: RowSource, XMLHandler {
 
     private func beginCell(_ attributes: XMLAttributes) {
         value.removeAll(keepingCapacity: true)
+        textStart = 0
         // XLSX omits empty cells, so pad the row up to this cell's reference. For example, `C7` is the third column.
         if var cursor = attributes["r"] {
             var column = 0
@@ -187,8 +192,8 @@ final class SheetRows: RowSource, XMLHandler {
     /// Appends a numeric cell. Returns false if its style makes it a date or time, or if it is empty.
     private func append(number bytes: UnsafeRawBufferPointer) -> Bool {
         if bytes.isEmpty { return false }
-        let meaning = workbook.styles.meaning(ofStyle: style)
-        if meaning == .time, let number = Double(String(decoding: bytes, as: UTF8.self)), number >= 0,
+        let format = workbook.styles.format(ofStyle: style)
+        if format == .time, let number = Double(String(decoding: bytes, as: UTF8.self)), number >= 0,
             number < 2_958_466
         {
             append(time: Int64((number * 86_400).rounded()))
@@ -202,7 +207,7 @@ final class SheetRows: RowSource, XMLHandler {
         } else {
             row.append(bytes)
         }
-        if case .money(let symbol) = meaning { row.append(Array(" \(symbol)".utf8)) }
+        if case .money(let symbol) = format { row.append(Array(" \(symbol)".utf8)) }
         return true
     }
 
@@ -211,7 +216,7 @@ final class SheetRows: RowSource, XMLHandler {
     private func append(time seconds: Int64) {
         let timeOfDay = seconds % 86_400
         if seconds >= 86_400 {
-            let date = CivilTime.date(ofDay: seconds / 86_400 - 25_569 + (workbook.uses1904Dates ? 1_462 : 0))
+            let date = CivilTime.date(ofDay: seconds / 86_400 - 25_569 + workbook.serialDateOffset)
             row.append(Array("\(date.year)-\(SheetRows.twoDigits(date.month))-\(SheetRows.twoDigits(date.day))".utf8))
             if timeOfDay == 0 { return }
             row.append(0x20)

@@ -6,8 +6,8 @@ final class Workbook {
     let sheets: [(name: String, entryPath: String)]
     let sharedStrings: SharedStrings
     let styles: CellStyles
-    /// Whether dates count from 1904, as in workbooks from old Macs.
-    let uses1904Dates: Bool
+    /// The days from 1899-12-30 to the day from which dates count. That is 1904-01-01 in workbooks from old Macs.
+    let serialDateOffset: Int64
     let archive: ZipArchive
 
     /// Returns nil if the archive is not a workbook.
@@ -17,7 +17,7 @@ final class Workbook {
         let list = SheetList()
         try XMLReader.read(workbookEntry, list)
         if let links = try archive.entry("xl/_rels/workbook.xml.rels") { try XMLReader.read(links, list) }
-        uses1904Dates = list.uses1904Dates
+        serialDateOffset = list.uses1904Dates ? 1_462 : 0
         sheets = list.sheets.compactMap { name, id in
             guard let target = list.targets[id] else { return nil }
             return (name, target.hasPrefix("/") ? String(target.dropFirst()) : "xl/\(target)")
@@ -41,9 +41,12 @@ private final class SheetList: XMLHandler {
 
     func begin(_ name: XMLName, _ attributes: XMLAttributes) {
         switch name {
-        case "sheet": sheets.append((attributes.text("name") ?? "", attributes.text("id") ?? ""))
+        case "sheet":
+            sheets.append((EscapedText.unescaped(attributes.text("name") ?? ""), attributes.text("id") ?? ""))
         case "Relationship": targets[attributes.text("Id") ?? ""] = attributes.text("Target")
-        case "workbookPr": uses1904Dates = ["1", "true"].contains(attributes.text("date1904"))
+        case "workbookPr":
+            // Excel adds a second element of this name, in another namespace and without the attribute.
+            if let value = attributes.text("date1904") { uses1904Dates = value == "1" || value == "true" }
         default: break
         }
     }
@@ -56,14 +59,16 @@ private final class SheetList: XMLHandler {
 final class SharedStrings: XMLHandler {
     private var bytes: [UInt8] = []
     private var endOffsets: [Int] = []
-    var isTooLong: Bool { bytes.count > Limits.importSharedBytes }
+    private(set) var isTooLong = false
     private var isInText = false
+    /// The offset in `bytes` at which the current text element starts.
+    private var textStart = 0
     /// Whether the parser is inside a pronunciation hint, which Japanese workbooks store next to a word.
     private var isInPhoneticRun = false
 
     func begin(_ name: XMLName, _ attributes: XMLAttributes) {
         switch name {
-        case "t": isInText = !isInPhoneticRun
+        case "t": (isInText, textStart) = (!isInPhoneticRun, bytes.count)
         case "rPh": isInPhoneticRun = true
         default: break
         }
@@ -71,14 +76,20 @@ final class SharedStrings: XMLHandler {
 
     func end(_ name: XMLName) {
         switch name {
-        case "t": isInText = false
+        case "t":
+            isInText = false
+            EscapedText.unescape(&bytes, from: textStart)
         case "rPh": isInPhoneticRun = false
         case "si": endOffsets.append(bytes.count)
         default: break
         }
     }
 
-    func text(_ more: UnsafeRawBufferPointer) { if isInText, !isTooLong { bytes += more } }
+    func text(_ more: UnsafeRawBufferPointer) {
+        guard isInText, !isTooLong else { return }
+        bytes += more
+        isTooLong = bytes.count > Limits.importSharedBytes
+    }
 
     func withString(_ index: Int, _ body: (UnsafeRawBufferPointer) -> Void) {
         guard endOffsets.indices.contains(index) else { return }
@@ -90,25 +101,21 @@ final class SharedStrings: XMLHandler {
 
 /// The workbook's cell styles, which determine whether a number is a plain number, a time or money.
 final class CellStyles: XMLHandler {
-    enum Meaning: Equatable {
-        case number
-        case time
-        /// An amount, with the currency symbol that the cell displays.
-        case money(String)
-    }
-
     private var formatCodes: [Int: String] = [:]
-    private var meanings: [Meaning] = []
+    private var formats: [NumberFormat] = []
     private var isInCellFormats = false
 
     func begin(_ name: XMLName, _ attributes: XMLAttributes) {
         switch name {
         case "numFmt":
             if let id = attributes.text("numFmtId").flatMap({ Int($0) }) {
-                formatCodes[id] = attributes.text("formatCode") ?? ""
+                formatCodes[id] = EscapedText.unescaped(attributes.text("formatCode") ?? "")
             }
         case "cellXfs": isInCellFormats = true
-        case "xf": if isInCellFormats { meanings.append(meaning(attributes.text("numFmtId").flatMap { Int($0) } ?? 0)) }
+        case "xf":
+            guard isInCellFormats else { break }
+            let id = attributes.text("numFmtId").flatMap { Int($0) } ?? 0
+            formats.append(formatCodes[id].map { NumberFormat(code: $0) } ?? NumberFormat(builtIn: id))
         default: break
         }
     }
@@ -116,44 +123,5 @@ final class CellStyles: XMLHandler {
     func end(_ name: XMLName) { if name == "cellXfs" { isInCellFormats = false } }
     func text(_ bytes: UnsafeRawBufferPointer) {}
 
-    func meaning(ofStyle index: Int) -> Meaning { meanings.indices.contains(index) ? meanings[index] : .number }
-
-    private func meaning(_ format: Int) -> Meaning {
-        if let code = formatCodes[format] { return CellStyles.meaning(code) }
-        // These are the built-in date and time formats, including the East Asian ones.
-        return (14...22).contains(format) || (27...36).contains(format) || (45...47).contains(format)
-            || (50...58).contains(format)
-            ? .time : .number
-    }
-
-    /// Classifies a format code such as `yyyy-mm-dd`, `#,##0.00 "€"` or `[$¥-804]#,##0.00`.
-    static func meaning(_ code: String) -> Meaning {
-        var unquotedCode = ""
-        var symbol = ""
-        var bracket: String?
-        var isQuoted = false
-        for character in code.prefix(while: { $0 != ";" }) {
-            if let inside = bracket {
-                if character != "]" {
-                    bracket = inside + String(character)
-                    continue
-                }
-                if inside.first == "$" { symbol += inside.dropFirst().prefix { $0 != "-" } }
-                bracket = nil
-            } else if character == "\"" {
-                isQuoted.toggle()
-            } else if character.isCurrencySymbol {
-                symbol.append(character)
-            } else if isQuoted {
-                if character.isLetter { symbol.append(character) }
-            } else if character == "[" {
-                bracket = ""
-            } else {
-                unquotedCode.append(character)
-            }
-        }
-        if unquotedCode != "General", unquotedCode.contains(where: { "ymdhsYMDHS".contains($0) }) { return .time }
-        let trimmedSymbol = symbol.filter { !$0.isWhitespace }
-        return trimmedSymbol.isEmpty || trimmedSymbol.count > 3 ? .number : .money(trimmedSymbol)
-    }
+    func format(ofStyle index: Int) -> NumberFormat { formats.indices.contains(index) ? formats[index] : .number }
 }

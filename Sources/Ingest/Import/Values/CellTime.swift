@@ -79,8 +79,9 @@ struct CellTime: Equatable {
         return reader.read() && reader.isTimeOnly ? reader.timeOfDay : nil
     }
 
-    /// Parses a numeric time: a spreadsheet's days since 1899-12-30, or seconds or ms since 1970.
-    init?(number text: UnsafeRawBufferPointer) {
+    /// Parses a numeric time: a spreadsheet's days since 1899-12-30, or seconds or ms since 1970. The days of a
+    /// spreadsheet with a later epoch are shifted by `serialDateOffset`.
+    init?(number text: UnsafeRawBufferPointer, serialDateOffset: Int64 = 0) {
         // Spreadsheets in some locales write a decimal comma, as in 45914,425.
         let withDecimalPoint = text.contains(0x2C) ? text.map { $0 == 0x2C ? 0x2E : $0 } : []
         let read = withDecimalPoint.isEmpty ? try? Decimal(text) : withDecimalPoint.withUnsafeBytes { try? Decimal($0) }
@@ -97,7 +98,7 @@ struct CellTime: Equatable {
             guard let seconds = try? number.converted(rate: day, exponent: 0), seconds > 20_000 * 86_400,
                 seconds < 80_000 * 86_400
             else { return nil }
-            milliseconds = (seconds - 25_569 * 86_400) * 1_000
+            milliseconds = (seconds + (serialDateOffset - 25_569) * 86_400) * 1_000
         }
         guard milliseconds < Limits.latestTime else { return nil }
         let day = CivilTime.floorDivide(milliseconds, CivilTime.millisecondsPerDay)

@@ -52,7 +52,9 @@ final class TimeParser {
         _ bytes: UnsafeRawBufferPointer, _ row: Row, _ column: Int, _ columns: Columns?
     ) throws(Refusal) -> ParsedTime? {
         if bytes.isEmpty { return nil }
-        guard let time = CellTime(bytes) ?? CellTime(number: bytes), let day = time.day(dateOrder) else {
+        guard let time = CellTime(bytes) ?? CellTime(number: bytes, serialDateOffset: row.serialDateOffset),
+            let day = time.day(dateOrder)
+        else {
             return nil
         }
         var timeOfDay = time.timeOfDay

@@ -1,0 +1,118 @@
+// Tests the details of XLSX that change what a cell means: the date system, number formats and escaped text.
+import Foundation
+import Import
+import TestSupport
+import Testing
+
+@Suite struct WorkbookTests {
+    /// A workbook with three orders. The properties are XML, except for the format codes.
+    private struct Book {
+        var properties = ""
+        var extensions = ""
+        var sheetName = "Orders"
+        var dateFormat = "yyyy\\-mm\\-dd"
+        var totalFormat = "0.00"
+        var customers = ["ann", "bob", "ann"].map { Book.inline("\($0)@example.com") }
+        var sharedStrings = ""
+
+        static func inline(_ text: String) -> String { "<c t='inlineStr'><is><t>\(text)</t></is></c>" }
+
+        private var parts: [String: String] {
+            let header = ["Order", "Email", "Date", "Total"].map(Book.inline).joined()
+            // In the 1900 date system, day 44,000 is 2020-06-18.
+            let rows = zip(customers, ["129.9", "45.5", "80"]).enumerated().map { index, order in
+                "<row><c><v>\(1_001 + index)</v></c>\(order.0)<c s='1'><v>\(44_000 + 20 * index)</v></c>"
+                    + "<c s='2'><v>\(order.1)</v></c></row>"
+            }
+            return [
+                "xl/workbook.xml":
+                    "<workbook>\(properties)<sheets><sheet name='\(sheetName)' r:id='r1'/></sheets>\(extensions)</workbook>",
+                "xl/_rels/workbook.xml.rels":
+                    "<Relationships><Relationship Id='r1' Target='sheet1.xml'/></Relationships>",
+                "xl/styles.xml": """
+                <styleSheet><numFmts><numFmt numFmtId='164' formatCode='\(dateFormat)'/>
+                <numFmt numFmtId='165' formatCode='\(totalFormat)'/></numFmts>
+                <cellXfs><xf numFmtId='0'/><xf numFmtId='164'/><xf numFmtId='165'/></cellXfs></styleSheet>
+                """,
+                "xl/sharedStrings.xml": "<sst>\(sharedStrings)</sst>",
+                "xl/sheet1.xml": "<worksheet><sheetData><row>\(header)</row>\(rows.joined())</sheetData></worksheet>",
+            ]
+        }
+
+        /// Imports the workbook with Swiss francs as the default currency, and returns one field of each order.
+        func imported(_ field: String, sheet: String? = nil) throws -> [String] {
+            let folder = try TemporaryFolder()
+            let path = folder.url("orders.xlsx")
+            let script = """
+                import json, sys, zipfile
+                with zipfile.ZipFile(sys.argv[1], 'w') as archive:
+                    for name, text in json.loads(sys.argv[2]).items():
+                        archive.writestr(name, text)
+                """
+            let json = String(decoding: try JSONSerialization.data(withJSONObject: parts), as: UTF8.self)
+            try #require(try Command.run("python3", ["-c", script, path.path, json]).status == 0)
+            var choices = ImportChoices()
+            (choices.currency, choices.sheet) = ("CHF", sheet)
+            let file = MemoryFile("orders.xlsx", Array(try Data(contentsOf: path)))
+            return try Importer.read([file], choices).events.compactMap { $0[field] }
+        }
+
+        func firstDay() throws -> String? { try imported("occurred_at").first.map { String($0.prefix(10)) } }
+    }
+
+    @Test(
+        arguments: [("1", "2024-06-19"), ("true", "2024-06-19"), ("false", "2020-06-18")],
+        ["yyyy\\-mm\\-dd", "General"])
+    func datesCountFromTheEpochOfTheWorkbook(epoch: (flag: String, day: String), format: String) throws {
+        var book = Book()
+        book.properties = "<workbookPr date1904='\(epoch.flag)'/>"
+        book.extensions = "<extLst><ext><x15:workbookPr chartTrackingRefBase='1'/></ext></extLst>"
+        book.dateFormat = format
+        #expect(try book.firstDay() == epoch.day)
+    }
+
+    @Test(arguments: [
+        (#"#,##0.00\ _€"#, "CHF"), (#"_-* #,##0.00\ _₽_-;\-* #,##0.00\ _₽_-"#, "CHF"), (#"#,##0.00\ _D_M"#, "CHF"),
+        (#"#,##0.00\ _z_ł"#, "CHF"), (#"*$0.00"#, "CHF"), (#"0.00_""#, "CHF"), (#"0.00\ \x"#, "CHF"),
+        (#"#,##0.00\ \U\S\D"#, "USD"), (#"\R\M#,##0.00"#, "MYR"), (#"\R\$\ 0.00"#, "BRL"), ("R$ #,##0.00", "BRL"),
+        ("0.00 HKD", "HKD"), (#"0.00\ "Euro""#, "EUR"), (#"_-* #,##0.00\ "€"_-"#, "EUR"), (#"0.00_;\ "€""#, "EUR"),
+        (#"[Red][$£-809]0.00"#, "GBP"), (#"General\ \z\ł"#, "PLN"),
+    ])
+    func onlyADisplayedSymbolIsACurrency(format: String, currency: String) throws {
+        var book = Book()
+        book.totalFormat = format
+        #expect(try book.imported("currency") == [currency, currency, currency])
+        #expect(try book.imported("amount") == ["129.90", "45.50", "80.00"])
+    }
+
+    @Test(arguments: [
+        #"d\ \d\e\ mmmm\ \d\e\ yyyy"#, #"yyyy"年"m"月"d"日""#, #"[$-F800]dddd\,\ mmmm\ dd"#, "DD.MM.YY hh:mm:ss.000",
+        #"_(dd/mm/yyyy_);@"#,
+    ])
+    func dateFormatsAreNotAmounts(format: String) throws {
+        var book = Book()
+        book.dateFormat = format
+        #expect(try book.firstDay() == "2020-06-18")
+        book.totalFormat = format
+        #expect(throws: Refusal.self) { try book.imported("amount") }
+    }
+
+    @Test(arguments: [
+        ("ann@example.com_x000D_\n", "ann@example.com"), ("_x0009_ann@example.com_x000d__x000A_", "ann@example.com"),
+        ("ann_x005F_x0041_@example.com", "ann_x0041_@example.com"),
+        ("ann_xD842__xDFB7_@example.com", "ann𠮷@example.com"),
+        ("ann_x+041_x12_@example.com", "ann_x+041_x12_@example.com"),
+    ])
+    func escapesAreDecodedInEveryKindOfString(written: String, customer: String) throws {
+        var book = Book()
+        book.sharedStrings = "<si><t>other_x000D_</t></si><si><r><t>\(written)</t></r><rPh><t>hint</t></rPh></si>"
+        book.customers = ["<c t='s'><v>1</v></c>", Book.inline(written), "<c t='str'><f>A1</f><v>\(written)</v></c>"]
+        #expect(try book.imported("customer_id") == [customer, customer, customer])
+    }
+
+    @Test func escapesAreDecodedInSheetNames() throws {
+        var book = Book()
+        book.sheetName = "Orders_x0020_2020"
+        #expect(try book.imported("order_id", sheet: "Orders 2020") == ["1001", "1002", "1003"])
+    }
+}
