@@ -157,7 +157,10 @@ import Testing
 
     @Test(arguments: [
         ("http://registry.example", true), ("HTTPS://registry.example", false), ("http://127.0.0.1:8081", false),
-        ("http://[::1]", false), ("http://localhost/api", false),
+        ("http://[::1]", false), ("http://localhost/api", false), ("http://LOCALHOST", false),
+        ("http://127.8.9.10", false), ("http://127.1", false), ("http://127.example.com", true),
+        ("http://127.0.0.1.example.com:8081", true), ("http://127.0.0.example", true), ("http://127.0.0.256", true),
+        ("http://localhost.example.com", true), ("http://128.0.0.1", true),
     ])
     func passwordIsExposedOverHTTPToARemoteHost(url: String, isExposed: Bool) {
         #expect(RegistryOptions(url: url, username: "a", password: "b").exposesPassword == isExposed)

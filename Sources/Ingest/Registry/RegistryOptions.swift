@@ -18,7 +18,15 @@ package struct RegistryOptions: Sendable {
     package var exposesPassword: Bool {
         guard password != nil, RegistryOptions.parts(url, [CURLUPART_SCHEME]) != ["https"] else { return false }
         let host = RegistryOptions.parts(url, [CURLUPART_HOST]).first.flatMap(\.self) ?? ""
-        return host != "localhost" && host != "[::1]" && !host.hasPrefix("127.")
+        return !RegistryOptions.isLoopback(host)
+    }
+
+    /// Returns true for `localhost` and for loopback addresses in the canonical form that libcurl gives them. A name
+    /// such as `127.example.com` may resolve to any machine.
+    private static func isLoopback(_ host: String) -> Bool {
+        if host.lowercased() == "localhost" || host == "[::1]" { return true }
+        let octets = host.split(separator: ".", omittingEmptySubsequences: false).map { String($0) }
+        return octets.count == 4 && octets[0] == "127" && octets.allSatisfy { UInt8($0)?.description == $0 }
     }
 
     /// Describes what is wrong with a URL as libcurl parses it, or returns nil if it is valid. The message omits the
