@@ -1,4 +1,4 @@
-// Tests records that start with a schema id. Avro is decoded with the registry's schema, JSON is read as it is, and
+// Tests records with a schema id in a prefix or header. Avro is decoded with the registry's schema, JSON is read as it is, and
 // unreadable records are rejected with a reason.
 import Codec
 import Intake
@@ -8,11 +8,11 @@ import Testing
 @Suite struct PrefixedValueTests {
     /// A schema source that returns the responses that a test sets.
     private final class StubSchemaSource: SchemaSource {
-        var responses: [UInt32: SchemaLookup] = [:]
-        private(set) var requestCount = 0
+        var responses: [SchemaID: SchemaLookup] = [:]
+        private(set) var requests: [String] = []
 
-        func schema(_ id: UInt32) -> SchemaLookup {
-            requestCount += 1
+        func schema(_ id: SchemaID, subject: String) -> SchemaLookup {
+            requests.append("\(id) \(subject)")
             return responses[id] ?? .unknown
         }
     }
@@ -30,8 +30,11 @@ import Testing
             """)
     }
 
-    private func read(_ mapper: RecordMapper, _ value: [UInt8], key: [UInt8]? = nil) -> String {
-        let (events, outcome) = mapper.texts(.init(key: key, value: value, headers: [], timestamp: 0))
+    private func read(_ mapper: RecordMapper, _ value: [UInt8], key: [UInt8]? = nil, headers: [(String, [UInt8])] = [])
+        -> String
+    {
+        let headers = headers.map { (name: Array($0.0.utf8), value: $0.1) }
+        let (events, outcome) = mapper.texts(.init(key: key, value: value, headers: headers, timestamp: 0))
         switch outcome {
         case .events: return events.joined()
         case .skipped(let reason): return "skipped: \(reason)"
@@ -45,15 +48,15 @@ import Testing
 
     @Test func aRecordWaitsForTheRegistry() throws {
         let schemas = StubSchemaSource()
-        schemas.responses[7] = .unreachable("no response yet")
+        schemas.responses[.number(7)] = .unreachable("no response yet")
         let mapper = RecordMapper(try mapping(), owners: TestOwners(), schemas: schemas)
         #expect(read(mapper, ann) == "waiting: no response yet")
         let type = #"{"type":"long","logicalType":"timestamp-millis"}}]}"#
-        schemas.responses[7] = .schema(RegisteredSchema(text: PrefixedValueTests.click + type))
+        schemas.responses[.number(7)] = .schema(RegisteredSchema(text: PrefixedValueTests.click + type))
         for _ in 0..<3 {
             #expect(read(mapper, ann).contains(#""customer_id":"ann","occurred_at":"2025-09-14T08:12:31.123Z""#))
         }
-        #expect(schemas.requestCount == 2)
+        #expect(schemas.requests == ["7 shop-value", "7 shop-value"])
     }
 
     /// Debezium encodes a local time as if it were UTC.
@@ -61,14 +64,14 @@ import Testing
     func timeWithoutAZoneUsesTheZoneOfTheInput(zone: String, expected: String) throws {
         let schemas = StubSchemaSource()
         let type = #"{"type":"long","connect.name":"io.debezium.time.Timestamp"}}]}"#
-        schemas.responses[7] = .schema(RegisteredSchema(text: PrefixedValueTests.click + type))
+        schemas.responses[.number(7)] = .schema(RegisteredSchema(text: PrefixedValueTests.click + type))
         let mapper = RecordMapper(try mapping(zone), owners: TestOwners(), schemas: schemas)
         #expect(read(mapper, ann).contains("\"occurred_at\":\"\(expected)\""))
     }
 
     @Test func keysHaveSchemasOfTheirOwn() throws {
         let schemas = StubSchemaSource()
-        schemas.responses[8] = .schema(RegisteredSchema(text: "\"string\""))
+        schemas.responses[.number(8)] = .schema(RegisteredSchema(text: "\"string\""))
         let mapper = RecordMapper(try mapping(), owners: TestOwners(), schemas: schemas)
         let value = [0, 0, 0, 0, 9] + Array(#"{"who":"ann","at":"2025-09-14T08:12:31Z"}"#.utf8)
         #expect(read(mapper, value, key: [0, 0, 0, 0, 8, 6, 0x62, 0x6F, 0x62]).contains(#""customer_id":"bob""#))
@@ -77,9 +80,9 @@ import Testing
 
     @Test func unreadableRecordsAreRejectedWithAReason() throws {
         let schemas = StubSchemaSource()
-        schemas.responses[1] = .schema(RegisteredSchema(type: "PROTOBUF", text: "message A {}"))
-        schemas.responses[2] = .schema(RegisteredSchema(text: "{}"))
-        schemas.responses[7] = .schema(RegisteredSchema(text: PrefixedValueTests.click + "\"boolean\"}]}"))
+        schemas.responses[.number(1)] = .schema(RegisteredSchema(type: "PROTOBUF", text: "message A {}"))
+        schemas.responses[.number(2)] = .schema(RegisteredSchema(text: "{}"))
+        schemas.responses[.number(7)] = .schema(RegisteredSchema(text: PrefixedValueTests.click + "\"boolean\"}]}"))
         let mapper = RecordMapper(try mapping(), owners: TestOwners(), schemas: schemas)
         #expect(
             read(mapper, [0, 0, 0, 0, 1, 2])
@@ -99,5 +102,100 @@ import Testing
         #expect(
             read(withoutRegistry, ann).hasPrefix(
                 "unknown_schema: schema 7: expected schema_registry: { url: … } in the configuration"))
+    }
+
+    // MARK: Avro or JSON
+
+    private static let timestamp = #"{"type":"long","logicalType":"timestamp-millis"}}]}"#
+    private static let annEvent = #""customer_id":"ann","occurred_at":"2025-09-14T08:12:31.123Z""#
+    private let annJSON = Array(#"{"who":"ann","at":"2025-09-14T08:12:31.123Z"}"#.utf8)
+
+    /// Returns a mapper whose registry has the click schema under `id`, with an extra first field of the given type.
+    private func clickMapper(_ id: SchemaID, firstField: String) throws -> (RecordMapper, StubSchemaSource) {
+        let schemas = StubSchemaSource()
+        let text = PrefixedValueTests.click.replacing("[", with: #"[{"name":"first","type":\#(firstField)},"#)
+        schemas.responses[id] = .schema(RegisteredSchema(text: text + PrefixedValueTests.timestamp))
+        return (RecordMapper(try mapping(), owners: TestOwners(), schemas: schemas), schemas)
+    }
+
+    @Test func avroThatBeginsLikeJSONIsDecodedAsAvro() throws {
+        let (prices, _) = try clickMapper(.number(7), firstField: #""double""#)
+        let withoutRegistry = RecordMapper(try mapping(), owners: TestOwners())
+        for cents in 1_000...1_300 {
+            let price = withUnsafeBytes(of: (Double(cents) / 100).bitPattern.littleEndian) { Array($0) }
+            let value = Array(ann[..<5]) + price + Array(ann[5...])
+            #expect(read(prices, value).contains(PrefixedValueTests.annEvent), "\(cents)")
+            #expect(read(withoutRegistry, value).hasPrefix("unknown_schema"), "\(cents)")
+        }
+        let (fixed, _) = try clickMapper(.number(7), firstField: #"{"type":"fixed","name":"Two","size":2}"#)
+        for start in ["{\"", "{}", "{ ", "[{", "[\n"] {
+            let data = Array(start.utf8) + Array(ann[5...])
+            #expect(read(fixed, [0, 0, 0, 0, 7] + data).contains(PrefixedValueTests.annEvent))
+            #expect(read(fixed, [0, 0, 0, 0, 8] + data).hasPrefix("unknown_schema"))
+        }
+    }
+
+    /// The ids are those of an Avro schema, a JSON Schema and an unknown schema.
+    @Test(arguments: [7, 8, 9] as [UInt8]) func jsonIsReadWhateverItsSchemaIs(id: UInt8) throws {
+        let (mapper, schemas) = try clickMapper(.number(7), firstField: #""double""#)
+        schemas.responses[.number(8)] = .schema(RegisteredSchema(type: "JSON", text: "{}"))
+        for mapper in [mapper, RecordMapper(try mapping(), owners: TestOwners())] {
+            #expect(read(mapper, [0, 0, 0, 0, id] + annJSON).contains(PrefixedValueTests.annEvent))
+            let headers = [("__value_schema_id", [0, 0, 0, 0, id])]
+            #expect(read(mapper, annJSON, headers: headers).contains(PrefixedValueTests.annEvent))
+        }
+    }
+
+    // MARK: Headers
+
+    private let guidHeader: [UInt8] = [1] + Array(0xA0...0xAF)
+    private let guid = SchemaID.guid(0xA0A1_A2A3_A4A5_A6A7_A8A9_AAAB_ACAD_AEAF)
+    /// Avro without a prefix that begins with a zero, as a Debezium envelope does.
+    private var annAfterNull: [UInt8] { [0] + Array(ann[5...]) }
+
+    @Test func schemaIDsAreReadFromHeaders() throws {
+        let (mapper, schemas) = try clickMapper(guid, firstField: #"["null","int"]"#)
+        schemas.responses[.number(8)] = .schema(RegisteredSchema(text: "\"string\""))
+        // The last header of a name counts.
+        let headers: [(String, [UInt8])] = [("__value_schema_id", [0, 0, 0, 0, 8]), ("__value_schema_id", guidHeader)]
+        #expect(read(mapper, annAfterNull, headers: headers).contains(PrefixedValueTests.annEvent))
+        let withKey = headers + [("__key_schema_id", [0, 0, 0, 0, 8])]
+        let key = [80] + [UInt8](repeating: 0x62, count: 40)
+        let event = read(mapper, annAfterNull, key: key, headers: withKey)
+        #expect(event.contains("\"customer_id\":\"\(String(repeating: "b", count: 40))\""))
+        #expect(schemas.requests == ["a0a1a2a3-a4a5-a6a7-a8a9-aaabacadaeaf shop-value", "8 shop-key"])
+    }
+
+    @Test func unusableIDsAreNamed() throws {
+        let (mapper, schemas) = try clickMapper(.number(7), firstField: #"["null","int"]"#)
+        #expect(
+            read(mapper, annAfterNull, headers: [("__value_schema_id", [1, 2, 3])])
+                .hasPrefix("unknown_schema: header __value_schema_id: expected a zero and"))
+        let apicurio: [(String, [UInt8])] = [("apicurio.value.globalId", [0, 0, 0, 0, 0, 0, 0, 7])]
+        #expect(read(mapper, annAfterNull, headers: apicurio).contains("apicurio.registry.headers.enabled=false"))
+        #expect(schemas.requests.isEmpty)
+        #expect(read(mapper, annJSON, headers: apicurio).contains(PrefixedValueTests.annEvent))
+        #expect(read(mapper, [0, 0, 0, 0, 7] + annAfterNull, headers: apicurio).contains(PrefixedValueTests.annEvent))
+        #expect(
+            read(mapper, [0, 0, 0, 0, 0, 0, 0, 0, 7] + annAfterNull).contains("apicurio.registry.as-confluent=true"))
+        #expect(
+            read(mapper, annAfterNull, headers: [("__value_schema_id", guidHeader)])
+                .hasPrefix("unknown_schema: schema a0a1a2a3-a4a5-a6a7-a8a9-aaabacadaeaf: "))
+    }
+
+    // MARK: References
+
+    @Test func missingReferenceIsNotRemembered() throws {
+        let body = Array(#"{"schema":"\"Click\"","references":[{"subject":"click","version":3}]}"#.utf8)
+        let response = try #require(body.withUnsafeBytes { RegistryResponse($0) })
+        var schema = response.schema
+        schema.missingReferences = response.references
+        let schemas = StubSchemaSource()
+        schemas.responses[.number(7)] = .schema(schema)
+        let mapper = RecordMapper(try mapping(), owners: TestOwners(), schemas: schemas)
+        #expect(read(mapper, ann).hasPrefix("unknown_schema: schema 7: expected version 3 of subject 'click'"))
+        let click = PrefixedValueTests.click + PrefixedValueTests.timestamp
+        schemas.responses[.number(7)] = .schema(RegisteredSchema(text: schema.text, references: [click]))
+        #expect(read(mapper, ann).contains(PrefixedValueTests.annEvent))
     }
 }

@@ -104,7 +104,7 @@ final class TestSchemas: SchemaSource {
 
     init(folder: URL) { self.folder = folder }
 
-    func schema(_ id: UInt32) -> SchemaLookup {
+    func schema(_ id: SchemaID, subject: String) -> SchemaLookup {
         guard let response = try? Data(contentsOf: folder.appending(path: "\(id)")) else { return .unknown }
         return response.withUnsafeBytes { RegistryResponse($0) }.map { .schema($0.schema) }
             ?? .unreachable("no response")

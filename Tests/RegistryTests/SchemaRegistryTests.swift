@@ -6,6 +6,10 @@ import Testing
 
 @testable import Registry
 
+extension SchemaRegistry {
+    fileprivate func schema(_ number: UInt32) -> SchemaLookup { schema(.number(number), subject: "orders-value") }
+}
+
 @Suite struct SchemaRegistryTests {
     /// A clock in milliseconds that follows real time. A test can also move it forward.
     private final class Clock {
@@ -29,26 +33,77 @@ import Testing
             #expect(registry.schema(8) == .schema(RegisteredSchema(type: "JSON", text: "{}")))
             #expect(registry.schema(99) == .unknown)
         }
-        #expect(try server.requestedPaths() == ["/schemas/ids/7", "/schemas/ids/8", "/schemas/ids/99"])
+        let withSubject = [7, 8, 99].map { "/schemas/ids/\($0)?subject=orders-value" }
+        #expect(try server.requestedPaths() == withSubject + ["/schemas/ids/99"])
         // An unknown schema is requested again later, because it may have been registered in the meantime.
         clock.offset += 61_000
         #expect(registry.schema(99) == .unknown)
-        #expect(try server.requestedPaths().count == 4)
+        #expect(try server.requestedPaths().count == 6)
+    }
+
+    private func reference(_ subject: String, _ version: Int) -> [String: Any] {
+        ["name": "any", "subject": subject, "version": version]
     }
 
     @Test func referencesAreReturnedInDependencyOrder() throws {
-        func reference(_ subject: String, _ version: Int) -> [String: Any] {
-            ["name": "any", "subject": subject, "version": version]
-        }
         let server = try MockSchemaRegistry([
             "schemas/ids/7": try MockSchemaRegistry.schemaResponse(
-                "order", ["references": [reference("shop/line ü", 3), reference("money", 1), reference("gone", 1)]]),
+                "order", ["references": [reference("shop/line ü", 3), reference("money", 1)]]),
             "subjects/shop%2Fline%20%C3%BC/versions/3": try MockSchemaRegistry.schemaResponse(
                 "line", ["references": [reference("money", 1)]]),
             "subjects/money/versions/1": try MockSchemaRegistry.schemaResponse("money"),
         ])
         let schema = registry(RegistryOptions(url: server.url())).schema(7)
         #expect(schema == .schema(RegisteredSchema(text: "order", references: ["money", "line"])))
+    }
+
+    @Test func deletedReferenceIsFoundAndAMissingOneIsRequestedAgain() throws {
+        let server = try MockSchemaRegistry(
+            [
+                "schemas/ids/7": try MockSchemaRegistry.schemaResponse(
+                    "order", ["references": [reference("buyer", 1), reference("late", 2)]]),
+                "subjects/buyer/versions/1?deleted=true": try MockSchemaRegistry.schemaResponse("buyer"),
+            ], ["--exact"])
+        let registry = registry(RegistryOptions(url: server.url()))
+        guard case .schema(let partial) = registry.schema(7) else { return #expect(Bool(false)) }
+        #expect(partial.references == ["buyer"] && partial.missingReferences.map(\.subject) == ["late"])
+        try server.add(try MockSchemaRegistry.schemaResponse("late"), at: "subjects/late/versions/2?deleted=true")
+        #expect(registry.schema(7) == .schema(partial))
+        clock.offset += 61_000
+        #expect(registry.schema(7) == .schema(RegisteredSchema(text: "order", references: ["buyer", "late"])))
+    }
+
+    /// Two contexts have a schema 7, and each has its own subject `buyer`.
+    @Test func subjectSelectsTheContext() throws {
+        let server = try MockSchemaRegistry(
+            [
+                "schemas/ids/7": try MockSchemaRegistry.schemaResponse("default order"),
+                "schemas/ids/7?subject=orders-value": try MockSchemaRegistry.schemaResponse(
+                    "order",
+                    ["subject": ":.eu:orders-value", "references": [reference("buyer", 1), reference(":.all:sum", 1)]]),
+                "subjects/buyer/versions/1?deleted=true": try MockSchemaRegistry.schemaResponse("default buyer"),
+                "subjects/%3A.eu%3Abuyer/versions/1?deleted=true": try MockSchemaRegistry.schemaResponse("buyer"),
+                "subjects/%3A.all%3Asum/versions/1?deleted=true": try MockSchemaRegistry.schemaResponse("sum"),
+            ], ["--exact"])
+        let registry = registry(RegistryOptions(url: server.url()))
+        #expect(registry.schema(7) == .schema(RegisteredSchema(text: "order", references: ["buyer", "sum"])))
+        #expect(registry.schema(.number(7), subject: "other-value") == .schema(RegisteredSchema(text: "default order")))
+    }
+
+    @Test func schemaIsFoundByGUID() throws {
+        let server = try MockSchemaRegistry([
+            "schemas/guids/00112233-4455-6677-8899-aabbccddeeff": try MockSchemaRegistry.schemaResponse("\"int\"")
+        ])
+        let registry = registry(RegistryOptions(url: server.url()))
+        let lookup = registry.schema(.guid(0x0011_2233_4455_6677_8899_AABB_CCDD_EEFF), subject: "orders-value")
+        #expect(lookup == .schema(RegisteredSchema(text: "\"int\"")))
+        #expect(registry.schema(.guid(1), subject: "orders-value") == .unknown)
+    }
+
+    /// Waiting for such a registry would block the intake forever.
+    @Test func registryWithoutGUIDsIsNotMistakenForAWrongURL() throws {
+        let server = try MockSchemaRegistry([:], ["--no-guids"])
+        #expect(registry(RegistryOptions(url: server.url())).schema(.guid(1), subject: "orders-value") == .unknown)
     }
 
     @Test func failedRequestIsRetriedAfterADelay() throws {

@@ -19,6 +19,8 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("--delay", type=float, default=0, help="seconds before each answer")
     parser.add_argument("--failures", type=int, default=0, help="so many questions fail at first")
     parser.add_argument("--plain", action="store_true", help="says of what is missing what any web server says")
+    parser.add_argument("--exact", action="store_true", help="treats the query as part of the file name")
+    parser.add_argument("--no-guids", action="store_true", help="has no route for GUIDs, like an older registry")
     return parser.parse_args()
 
 
@@ -37,13 +39,15 @@ class Registry(http.server.BaseHTTPRequestHandler):
         Registry.asked += 1
         time.sleep(OPTIONS.delay)
         wanted = OPTIONS.user and "Basic " + base64.b64encode(OPTIONS.user.encode()).decode()
-        path = OPTIONS.folder / self.path.lstrip("/")
+        path = OPTIONS.folder / (self.path if OPTIONS.exact else self.path.partition("?")[0]).lstrip("/")
         if Registry.asked <= OPTIONS.failures:
             self.answer(503, b"not yet")
         elif wanted and self.headers.get("Authorization") != wanted:
             self.answer(401, b"who are you?")
         elif path.is_file():
             self.answer(200, path.read_bytes())
+        elif OPTIONS.no_guids and (self.path.startswith("/schemas/guids/") or self.path == "/schemas/ids/"):
+            self.answer(404, json.dumps({"error_code": 404, "message": "HTTP 404 Not Found"}).encode())
         elif OPTIONS.plain:
             self.answer(200 if path.is_dir() else 404, b"<html></html>")
         else:

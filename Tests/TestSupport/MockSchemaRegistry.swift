@@ -10,12 +10,7 @@ package final class MockSchemaRegistry {
     /// Starts the registry. `responses` maps each request path to its response body.
     package init(_ responses: [String: String], _ options: [String] = []) throws {
         let folder = try TemporaryFolder()
-        for (path, text) in responses {
-            let file = folder.url("responses/\(path)")
-            try FileManager.default.createDirectory(
-                at: file.deletingLastPathComponent(), withIntermediateDirectories: true)
-            try Data(text.utf8).write(to: file)
-        }
+        for (path, text) in responses { try MockSchemaRegistry.write(text, at: path, in: folder) }
         self.folder = folder
         let log = folder.url("log")
         child = try BackgroundProcess(
@@ -35,6 +30,17 @@ package final class MockSchemaRegistry {
     deinit { child.signal(SIGKILL) }
 
     package func url(_ scheme: String = "http") -> String { "\(scheme)://localhost:\(port)" }
+
+    /// Adds a response while the registry runs.
+    package func add(_ text: String, at path: String) throws {
+        try MockSchemaRegistry.write(text, at: path, in: folder)
+    }
+
+    private static func write(_ text: String, at path: String, in folder: TemporaryFolder) throws {
+        let file = folder.url("responses/\(path)")
+        try FileManager.default.createDirectory(at: file.deletingLastPathComponent(), withIntermediateDirectories: true)
+        try Data(text.utf8).write(to: file)
+    }
 
     /// Returns the paths that have been requested so far.
     package func requestedPaths() throws -> [String] {

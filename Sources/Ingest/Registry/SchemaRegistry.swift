@@ -19,12 +19,16 @@ package final class SchemaRegistry: SchemaSource {
         var message: String
     }
 
+    private struct CacheKey: Hashable {
+        var id: SchemaID
+        var subject: String
+    }
+
     private let options: RegistryOptions
     private let clock: () -> Int64
     private let client: WebClient
-    private var schemas: [UInt32: RegisteredSchema] = [:]
-    /// For each unknown schema id, the time until which it is not requested again.
-    private var notFoundUntil: [UInt32: Int64] = [:]
+    /// The results of earlier lookups. One that lacks a schema or a reference expires.
+    private var cache: [CacheKey: (lookup: SchemaLookup, expiresAt: Int64)] = [:]
     /// The responses by path. A schema with references takes several requests, whose responses are kept until it is
     /// complete.
     private var responses: [String: (status: Int, body: ByteBuffer)] = [:]
@@ -42,38 +46,56 @@ package final class SchemaRegistry: SchemaSource {
         self.client = WebClient(client)
     }
 
-    package func schema(_ id: UInt32) -> SchemaLookup {
-        if let schema = schemas[id] { return .schema(schema) }
-        if let until = notFoundUntil[id], clock() < until { return .unknown }
-        do throws(RequestFailure) {
-            guard let lookup = try lookup("/schemas/ids/\(id)") else {
-                if notFoundUntil.count >= SchemaRegistry.maxCachedSchemas { notFoundUntil.removeAll() }
-                notFoundUntil[id] = clock() + SchemaRegistry.notFoundCacheMilliseconds
-                responses.removeAll()
-                return .unknown
-            }
-            var schema = lookup.schema
-            var seen: Set<RegistryResponse.Reference> = []
-            try fetchReferences(lookup.references, &seen, &schema.references)
-            if schemas.count >= SchemaRegistry.maxCachedSchemas { schemas.removeAll() }
-            schemas[id] = schema
-            responses.removeAll()
-            return .schema(schema)
-        } catch { return .unreachable("schema registry \(options.url): \(error.message)") }
+    package func schema(_ id: SchemaID, subject: String) -> SchemaLookup {
+        let key = CacheKey(id: id, subject: subject)
+        if let cached = cache[key], clock() < cached.expiresAt { return cached.lookup }
+        let schema: RegisteredSchema?
+        do throws(RequestFailure) { schema = try fetch(id, subject) } catch {
+            return .unreachable("schema registry \(options.url): \(error.message)")
+        }
+        responses.removeAll()
+        let lookup = schema.map(SchemaLookup.schema) ?? .unknown
+        let isComplete = schema?.missingReferences.isEmpty == true
+        if cache.count >= SchemaRegistry.maxCachedSchemas { cache.removeAll() }
+        cache[key] = (lookup, isComplete ? .max : clock() + SchemaRegistry.notFoundCacheMilliseconds)
+        return lookup
     }
 
-    /// Fetches referenced schemas recursively, dependencies first. A missing one is skipped, because the schema parser
-    /// reports what is missing.
+    /// Fetches a schema with its references. Returns nil if the registry does not have it.
+    private func fetch(_ id: SchemaID, _ subject: String) throws(RequestFailure) -> RegisteredSchema? {
+        guard let found = try lookup(try path(id, subject)) else { return nil }
+        var schema = found.schema
+        var seen: Set<RegistryResponse.Reference> = []
+        // Only Avro needs its references in order to be decoded.
+        if schema.type == "AVRO" { try fetchReferences(found.references, &seen, into: &schema) }
+        return schema
+    }
+
+    /// Returns the path at which to look up a schema.
+    private func path(_ id: SchemaID, _ subject: String) throws(RequestFailure) -> String {
+        guard case .number = id else { return "/schemas/guids/\(id)" }
+        // With a subject, the registry searches all contexts. Without one, it searches only the default context.
+        let withSubject = "/schemas/ids/\(id)?subject=\(SchemaRegistry.escaped(subject))"
+        // A producer may use another subject, so the registry may not know this one or may deny access to it.
+        return [400, 403, 404, 422].contains(try response(withSubject).status) ? "/schemas/ids/\(id)" : withSubject
+    }
+
+    /// Fetches referenced schemas recursively, dependencies first.
     private func fetchReferences(
         _ references: [RegistryResponse.Reference], _ seen: inout Set<RegistryResponse.Reference>,
-        _ texts: inout [String]
+        into schema: inout RegisteredSchema
     ) throws(RequestFailure) {
         for reference in references
         where seen.count < SchemaRegistry.maxReferences && seen.insert(reference).inserted {
-            let path = "/subjects/\(SchemaRegistry.escaped(reference.subject))/versions/\(reference.version)"
-            guard let lookup = try lookup(path) else { continue }
-            try fetchReferences(lookup.references, &seen, &texts)
-            texts.append(lookup.schema.text)
+            // Old records may refer to a version that has been soft-deleted since.
+            let path =
+                "/subjects/\(SchemaRegistry.escaped(reference.subject))/versions/\(reference.version)?deleted=true"
+            guard let lookup = try lookup(path) else {
+                schema.missingReferences.append(reference)
+                continue
+            }
+            try fetchReferences(lookup.references, &seen, into: &schema)
+            schema.references.append(lookup.schema.text)
         }
     }
 
@@ -100,16 +122,22 @@ package final class SchemaRegistry: SchemaSource {
             return lookup
         case 404:
             // A wrong URL also returns 404, and would cause every record to be rejected. A real registry says in the
-            // body what is missing, and a file server that stands in for one at least has the directory.
-            if !hasReturnedSchema && !RegistryResponse.isNotFoundError(response.body.bytes) {
-                guard try self.response("/schemas/ids/").status != 404 else {
-                    throw recordFailure("there is no registry at this URL (Apicurio's ends with /apis/ccompat/v7)")
-                }
+            // body what is missing.
+            if !hasReturnedSchema, !RegistryResponse.isNotFoundError(response.body.bytes), try !isRegistry() {
+                throw recordFailure("there is no registry at this URL (Apicurio's ends with /apis/ccompat/v7)")
             }
             return nil
         case 401, 403: throw recordFailure("the username and password were rejected (HTTP status \(response.status))")
         default: throw recordFailure("unexpected HTTP status \(response.status)")
         }
+    }
+
+    /// Checks the URL after a plain 404. A file server that stands in for a registry has the directory of ids. A registry
+    /// that merely lacks the route for GUIDs reports an unknown number with its own error.
+    private func isRegistry() throws(RequestFailure) -> Bool {
+        if try response("/schemas/ids/").status != 404 { return true }
+        let unknown = try response("/schemas/ids/\(Int32.max)")
+        return withExtendedLifetime(unknown.body) { RegistryResponse.isNotFoundError(unknown.body.bytes) }
     }
 
     private func response(_ path: String) throws(RequestFailure) -> (status: Int, body: ByteBuffer) {

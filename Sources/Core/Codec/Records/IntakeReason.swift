@@ -4,7 +4,7 @@
 /// A reason why an input needs the intake. Setting `intake: true` on the input fixes each of them.
 /// The raw values appear in the log field `because`, so do not change them.
 package enum IntakeReason: String, CaseIterable, Sendable {
-    /// A schema registry serializer has prefixed the value with a zero byte and a schema id.
+    /// A schema registry serializer has written a schema id before the value or into a header.
     case schema = "a schema registry's serializer wrote them"
     /// The fields are in a JSON document that is embedded in a string.
     case document = "they hold documents in texts"
@@ -17,6 +17,12 @@ package enum IntakeReason: String, CaseIterable, Sendable {
             self = .document
         default: return nil
         }
+    }
+
+    /// Diagnoses a rejected record by the names of its headers.
+    init?(_ rejection: Rejection, headerNames: [String]) {
+        guard rejection.reason == .notJSON, headerNames.contains("__value_schema_id") else { return nil }
+        self = .schema
     }
 
     /// Returns the reason that a rejection's message already names, or nil if it names none.

@@ -221,6 +221,15 @@ package final class RecordDecoder {
     @inline(never)
     private func withIntakeAdvice(_ rejection: Rejection, _ value: UnsafeRawBufferPointer?) -> Rejection {
         guard let value, let need = IntakeReason(rejection, value) else { return rejection }
+        return advising(need, rejection)
+    }
+
+    /// Adds advice to set `intake: true` to a rejection, if the record's headers show that the intake could read it.
+    package func withIntakeAdvice(_ rejection: Rejection, headerNames: [String]) -> Rejection {
+        IntakeReason(rejection, headerNames: headerNames).map { advising($0, rejection) } ?? rejection
+    }
+
+    private func advising(_ need: IntakeReason, _ rejection: Rejection) -> Rejection {
         intakeNeeds.insert(need)
         var rejection = rejection
         rejection.expected = need.expected

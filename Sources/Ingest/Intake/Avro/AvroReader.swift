@@ -9,7 +9,10 @@ import Model
 package final class AvroReader {
     private let schema: AvroTable
 
-    package init(_ schema: RegisteredSchema) throws(AvroFailure) { self.schema = AvroTable(try AvroSchema(schema)) }
+    /// With `hasLocalConnectTimestamps`, Kafka Connect's `Timestamp` is read as a time without a zone.
+    package init(_ schema: RegisteredSchema, hasLocalConnectTimestamps: Bool = false) throws(AvroFailure) {
+        self.schema = AvroTable(try AvroSchema(schema, hasLocalConnectTimestamps: hasLocalConnectTimestamps))
+    }
 
     /// Appends the JSON for one value, which must occupy all of `bytes`. On failure, any partial output stays in the
     /// buffer.
@@ -79,6 +82,7 @@ private struct AvroDecoder {
         case .double: appendFloat(Double(bitPattern: try readUInt64()))
         case .bytes: base64(try readLengthPrefixed())
         case .string: try string(try readLengthPrefixed())
+        case .localTimeText: try string(TimeText.withoutUTCDesignator(try readLengthPrefixed()))
         case .fixed: base64(try take(type.pointee.size))
         case .enumeration: append(parts[try readChoiceIndex(type)].name)
         case .array: try items(type, depth)
@@ -273,10 +277,7 @@ extension AvroDecoder {
 
     private func uuid(_ value: UnsafeRawBufferPointer) {
         text.append(UInt8(ascii: "\""))
-        for (index, byte) in value.enumerated() {
-            if [4, 6, 8, 10].contains(index) { text.append(UInt8(ascii: "-")) }
-            text.appendHexadecimal(byte)
-        }
+        text.appendUUID(value)
         text.append(UInt8(ascii: "\""))
     }
 

@@ -23,6 +23,8 @@ struct AvroSchema {
         /// Integers that represent a time, with `unitsPerSecond` as the resolution. `isLong` distinguishes long from
         /// int.
         case date, timeOfDay, timestamp, localTime
+        /// A string with a local time, which Debezium ends with a `Z` although it is not in UTC.
+        case localTimeText
         /// A two's complement integer with `scale` decimal places.
         case decimal, fixedDecimal
         /// Bytes that contain both such an integer and its scale.
@@ -57,11 +59,13 @@ struct AvroSchema {
     private(set) var root = 0
     private var namedTypes: [String: Int] = [:]
     private let text = ByteBuffer()
+    private let hasLocalConnectTimestamps: Bool
 
     /// The largest scale that a decimal may have. With a larger one, the logical type is ignored.
     static let maxScale = 1_000
 
-    init(_ schema: RegisteredSchema) throws(AvroFailure) {
+    init(_ schema: RegisteredSchema, hasLocalConnectTimestamps: Bool) throws(AvroFailure) {
+        self.hasLocalConnectTimestamps = hasLocalConnectTimestamps
         let document = Document()
         for text in schema.references + [schema.text] {
             let source = ByteBuffer(capacity: text.utf8.count)
@@ -124,7 +128,7 @@ struct AvroSchema {
     private mutating func resolveTypeName(_ name: String, _ node: Node, _ namespace: String) throws(AvroFailure) -> Int
     {
         if let form = AvroSchema.primitives[name] {
-            return add(AvroSchema.applyingLogicalType(to: AvroType(form: form, isLong: form == .long), node))
+            return add(applyingLogicalType(to: AvroType(form: form, isLong: form == .long), node))
         }
         guard let typeIndex = namedTypes[AvroSchema.fullName(name, namespace)] ?? namedTypes[name] else {
             throw AvroFailure("the schema uses the undefined type '\(name)'")
@@ -180,7 +184,7 @@ struct AvroSchema {
         guard let size = node.member("size")?.integer, size >= 0 else {
             throw AvroFailure("a fixed type of the schema has no 'size'")
         }
-        return try define(AvroSchema.applyingLogicalType(to: AvroType(form: .fixed, size: size), node), node, namespace)
+        return try define(applyingLogicalType(to: AvroType(form: .fixed, size: size), node), node, namespace)
             .typeIndex
     }
 
@@ -194,15 +198,18 @@ struct AvroSchema {
 
     /// Applies `logicalType`, or Kafka Connect's `connect.name` for the Debezium types that Avro lacks. An annotation
     /// that does not fit the type is ignored, as the Avro specification requires.
-    private static func applyingLogicalType(to type: AvroType, _ node: Node) -> AvroType {
-        guard let name = node.member("logicalType")?.text ?? node.member("connect.name")?.text else { return type }
+    private func applyingLogicalType(to type: AvroType, _ node: Node) -> AvroType {
+        let connectName = node.member("connect.name")?.text
+        guard let name = node.member("logicalType")?.text ?? connectName else { return type }
         var type = type
         switch (type.form, name) {
         case (.int, "date"), (.int, "io.debezium.time.Date"): type.form = .date
         case (.int, "time-millis"), (.int, "io.debezium.time.Time"): type.form = .timeOfDay
         case (.long, "time-micros"), (.long, "io.debezium.time.MicroTime"):
             (type.form, type.unitsPerSecond) = (.timeOfDay, 1_000_000)
-        case (.long, "timestamp-millis"): type.form = .timestamp
+        case (.long, "timestamp-millis"), (.long, "org.apache.kafka.connect.data.Timestamp"):
+            let isLocal = hasLocalConnectTimestamps && connectName == "org.apache.kafka.connect.data.Timestamp"
+            type.form = isLocal ? .localTime : .timestamp
         case (.long, "timestamp-micros"): (type.form, type.unitsPerSecond) = (.timestamp, 1_000_000)
         case (.long, "timestamp-nanos"): (type.form, type.unitsPerSecond) = (.timestamp, 1_000_000_000)
         case (.long, "local-timestamp-millis"), (.long, "io.debezium.time.Timestamp"): type.form = .localTime
@@ -210,9 +217,10 @@ struct AvroSchema {
             (type.form, type.unitsPerSecond) = (.localTime, 1_000_000)
         case (.long, "local-timestamp-nanos"), (.long, "io.debezium.time.NanoTimestamp"):
             (type.form, type.unitsPerSecond) = (.localTime, 1_000_000_000)
+        case (.string, "io.debezium.time.IsoTimestamp"): type.form = .localTimeText
         case (.bytes, "decimal"), (.fixed, "decimal"):
             let scale = node.member("scale")?.integer ?? 0
-            guard (0...maxScale).contains(scale) else { return type }
+            guard (0...AvroSchema.maxScale).contains(scale) else { return type }
             (type.form, type.scale) = (type.form == .bytes ? .decimal : .fixedDecimal, scale)
         case (.bytes, "big-decimal"): type.form = .bigDecimal
         case (.fixed, "uuid") where type.size == 16: type.form = .fixedUUID

@@ -16,11 +16,20 @@ package struct RegistryResponse: Equatable, Sendable {
         let document = Document()
         guard let root = document.read(body), let text = root.member("schema")?.text else { return nil }
         schema = RegisteredSchema(type: root.member("schemaType")?.text ?? "AVRO", text: text)
+        let context = root.member("subject")?.text.flatMap(RegistryResponse.context) ?? ""
         references = root.elements("references").compactMap { reference in
             guard let subject = reference.member("subject")?.text, let version = reference.member("version")?.integer
             else { return nil }
-            return Reference(subject: subject, version: version)
+            // A reference that names no context is in the context of the schema that contains it.
+            let isQualified = RegistryResponse.context(of: subject) != nil
+            return Reference(subject: isQualified ? subject : context + subject, version: version)
         }
+    }
+
+    /// Returns the context prefix of a subject, such as `:.eu:` for `:.eu:orders-value`, or nil if it has none.
+    private static func context(of subject: String) -> String? {
+        guard subject.hasPrefix(":."), let end = subject.dropFirst().firstIndex(of: ":") else { return nil }
+        return String(subject[...end])
     }
 
     /// Returns true if `body` is a registry's own "not found" error, as opposed to a 404 from any other server. For a

@@ -2,7 +2,9 @@
 
 /// Looks up schemas by id. Implementations cache the results.
 package protocol SchemaSource: AnyObject {
-    func schema(_ id: UInt32) -> SchemaLookup
+    /// `subject` is the name under which a serializer registers the schema by default, such as `orders-value`. The
+    /// registry uses it to choose among contexts that have the same number.
+    func schema(_ id: SchemaID, subject: String) -> SchemaLookup
 }
 
 package enum SchemaLookup: Equatable, Sendable {
@@ -19,6 +21,8 @@ package struct RegisteredSchema: Equatable, Sendable {
     package var text: String
     /// The definitions of the referenced schemas, dependencies first.
     package var references: [String]
+    /// The references that the registry does not have. A later lookup may find them.
+    package var missingReferences: [RegistryResponse.Reference] = []
 
     package init(type: String = "AVRO", text: String, references: [String] = []) {
         (self.type, self.text, self.references) = (type, text, references)

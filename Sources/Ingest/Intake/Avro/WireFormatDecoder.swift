@@ -1,12 +1,22 @@
-// Decodes the schema registry wire format: a zero byte, the schema id, and then Avro or JSON.
+// Decodes what schema registry serializers write: Avro or JSON, with the schema id in a prefix or in a header.
 import Codec
 import Model
 
-/// Converts values in the wire format to JSON, using schemas from a registry. Not thread-safe.
+/// Converts the keys or the values of one topic to JSON, using schemas from a registry. Not thread-safe.
 final class WireFormatDecoder {
-    enum Outcome {
-        /// The bytes are valid until the next call.
-        case json(UnsafeRawBufferPointer)
+    enum Part: String { case key, value }
+
+    enum Encoding {
+        /// The bytes have no schema id.
+        case plain
+        case json
+        case avro
+    }
+
+    /// The text is valid until the next call to `read`.
+    typealias Decoded = (text: UnsafeRawBufferPointer, encoding: Encoding)
+
+    enum Failure: Error {
         case rejected(Rejection)
         /// The registry has not responded. The string gives the reason.
         case waiting(String)
@@ -19,84 +29,134 @@ final class WireFormatDecoder {
     }
 
     private let schemas: (any SchemaSource)?
-    /// The cached readers by schema id.
-    private var readers: [UInt32: Reader] = [:]
+    private let subject: String
+    private let hasLocalConnectTimestamps: Bool
+    /// The header in which Confluent's serializers can write the schema id.
+    private let idHeader: String
+    /// The headers in which Apicurio's serializers can write ids of their own.
+    private let apicurioHeaders: [String]
+    private var readers: [SchemaID: Reader] = [:]
     private let text = ByteBuffer(capacity: 4_096)
+    private lazy var document = Document()
     private static let maxCachedReaders = 1_000
+    /// The length of a prefix, which is a zero byte and the schema's number.
+    private static let prefixBytes = 5
+    private static let apicurioAdvice =
+        "a 4-byte schema id before the data: set apicurio.registry.headers.enabled=false and "
+        + "apicurio.registry.as-confluent=true in Apicurio's serializer"
 
-    init(_ schemas: (any SchemaSource)?) { self.schemas = schemas }
+    init(_ part: Part, of mapping: SourceMapping, _ schemas: (any SchemaSource)?) {
+        self.schemas = schemas
+        subject = "\(mapping.topic)-\(part.rawValue)"
+        hasLocalConnectTimestamps = mapping.hasLocalConnectTimestamps
+        idHeader = "__\(part.rawValue)_schema_id"
+        apicurioHeaders = ["globalId", "contentId"].map { "apicurio.\(part.rawValue).\($0)" }
+    }
 
-    /// Converts a value to JSON. A value without the wire format's prefix is returned unchanged.
-    func read(_ value: UnsafeRawBufferPointer) -> Outcome {
-        guard SchemaPrefix.isPresent(value) else { return .json(value) }
-        let payload = UnsafeRawBufferPointer(rebasing: value[SchemaPrefix.bytes...])
-        // JSON is self-describing, so its schema is not requested.
-        if isJSON(payload) { return .json(payload) }
-        let id = UInt32(bigEndian: value.loadUnaligned(fromByteOffset: 1, as: UInt32.self))
-        switch readers[id] ?? loadReader(id) {
+    /// Converts a key or value to JSON. Bytes without a schema id are returned unchanged.
+    func read(_ bytes: UnsafeRawBufferPointer, _ headers: [SourceRecord.Header]) throws(Failure) -> Decoded {
+        // A header takes precedence, because Avro without a prefix may begin with a zero too.
+        if let header = value(of: idHeader, in: headers) {
+            guard let id = SchemaID(startOf: header) else {
+                let expected = "a zero and a 4-byte schema id, or a one and a 16-byte GUID"
+                return try json(
+                    bytes, orReject: Rejection(.unknownSchema, field: "header \(idHeader)", expected: expected))
+            }
+            return try decode(bytes, id)
+        }
+        let prefix = bytes.count > WireFormatDecoder.prefixBytes && bytes[0] == 0 ? SchemaID(startOf: bytes) : nil
+        for name in apicurioHeaders {
+            guard let header = value(of: name, in: headers) else { continue }
+            // The header does no harm if the prefix repeats its id.
+            if prefix != nil, header.suffix(4).elementsEqual(bytes[1..<WireFormatDecoder.prefixBytes]) { break }
+            let rejection = Rejection(
+                .unknownSchema, field: "header \(name)", expected: WireFormatDecoder.apicurioAdvice)
+            return try json(bytes, orReject: rejection)
+        }
+        guard let prefix else { return (bytes, .plain) }
+        return try decode(UnsafeRawBufferPointer(rebasing: bytes[WireFormatDecoder.prefixBytes...]), prefix)
+    }
+
+    private func value(of name: String, in headers: [SourceRecord.Header]) -> UnsafeRawBufferPointer? {
+        headers.last { $0.name.elementsEqual(name.utf8) }?.value
+    }
+
+    /// Decodes a payload as its schema's type requires. The first bytes do not show the type, because an Avro `double`
+    /// or `fixed` may begin with any bytes.
+    private func decode(_ payload: UnsafeRawBufferPointer, _ id: SchemaID) throws(Failure) -> Decoded {
+        guard let schemas else {
+            if WireFormatDecoder.beginsLikeJSON(payload) { return (payload, .json) }
+            let expected =
+                "schema_registry: { url: … } in the configuration, because the schema is needed to decode the value"
+            throw .rejected(WireFormatDecoder.rejection(.unknownSchema, id, expected))
+        }
+        switch try reader(for: id, schemas) {
         case .avro(let reader):
             text.removeAll()
             do throws(AvroFailure) { try reader.json(payload, into: text) } catch {
-                return .rejected(
-                    WireFormatDecoder.rejection(.notOfSchema, id, "a value that matches this schema: \(error.message)"))
+                let expected = "a value that matches this schema: \(error.message)"
+                return try json(payload, orReject: WireFormatDecoder.rejection(.notOfSchema, id, expected))
             }
-            return .json(text.bytes)
-        case .json: return .json(payload)
-        case .unusable(let rejection): return .rejected(rejection)
-        case nil: return .waiting(waitReason)
+            return (text.bytes, .avro)
+        case .json: return (payload, .json)
+        case .unusable(let rejection): return try json(payload, orReject: rejection)
         }
     }
 
-    private var waitReason = ""
+    /// Accepts a payload that its schema id cannot decode if it is a valid JSON document, which describes itself.
+    private func json(_ payload: UnsafeRawBufferPointer, orReject rejection: Rejection) throws(Failure) -> Decoded {
+        guard let root = document.read(payload), root.isContainer || root.isString else { throw .rejected(rejection) }
+        return (payload, .json)
+    }
 
-    private func isJSON(_ text: UnsafeRawBufferPointer) -> Bool {
+    /// Guesses whether a payload is JSON, for when there is no registry to ask.
+    private static func beginsLikeJSON(_ text: UnsafeRawBufferPointer) -> Bool {
         guard text.count >= 2 else { return false }
-        switch (text[0], text[1]) {
-        // In Avro, these bytes would be a negative number followed by one particular value, which is unlikely.
-        case (UInt8(ascii: "{"), UInt8(ascii: "\"")), (UInt8(ascii: "{"), UInt8(ascii: "}")),
-            (UInt8(ascii: "{"), 0...0x20),
-            (UInt8(ascii: "["), UInt8(ascii: "{")), (UInt8(ascii: "["), 0...0x20):
-            return true
-        // In Avro, a quote is the length prefix of a 17-byte string, which is plausible.
-        case (UInt8(ascii: "\""), _): return schemas == nil
+        switch (Unicode.Scalar(text[0]), Unicode.Scalar(text[1])) {
+        case ("{", "\""), ("{", "}"), ("[", "{"), ("\"", _): return true
+        case ("{", let next), ("[", let next): return next == " " || next == "\n" || next == "\r" || next == "\t"
         default: return false
         }
     }
 
-    /// Returns the reader for a schema id, or nil if the registry has not responded.
-    private func loadReader(_ id: UInt32) -> Reader? {
-        let reader: Reader
-        switch schemas?.schema(id) {
-        case nil:
-            reader = .unusable(
-                WireFormatDecoder.rejection(
-                    .unknownSchema, id,
-                    "schema_registry: { url: … } in the configuration, because the schema is needed to decode the value"
-                ))
-        // Do not cache this result, because the schema may be registered later.
-        case .unknown?: return .unusable(WireFormatDecoder.rejection(.unknownSchema, id, nil))
-        case .unreachable(let reason)?:
-            waitReason = reason
-            return nil
-        case .schema(let schema)?: reader = WireFormatDecoder.reader(schema, id)
+    private func reader(for id: SchemaID, _ schemas: any SchemaSource) throws(Failure) -> Reader {
+        if let reader = readers[id] { return reader }
+        switch schemas.schema(id, subject: subject) {
+        case .unreachable(let reason): throw .waiting(reason)
+        // What the registry lacks is not cached here, because it may be registered later.
+        case .unknown:
+            // No registry issues the number 0. It is the first half of an 8-byte id, which Apicurio 2 writes.
+            let expected = id == .number(0) ? WireFormatDecoder.apicurioAdvice : nil
+            return .unusable(WireFormatDecoder.rejection(.unknownSchema, id, expected))
+        case .schema(let schema):
+            let reader = makeReader(schema, id)
+            if case .unusable = reader, let missing = schema.missingReferences.first {
+                let expected =
+                    "version \(missing.version) of subject '\(missing.subject)' in the registry, because the schema refers to it"
+                return .unusable(WireFormatDecoder.rejection(.unknownSchema, id, expected))
+            }
+            if readers.count >= WireFormatDecoder.maxCachedReaders { readers.removeAll() }
+            readers[id] = reader
+            return reader
         }
-        if readers.count >= WireFormatDecoder.maxCachedReaders { readers.removeAll() }
-        readers[id] = reader
-        return reader
     }
 
-    private static func reader(_ schema: RegisteredSchema, _ id: UInt32) -> Reader {
+    private func makeReader(_ schema: RegisteredSchema, _ id: SchemaID) -> Reader {
         switch schema.type {
         case "JSON": return .json
         case "AVRO":
-            do throws(AvroFailure) { return .avro(try AvroReader(schema)) } catch {
-                return .unusable(rejection(.notOfSchema, id, "a valid Avro schema: \(error.message)"))
+            do throws(AvroFailure) {
+                return .avro(try AvroReader(schema, hasLocalConnectTimestamps: hasLocalConnectTimestamps))
+            } catch {
+                return .unusable(WireFormatDecoder.rejection(.notOfSchema, id, "a valid Avro schema: \(error.message)"))
             }
-        default: return .unusable(rejection(.notOfSchema, id, "Avro or JSON, but the schema type is \(schema.type)"))
+        default:
+            let expected = "Avro or JSON, but the schema type is \(schema.type)"
+            return .unusable(WireFormatDecoder.rejection(.notOfSchema, id, expected))
         }
     }
 
-    private static func rejection(_ reason: RejectionReason, _ id: UInt32, _ expected: String?) -> Rejection {
+    private static func rejection(_ reason: RejectionReason, _ id: SchemaID, _ expected: String?) -> Rejection {
         Rejection(reason, field: "schema \(id)", expected: expected)
     }
 }

@@ -27,6 +27,7 @@ final class FieldReader {
     let view: RecordView
     let money: MoneyRules
     let dateZone: ZoneTable
+    private let hasLocalConnectTimestamps: Bool
     /// Holds the ids and amounts of the record's events.
     let buffer = ByteBuffer()
     /// The part of the record that contains the current event.
@@ -35,6 +36,7 @@ final class FieldReader {
     init(_ mapping: SourceMapping, _ view: RecordView) {
         (self.view, item) = (view, view.nullValue)
         (money, dateZone) = (mapping.money, mapping.dateZone)
+        hasLocalConnectTimestamps = mapping.hasLocalConnectTimestamps
     }
 
     func bytes(_ range: Range<Int>) -> UnsafeRawBufferPointer { UnsafeRawBufferPointer(rebasing: buffer.bytes[range]) }
@@ -282,7 +284,7 @@ final class FieldReader {
     private func time(
         _ scalar: Scalar, _ options: SourceMapping.ReadOptions, _ rule: MappingRule, _ field: Field
     ) throws(Rejection) -> Int64? {
-        let text = scalar.bytes.trimmed
+        var text = scalar.bytes.trimmed
         if text.allSatisfy({ $0 == 0x30 || $0 == 0x2D || $0 == 0x3A || $0 == 0x2E || $0 == 0x20 }) { return nil }
         var (unit, isLocal) = (options.timeUnit, options.isLocal)
         if options.infersTimeUnit { unit = TimeScale.inferred(fromDigitsOf: text) }
@@ -290,26 +292,26 @@ final class FieldReader {
         if options.infersTimeUnit, text.count == 8, text[0] == 0x32, text[1] == 0x30, let day = TimeText(text) {
             return try timestamp(day, options, rule, field)
         }
-        if case .timestamp(let schemaUnit, let isWithoutZone) = scalar.logicalType {
-            (unit, isLocal) = (schemaUnit, isWithoutZone && (options.isLocal || options.zone != nil))
+        switch scalar.logicalType {
+        case .timestamp(let schemaUnit, let isWithoutZone): (unit, isLocal) = (schemaUnit, isWithoutZone)
+        case .connectTimestamp: (unit, isLocal) = (.milliseconds, hasLocalConnectTimestamps)
+        case .localTimeText: text = TimeText.withoutUTCDesignator(text)
+        case .plain: if options.isLocalIfSchemaless, !view.hasTypedValues, unit != .seconds { isLocal = true }
+        case .decimal: break
         }
         if scalar.kind != .text && unit == nil {
             throw invalid(rule, field, "a time as a string; for a number, set its unit: { at: …, unit: ms }")
         }
         let day = CivilTime.millisecondsPerDay
-        if options.isLocalIfSchemaless, scalar.logicalType == .plain, !view.hasRegistryOrConnectSchema, unit != .seconds
-        {
-            isLocal = true
-        }
         if let unit, let milliseconds = unit.timestamp(text) {
             if milliseconds.magnitude <= UInt64(day) { return nil }
             if milliseconds >= 0 && milliseconds < 31 * day {
                 throw invalid(
                     rule, field, "a time in '\(unit.rawValue)', but this would be in January 1970: is its unit right?")
             }
-            guard isLocal, let zone = options.zone, milliseconds.magnitude < UInt64(Limits.latestTime) else {
-                return milliseconds
-            }
+            // A number of days is a date alone, which starts at local midnight.
+            let zone = unit == .days ? options.zone ?? dateZone : isLocal ? options.zone : nil
+            guard let zone, milliseconds.magnitude < UInt64(Limits.latestTime) else { return milliseconds }
             return zone.timestamp(ofLocal: milliseconds)
         }
         guard scalar.kind == .text, let parsed = TimeText(text) ?? TimeText(dotted: text) else {
@@ -319,21 +321,22 @@ final class FieldReader {
                 "a time such as 2026-11-23T10:00:00Z"
                     + (isNumber ? "; if this is a Unix timestamp, set its unit: { at: …, unit: s }" : ""))
         }
-        let milliseconds = try timestamp(parsed, options, rule, field)
+        let milliseconds = try timestamp(parsed, options, rule, field, type: scalar.logicalType)
         // The zero values are 1970, 1900, and the year 1 that Go and .NET use.
         let zeros = [0, Limits.earliestTime, FieldReader.yearOne]
         return zeros.contains { (milliseconds - $0).magnitude <= UInt64(day) } ? nil : milliseconds
     }
 
     private func timestamp(
-        _ time: TimeText, _ options: SourceMapping.ReadOptions, _ rule: MappingRule, _ field: Field
+        _ time: TimeText, _ options: SourceMapping.ReadOptions, _ rule: MappingRule, _ field: Field,
+        type: LogicalType = .plain
     ) throws(Rejection) -> Int64 {
         switch time {
         case .timestamp(let milliseconds): return milliseconds
         case .date(let day): return (options.zone ?? dateZone).timestamp(ofLocal: day)
         case .local(let local):
             // Debezium uses this form for columns without a time zone, and treats them as UTC.
-            guard let zone = options.zone ?? (view.hasSchema ? .utc : nil) else {
+            guard let zone = options.zone ?? (view.encoding != .plain || type == .localTimeText ? .utc : nil) else {
                 throw invalid(
                     rule, field, "a time with a time zone, or a zone in the mapping, such as zone: Europe/Berlin")
             }

@@ -156,7 +156,7 @@ package final class PointerFinder {
         _ pointers: [String], in value: UnsafeRawBufferPointer, isCustomer: Bool = false
     ) -> RecordMapper.PathValue? {
         let record = SourceRecord(topic: "", partition: 0, offset: 0, timestamp: 0, key: nil, value: value)
-        guard view.open(record, value, hasSchema: false), let root = view.root else { return nil }
+        guard view.open(record, value, encoding: .plain), let root = view.root else { return nil }
         defer { view.close() }
         let found = pointers.lazy.compactMap { pointer -> RecordMapper.PathValue? in
             guard let path = try? RecordPath(pointer), let found = self.view.first(path, in: root) else { return nil }

@@ -79,8 +79,8 @@ package final class RecordMapper {
     package init(_ mapping: SourceMapping, owners: any OrderOwners, schemas: (any SchemaSource)? = nil) {
         self.mapping = mapping
         self.owners = owners
-        valueDecoder = WireFormatDecoder(schemas)
-        keyDecoder = mapping.readsKeys ? WireFormatDecoder(schemas) : nil
+        valueDecoder = WireFormatDecoder(.value, of: mapping, schemas)
+        keyDecoder = mapping.readsKeys ? WireFormatDecoder(.key, of: mapping, schemas) : nil
         rules = mapping.events.map(MappingRule.init)
         view = RecordView(matchesNamesLoosely: mapping.namesAreLoose)
         fields = FieldReader(mapping, view)
@@ -95,16 +95,20 @@ package final class RecordMapper {
         fields.buffer.removeAll()
         json.removeAll()
         view.close()
-        guard var value = record.value ?? RecordMapper.emptyCloudEventData(record) else { return .skipped(.tombstone) }
-        let hasSchema = SchemaPrefix.isPresent(value)
-        if let outcome = RecordMapper.decodeWireFormat(&value, valueDecoder) { return outcome }
+        guard let bytes = record.value ?? RecordMapper.emptyCloudEventData(record) else { return .skipped(.tombstone) }
         var record = record
-        if let keyDecoder, var key = record.key {
-            if let outcome = RecordMapper.decodeWireFormat(&key, keyDecoder) { return outcome }
-            record.key = key
+        let value: WireFormatDecoder.Decoded
+        do throws(WireFormatDecoder.Failure) {
+            value = try valueDecoder.read(bytes, record.headers)
+            if let keyDecoder, let key = record.key { record.key = try keyDecoder.read(key, record.headers).text }
+        } catch {
+            switch error {
+            case .rejected(let rejection): return .rejected(rejection)
+            case .waiting(let reason): return .waiting(reason)
+            }
         }
         do throws(Rejection) {
-            guard view.open(record, value, hasSchema: hasSchema), let root = view.root else {
+            guard view.open(record, value.text, encoding: value.encoding), let root = view.root else {
                 throw Rejection(.notJSON)
             }
             var reason: SkipReason?
@@ -156,19 +160,6 @@ package final class RecordMapper {
         let object: StaticString = "{}"
         return record.headers.contains { $0.name.elementsEqual("ce_type".utf8) }
             ? UnsafeRawBufferPointer(start: object.utf8Start, count: object.utf8CodeUnitCount) : nil
-    }
-
-    /// Replaces a value in the schema registry wire format with JSON. Returns nil on success, and otherwise the
-    /// record's outcome.
-    private static func decodeWireFormat(_ bytes: inout UnsafeRawBufferPointer, _ decoder: WireFormatDecoder)
-        -> Outcome?
-    {
-        switch decoder.read(bytes) {
-        case .json(let json): bytes = json
-        case .rejected(let rejection): return .rejected(rejection)
-        case .waiting(let reason): return .waiting(reason)
-        }
-        return nil
     }
 
     /// Returns the parts of the record that contain events, from the first path in `eventPaths` that matches anything.

@@ -163,6 +163,14 @@ package struct SourceMapping: Sendable {
     /// True if a record may be an array with one event per element.
     package var readsArrays: Bool { eventPaths.contains(where: \.beginsWithElements) }
 
+    /// True if Kafka Connect's `Timestamp` holds a local time. A mapping with `zone: input` describes a source that
+    /// writes local times as numbers, and Debezium uses this type only for columns without a zone.
+    var hasLocalConnectTimestamps: Bool {
+        events.flatMap { $0.fields.values.joined() }.contains { source in
+            if case .at(_, let options) = source { options.isLocalIfSchemaless } else { false }
+        }
+    }
+
     /// True if another topic of the same shop looks up customers by order, and so may need the orders in this topic.
     package var providesOwners = false
 

@@ -10,6 +10,10 @@ enum LogicalType: BitwiseCopyable, Equatable {
     case decimal(scale: Int)
     /// A time since 1970. With `isLocal`, it is a wall-clock time without a time zone.
     case timestamp(TimeScale, isLocal: Bool)
+    /// Kafka Connect's `Timestamp`, in ms since 1970. Whether it is an instant or a local time depends on the connector.
+    case connectTimestamp
+    /// A string with a local time, which Debezium ends with a `Z` although it is not in UTC.
+    case localTimeText
 }
 
 /// The unit of a numeric time.
@@ -81,11 +85,12 @@ struct TypedNode: BitwiseCopyable {
         case "org.apache.kafka.connect.data.Decimal":
             let scale = schema?.member("parameters")?.member("scale")
             return .decimal(scale: scale.flatMap { Decimal.wholeNumber($0.bytes) }.map { Int(min($0, 127)) } ?? 0)
-        case "org.apache.kafka.connect.data.Timestamp": return .timestamp(.milliseconds, isLocal: false)
+        case "org.apache.kafka.connect.data.Timestamp": return .connectTimestamp
         case "org.apache.kafka.connect.data.Date", "io.debezium.time.Date": return .timestamp(.days, isLocal: true)
         case "io.debezium.time.Timestamp": return .timestamp(.milliseconds, isLocal: true)
         case "io.debezium.time.MicroTimestamp": return .timestamp(.microseconds, isLocal: true)
         case "io.debezium.time.NanoTimestamp": return .timestamp(.nanoseconds, isLocal: true)
+        case "io.debezium.time.IsoTimestamp": return .localTimeText
         default: return .plain
         }
     }

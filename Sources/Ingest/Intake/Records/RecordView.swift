@@ -16,14 +16,14 @@ struct Scalar: BitwiseCopyable {
 final class RecordView {
     private let matchesNamesLoosely: Bool
     private(set) var record: SourceRecord
-    /// True if the value was in the schema registry wire format.
-    private(set) var hasSchema = false
+    /// How the record's value was encoded.
+    private(set) var encoding = WireFormatDecoder.Encoding.plain
     /// The record's value, or nil if it is not a JSON document.
     private(set) var root: TypedNode?
     /// The payload, if the value is a Kafka Connect envelope.
     private var payload: TypedNode?
-    /// True if a schema gives the types of the record's values.
-    var hasRegistryOrConnectSchema: Bool { hasSchema || payload?.schema != nil }
+    /// True if a schema gives the types of the record's values. A JSON Schema does not, because it is never parsed.
+    var hasTypedValues: Bool { encoding == .avro || payload?.schema != nil }
     private var documents: [Document] = []
     private var documentsUsed = 0
     /// The strings that have already been parsed, identified by address, with the document that each contains.
@@ -67,9 +67,9 @@ final class RecordView {
     func close() { (root, payload) = (nil, nil) }
 
     /// Opens a record whose value, converted to JSON, is `value`. Returns false if that is not a JSON object or array.
-    func open(_ record: SourceRecord, _ value: UnsafeRawBufferPointer, hasSchema: Bool) -> Bool {
+    func open(_ record: SourceRecord, _ value: UnsafeRawBufferPointer, encoding: WireFormatDecoder.Encoding) -> Bool {
         reset()
-        self.hasSchema = hasSchema
+        self.encoding = encoding
         self.record = record
         let node = document(in: value).flatMap { $0.isContainer ? $0 : nil }
         root = node.map { TypedNode(node: $0, schema: nil) }
@@ -289,11 +289,4 @@ final class RecordView {
         }
         return nil
     }
-}
-
-/// The prefix that schema registry serializers write before a value: a zero byte and the schema id.
-enum SchemaPrefix {
-    static let bytes = 5
-
-    static func isPresent(_ value: UnsafeRawBufferPointer) -> Bool { value.count > bytes && value[0] == 0 }
 }

@@ -24,13 +24,19 @@ package enum TimeText {
         return UnsafeRawBufferPointer(rebasing: text[..<bracket])
     }
 
+    /// Removes a trailing `Z`, so that the text is parsed as a local time.
+    static func withoutUTCDesignator(_ text: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer {
+        text.last == UInt8(ascii: "Z") ? UnsafeRawBufferPointer(rebasing: text.dropLast()) : text
+    }
+
     /// Parses a time such as `14.09.2025 10:12`. Every country that writes dates with dots puts the day first.
     package init?(dotted text: UnsafeRawBufferPointer) { self.init(text) { $0.dottedDatePart() } }
 
     private init?(_ text: UnsafeRawBufferPointer, _ date: (inout Reader) -> Int64?) {
         var reader = Reader(bytes: text.trimmed)
         guard let day = date(&reader) else { return nil }
-        if reader.isAtEnd {
+        // Debezium and XML Schema write a date alone as `2025-09-14Z`.
+        if reader.isAtEnd || reader.bytes[reader.cursor...].elementsEqual("Z".utf8) {
             self = .date(day)
             return
         }

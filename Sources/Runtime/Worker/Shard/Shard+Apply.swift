@@ -161,10 +161,12 @@ extension Shard {
         // although they emit no events.
         if record.offset < sentUpTo(inputs[input]) { return }
         if isReplaying { return }
+        let recordHeaders = headers(record)
+        let advised = applier.decoders[input].withIntakeAdvice(rejection, headerNames: recordHeaders.map(\.name))
         pending.add(
             DeadLetter(
                 source: source, offset: record.offset, timestamp: record.timestamp, key: record.key.map { [UInt8]($0) },
-                value: record.value.map { [UInt8]($0) }, headers: headers(record), rejection: rejection))
+                value: record.value.map { [UInt8]($0) }, headers: recordHeaders, rejection: advised))
     }
 
     func beginSection() {

@@ -87,7 +87,7 @@ final class SimulatedRegistry: SchemaSource {
 
     init(_ world: World, _ process: SimulatedProcess) { (self.world, self.process) = (world, process) }
 
-    func schema(_ id: UInt32) -> SchemaLookup {
+    func schema(_ id: SchemaID, subject: String) -> SchemaLookup {
         process.crashPoint("schema")
         if world.isRegistryDown || process.isDead { return .unreachable("the registry does not respond") }
         let fields = #"[{"name":"\#(SimulatedRegistry.field)","type":"string"}]"#

@@ -171,7 +171,8 @@ final class RecordInspector {
         context.readHeaders(record.headers, decoder.mapping)
         switch decoder.decode(record.value, headers: context.attributes) {
         case .skipped: return RecordReport(outcome: .skipped(skipExplanation(record)))
-        case .rejected(let rejection):
+        case .rejected(let cause):
+            let rejection = decoder.withIntakeAdvice(cause, headerNames: record.headers.map(\.name))
             if let need = IntakeReason(mentionedIn: rejection) { intakeNeeds[need, default: 0] += 1 }
             return RecordReport(outcome: .rejected(rejection, at: observed(rejection, record)))
         case .event: break
