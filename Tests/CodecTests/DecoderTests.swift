@@ -203,10 +203,11 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
         #expect(read(json, mapping) == DecodedText(expected))
     }
 
-    /// A user who writes `Purchase` needs a way to find out why those records have no effect.
+    /// A user who writes `Purchased` needs a way to find out why those records have no effect.
     @Test func remembersTheKindsThatItSkips() {
         let decoder = RecordDecoder(.native(topic: "t"), money: euro)
-        for kind in ["Purchase", "view", "Purchase", String(repeating: "x", count: 100)] + (0..<20).map({ "k\($0)" }) {
+        for kind in ["Purchased", "view", "Purchased", String(repeating: "x", count: 100)] + (0..<20).map({ "k\($0)" })
+        {
             let json = Array("{\"type\":\"\(kind)\"}".utf8)
             for _ in 0..<2 {
                 let outcome = json.withUnsafeBytes { decoder.decode($0) }
@@ -217,7 +218,7 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
             }
         }
         let kinds = decoder.skippedKinds.map { String(decoding: $0, as: UTF8.self) }
-        #expect(kinds == ["Purchase", "view", String(repeating: "x", count: 64), "k0", "k1", "k2", "k3", "k4"])
+        #expect(kinds == ["Purchased", "view", String(repeating: "x", count: 64), "k0", "k1", "k2", "k3", "k4"])
     }
 
     /// Half a minor unit is rounded to the even neighbour.
@@ -301,7 +302,7 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
 
     @Test(arguments: [
         ("type", nil, "missing_field type"), ("type", "7", "wrong_field type"), ("type", "\"transfer\"", "skipped"),
-        ("type", "\"Purchase\"", "skipped"), ("customer_id", nil, "missing_field customer_id"),
+        ("type", "\"Purchased\"", "skipped"), ("customer_id", nil, "missing_field customer_id"),
         ("customer_id", "null", "missing_field customer_id"), ("customer_id", "true", "wrong_field customer_id"),
         ("customer_id", "{\"id\":1}", "wrong_field customer_id"), ("customer_id", "1.0", "wrong_field customer_id"),
         ("customer_id", "1e3", "wrong_field customer_id"), ("customer_id", "\"\"", "customer_id_length customer_id"),

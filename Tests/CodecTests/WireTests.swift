@@ -147,6 +147,7 @@ import Testing
             ("field", { $0.mappings[0].fields[.amount] = .constant("1") }),
             ("kind", { $0.mappings[3].kinds["sale"] = .click }), ("unit", { $0.mappings[0].timeUnit = .seconds }),
             ("amounts", { $0.mappings[0].amountsAreInMinorUnits = true }),
+            ("addresses", { $0.mappings[0].ignoresPlaceholderAddresses = false }),
             ("topic", { $0.mappings[0].topic = "x" }), ("backfill", { $0.mappings[3].backfillValues = [] }),
             ("skipped", { $0.mappings[1].skippedValues = ["d"] }),
             ("skipped at", { $0.mappings[1].skipPointers = ["/op"] }),
@@ -165,7 +166,7 @@ import Testing
     /// paths it has for their fields.
     @Test func mappingsWithoutOrdersKeepTheirBytes() throws {
         func version(_ change: (inout Mapping) -> Void) -> Version {
-            var mapping = Mapping.native(topic: "t")
+            var mapping = Mapping.native(topic: "t").asReleased
             change(&mapping)
             return Version(
                 engineNumber: 7, ladders: Presets.fourTierLadders, warnings: Presets.fourTierWarnings,

@@ -49,6 +49,7 @@ def decode(line, config):
     event = Event()
     event.kind = text(record, "type")
     event.backfill = config.given.get("backfill", False) and record.get("imported") is True
+    event.kind = event.kind.strip(" \t").lower()
     if event.kind not in ("purchase", "refund", "click", "order"):
         raise Skipped
     if event.kind == "order":

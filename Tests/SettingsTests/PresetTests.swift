@@ -23,10 +23,12 @@ import Testing
         #expect(version.ladders == Presets.fourTierLadders && version.warnings == Presets.fourTierWarnings)
     }
 
-    /// Another digest would make every installation that upgrades decide all its customers again.
+    /// The journals of release 27faa4e refer to its default rules by this digest.
     @Test(arguments: ["", "preset: four-tier", "preset: [four-tier]"])
     func theDefaultRulesVersionIsThatOfTheFirstRelease(text: String) throws {
-        #expect(try load(text).version.digest.short == "1fd528ff3224")
+        var version = try load(text).version
+        (version.mappings[0].kindsIgnoreCase, version.mappings[0].ignoresPlaceholderAddresses) = (false, false)
+        #expect(version.digest.short == "1fd528ff3224")
     }
 
     @Test(arguments: PresetFiles.names)

@@ -224,17 +224,22 @@ package struct Configuration {
         case .debezium: mapping = .debezium(topic: topic)
         case .mapped: mapping = Mapping(topic: topic, kindSource: .pointers([]), kinds: [:], fields: [:])
         }
+        let isSegment = input.format == .segment || input.format == .rudderstack
+        // The names configured for a kind replace the format's names for that kind only.
+        let named = input.kinds.keys.compactMap { Mapping.Kind(name: $0) }
+        var kinds = mapping.kinds.filter { !named.contains($0.value) }
+        for (name, values) in input.kinds {
+            // Segment's names are always compared loosely, so another spelling replaces the format's.
+            for value in values {
+                kinds[isSegment ? mapping.normalisedKind(value.value) : value.value] = Mapping.Kind(name: name)
+            }
+        }
+        mapping.setKinds(kinds)
         if let at = input.kindAt {
             mapping.kindSource = source(at, mapping.normalisedKind)
             // The kind now comes from another path, so Segment's `type` must no longer cause records to be skipped.
             // Debezium's `op` still indicates whether a row was deleted.
-            if mapping.kindsIgnoreCase { (mapping.skipPointers, mapping.skippedValues) = ([], []) }
-        }
-        // The names configured for a kind replace the format's names for that kind only.
-        let named = input.kinds.keys.compactMap { Mapping.Kind(name: $0) }
-        mapping.kinds = mapping.kinds.filter { !named.contains($0.value) }
-        for (name, values) in input.kinds {
-            for value in values { mapping.kinds[mapping.normalisedKind(value.value)] = Mapping.Kind(name: name) }
+            if isSegment { (mapping.skipPointers, mapping.skippedValues) = ([], []) }
         }
         for field in Field.allCases { if let at = input.fields[field.name] { mapping.fields[field] = source(at) } }
         mapping.amountsAreInMinorUnits = input.amountsAreInMinorUnits

@@ -225,16 +225,16 @@ extension Mapping {
         buffer.appendStrings(backfillValues.sorted())
         buffer.appendStrings(skipPointers)
         buffer.appendStrings(skippedValues.sorted())
-        // The last two flags are written only if they are needed. Otherwise every mapping that predates them would get
-        // a different digest, and so a new rules version.
-        let optionalFlags: [Int64] =
-            listsProducts ? [amountsAreInMinorUnits ? 1 : 0, 1] : amountsAreInMinorUnits ? [1] : []
+        // These flags are written only up to the last one that is set, so that a mapping that predates them keeps its
+        // digest.
+        var optionalFlags = [amountsAreInMinorUnits, listsProducts, ignoresPlaceholderAddresses]
+        while optionalFlags.last == false { optionalFlags.removeLast() }
         buffer.appendIntegers(
             [
                 addsToOrder ? 1 : 0, clickDeduplicationMilliseconds, kindsIgnoreCase ? 1 : 0,
                 readsCloudEventHeaders ? 1 : 0,
             ]
-                + optionalFlags)
+                + optionalFlags.map { Int64($0 ? 1 : 0) })
         // For the same reason, the order fields are written only for mappings that read order updates.
         if readsOrders { append(Field.orderFields, to: buffer) }
     }
@@ -262,7 +262,7 @@ extension Mapping {
         let skipPointers = try reader.readStrings()
         let skippedValues = try reader.readStrings()
         let numbers = try reader.readIntegers()
-        guard let unit = texts.first.flatMap(TimeUnit.init), (4...6).contains(numbers.count) else { throw corruptData }
+        guard let unit = texts.first.flatMap(TimeUnit.init), (4...7).contains(numbers.count) else { throw corruptData }
         if kinds.values.contains(.order) {
             for field in Field.orderFields where try reader.read(UInt8.self) == 1 {
                 fields[field] = try reader.readSource()
@@ -279,7 +279,8 @@ extension Mapping {
         kindsIgnoreCase = numbers[2] == 1
         readsCloudEventHeaders = numbers[3] == 1
         amountsAreInMinorUnits = numbers.count > 4 && numbers[4] == 1
-        listsProducts = numbers.count > 5
+        listsProducts = numbers.count > 5 && numbers[5] == 1
+        ignoresPlaceholderAddresses = numbers.count > 6 && numbers[6] == 1
     }
 }
 

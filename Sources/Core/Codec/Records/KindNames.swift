@@ -25,18 +25,23 @@ struct KindNames {
 
     func find(_ text: UnsafeRawBufferPointer) -> Mapping.Kind? {
         for index in names.indices where names[index].text.hasSameBytes(as: text) { return names[index].kind }
-        if ignoresCase {
-            let normalised = KindNames.lowercasedAndTrimmed(text)
-            return names.first { $0.text.elementsEqual(normalised) }?.kind
-        }
-        return matchesTypeSuffix ? find(atEndOf: text) ?? find(atEndOf: KindNames.withoutVersionSuffix(text)) : nil
+        let text = ignoresCase ? KindNames.trimmed(text) : text
+        if matchesTypeSuffix { return find(atEndOf: text) ?? find(atEndOf: withoutVersionSuffix(text)) }
+        return ignoresCase ? names.first { matches($0, text) }?.kind : nil
     }
 
-    static func lowercasedAndTrimmed(_ text: some BidirectionalCollection<UInt8>) -> [UInt8] {
-        let isSpace: (UInt8) -> Bool = { $0 == 0x20 || $0 == 0x09 }
-        return text.drop(while: isSpace).reversed().drop(while: isSpace).reversed().map {
-            $0 >= 0x41 && $0 <= 0x5A ? $0 + 32 : $0
-        }
+    private func matches(_ name: Name, _ text: UnsafeRawBufferPointer) -> Bool {
+        guard ignoresCase else { return name.text.hasSameBytes(as: text) }
+        return name.text.count == text.count && name.text.elementsEqual(text) { $0 == KindNames.lowercased($1) }
+    }
+
+    static func lowercased(_ byte: UInt8) -> UInt8 { byte >= 0x41 && byte <= 0x5A ? byte | 0x20 : byte }
+
+    static func trimmed(_ text: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer {
+        let isBlank: (UInt8) -> Bool = { $0 == 0x20 || $0 == 0x09 }
+        var rest = text.drop(while: isBlank)
+        while let last = rest.last, isBlank(last) { rest = rest.dropLast() }
+        return UnsafeRawBufferPointer(rebasing: rest)
     }
 
     // MARK: CloudEvents
@@ -48,7 +53,7 @@ struct KindNames {
         for index in names.indices where names[index].text.count > length {
             let prefixLength = type.count - names[index].text.count
             guard prefixLength == 0 || prefixLength > 0 && type[prefixLength - 1] == 0x2E,
-                names[index].text.hasSameBytes(as: UnsafeRawBufferPointer(rebasing: type[prefixLength...]))
+                matches(names[index], UnsafeRawBufferPointer(rebasing: type[prefixLength...]))
             else { continue }
             (kind, length) = (names[index].kind, names[index].text.count)
         }
@@ -56,10 +61,11 @@ struct KindNames {
     }
 
     /// Removes a trailing schema revision from a type, so that `com.shop.purchase.v2` is a purchase too.
-    private static func withoutVersionSuffix(_ type: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer {
+    private func withoutVersionSuffix(_ type: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer {
         guard let dot = type.lastIndex(of: 0x2E) else { return type }
         let last = type[(dot + 1)...]
-        let isRevision = last.count > 1 && last.first == 0x76 && last.dropFirst().allSatisfy { 0x30...0x39 ~= $0 }
+        let startsWithV = last.first == 0x76 || ignoresCase && last.first == 0x56
+        let isRevision = last.count > 1 && startsWithV && last.dropFirst().allSatisfy { 0x30...0x39 ~= $0 }
         return isRevision ? UnsafeRawBufferPointer(rebasing: type[..<dot]) : type
     }
 }

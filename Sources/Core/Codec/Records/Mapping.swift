@@ -56,8 +56,11 @@ package struct Mapping: Sendable, Equatable {
     /// Where to find the value that names the kind of the event.
     package var kindSource: Source
     package var kinds: [String: Kind]
-    /// If true, kind names are trimmed and compared case-insensitively. The Segment format needs this.
-    package var kindsIgnoreCase = false
+    /// If true, kind names are trimmed and compared case-insensitively. `kinds` then holds normalised names.
+    package var kindsIgnoreCase = true
+    /// If true, an address such as `deleted@site.invalid` counts as a missing customer id. It is false only in the rules
+    /// versions of earlier releases, whose batches must replay unchanged.
+    package var ignoresPlaceholderAddresses = true
     package var fields: [Field: Source]
     package var timeUnit: TimeUnit
     /// If true, amounts are integers in the smallest unit of their currency, such as cents.
@@ -95,7 +98,19 @@ package struct Mapping: Sendable, Equatable {
 
     /// Returns a kind name in the form in which names are compared.
     package func normalisedKind(_ name: String) -> String {
-        kindsIgnoreCase ? String(decoding: KindNames.lowercasedAndTrimmed(Array(name.utf8)), as: UTF8.self) : name
+        guard kindsIgnoreCase else { return name }
+        return Array(name.utf8).withUnsafeBytes {
+            String(decoding: KindNames.trimmed($0).map(KindNames.lowercased), as: UTF8.self)
+        }
+    }
+
+    /// Sets the names of the kinds. They are compared loosely, unless two kinds differ only in case or blanks.
+    package mutating func setKinds(_ names: [String: Kind]) {
+        kindsIgnoreCase = true
+        kinds = Dictionary(names.map { (normalisedKind($0.key), $0.value) }) { first, _ in first }
+        if names.contains(where: { kinds[normalisedKind($0.key)] != $0.value }) {
+            (kinds, kindsIgnoreCase) = (names, false)
+        }
     }
 
     /// The backfill pointer with and without Debezium's `payload` envelope.
@@ -169,7 +184,6 @@ package struct Mapping: Sendable, Equatable {
                 // off.
                 .occurredAt: .pointers(["/timestamp", "/originalTimestamp"]),
             ])
-        mapping.kindsIgnoreCase = true
         mapping.listsProducts = true
         mapping.skipPointers = ["/type"]
         mapping.skippedValues = ["identify", "page", "screen", "group", "alias"]

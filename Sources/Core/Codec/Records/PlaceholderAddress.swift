@@ -8,9 +8,12 @@ extension UnsafeRawBufferPointer {
     package static func isPlaceholderAddress(_ bytes: UnsafeRawBufferPointer) -> Bool {
         // No address ends with a digit, so most other ids are not searched at all.
         guard let last = bytes.last, last < 0x30 || last > 0x39 else { return false }
-        guard let at = bytes.lastIndex(of: 0x40) else { return AddressWord(bytes[...]) == AddressWord.withheld }
+        guard let at = bytes.lastIndex(of: 0x40) else { return AddressWord(bytes) == AddressWord.withheld }
         return isPlaceholder(mailbox: bytes[..<at], domain: bytes[(at + 1)...])
     }
+
+    /// True if the bytes name no customer, because they are a placeholder id or a placeholder address.
+    package var isPlaceholderCustomer: Bool { isPlaceholderID || UnsafeRawBufferPointer.isPlaceholderAddress(self) }
 
     @inline(never)
     private static func isPlaceholder(mailbox: SubSequence, domain: SubSequence) -> Bool {

@@ -280,7 +280,7 @@ package final class RecordDecoder {
         writableEvent.pointee.kind = kind
         writableEvent.pointee.isBackfill = isBackfill
         var customer = try identifier(.customerID, required: true)
-        if customer.isPlaceholderID { customer = try fallbackCustomerID(customer) }
+        if namesNobody(customer) { customer = try fallbackCustomerID(customer) }
         guard customer.count >= 1, customer.count <= Limits.customerIDBytes else {
             throw Rejection(.customerIDLength, field: Field.customerID.name)
         }
@@ -403,12 +403,19 @@ package final class RecordDecoder {
         for index in range.first..<range.end {
             guard let value = first(SlotRange(first: index, end: index + 1)) else { continue }
             let text = try scalar(value, .customerID).text
-            if !text.isPlaceholderID { return text }
+            if !namesNobody(text) { return text }
         }
         if placeholder.isEmpty { return placeholder }
         throw Rejection(
             .missingField, field: Field.customerID.name,
-            expected: "a customer id, but found a placeholder such as 0 or undefined")
+            expected: placeholder.isPlaceholderID
+                ? "a customer id, but found a placeholder such as 0 or undefined"
+                : "a customer id, but found a placeholder address such as deleted@site.invalid")
+    }
+
+    @inline(__always)
+    private func namesNobody(_ customer: UnsafeRawBufferPointer) -> Bool {
+        mapping.ignoresPlaceholderAddresses ? customer.isPlaceholderCustomer : customer.isPlaceholderID
     }
 
     private func eventIdentifier(_ field: Field, required: Bool) throws(Rejection) -> UnsafeRawBufferPointer {
