@@ -83,11 +83,11 @@ import Testing
             "\(missing.outputText)")
         let others = try validate(
             input,
-            #"{"id":7,"customer_id":51,"total":"33.00","status":"paid","refund_state":"no","deleted_at":"2026-10-06","colour":"red","created_at":"2026-10-05T09:00:00Z"}"#
+            #"{"id":7,"customer_id":51,"total":"33.00","status":"paid","refund_state":"no","voided_at":"2026-10-06","colour":"red","created_at":"2026-10-05T09:00:00Z"}"#
         )
         #expect(others.status == 0)
         #expect(
-            others.outputText.contains("\nThe mapping does not read these fields: refund_state, deleted_at. If"),
+            others.outputText.contains("\nThe mapping does not read these fields: refund_state, voided_at. If"),
             "\(others.outputText)")
     }
 

@@ -21,6 +21,89 @@ import Testing
         #expect(mapper.texts(json[0]).events == [json[1]])
     }
 
+    /// Returns the YAML blocks below a heading, as far as the next one.
+    private func recipes(_ heading: String) throws -> [String] {
+        let section = try Repository.text("docs/mapping.md").components(separatedBy: "\n### \(heading)\n")[1]
+        return section.components(separatedBy: "\n#")[0].components(separatedBy: "```yaml\n").dropFirst().map {
+            $0.components(separatedBy: "\n```")[0]
+        }
+    }
+
+    private func customers(_ format: String, _ recipe: String, _ records: String...) throws -> [String] {
+        try EngineTopicTests.customers(
+            TopicCase(input: "format: \(format)\nintake: true\n\(recipe)", records.joined(separator: "\n")))
+    }
+
+    private func row(_ id: Int, _ more: String = "") -> String {
+        #"{"id":\#(id),"customer_id":7,"total":"10.00","currency":"EUR","created_at":"2025-09-01T10:00:00Z"\#(more)}"#
+    }
+
+    private func wooOrder(_ id: Int, total: String = "10.00", _ more: String = "") -> String {
+        #"{"id":\#(id),"order_key":"k","status":"completed","customer_id":7,"total":"\#(total)","currency":"EUR","date_created_gmt":"2025-01-01T10:00:00"\#(more)}"#
+    }
+
+    @Test func theRecipesForDeletedOrdersRemoveThem() throws {
+        let recipes = try recipes("Deleted orders")
+        try #require(recipes.count == 3)
+        let oneLeft = ["7: 1 orders, 1000"]
+        #expect(try customers("jdbc", recipes[0], row(1), row(2), row(2, #","storniert_am":"02.09.2025""#)) == oneLeft)
+        #expect(try customers("jdbc", "deleted: []", row(1, #","is_deleted":1"#)) == oneLeft)
+        let webhook = "X-WC-Webhook-Topic:order.deleted\t{\"id\":2}"
+        #expect(try customers("woocommerce", recipes[1], wooOrder(1), wooOrder(2), webhook) == oneLeft)
+        let removals = [
+            #"{"op":"d","before":{"id":2},"after":null}"#, row(2, #","__deleted":"true""#),
+            #"{"schema":null,"payload":{"op":"d","before":{"id":2},"after":null}}"#,
+        ]
+        for removal in removals {
+            #expect(try customers("debezium", "", row(1), row(2), removal) == ["7: 2 orders, 2000"])
+            #expect(try customers("debezium", recipes[2], row(1), row(2), removal) == oneLeft)
+        }
+    }
+
+    @Test func theRecipeForSubOrdersCountsTheParentAlone() throws {
+        let found = try customers(
+            "jdbc", recipes("Sub-orders")[0], row(1), row(2, #","parent_id":0"#), row(3, #","parent_id":2"#))
+        #expect(found == ["7: 2 orders, 2000"])
+    }
+
+    @Test func theRecipeForGiftCardsSubtractsTheirPart() throws {
+        let found = try customers(
+            "jdbc", recipes("Gift cards")[0], row(1), row(2, #","gift_card_amount":"4.00""#),
+            row(3, #","gift_card_amount":-10"#), row(4, #","gift_card_amount":"some""#))
+        #expect(found == ["wrong_field", "7: 2 orders, 1600"])
+    }
+
+    @Test func theKeyForFreeOrdersLeavesThemOut() throws {
+        let recipe = try recipes("Free orders")[0]
+        let free = wooOrder(2, total: "0.00")
+        #expect(try customers("woocommerce", recipe, free, free).isEmpty)
+        #expect(try customers("woocommerce", recipe, wooOrder(1), wooOrder(2), free) == ["7: 1 orders, 1000"])
+        #expect(try customers("woocommerce", recipe, free, wooOrder(2)) == ["7: 1 orders, 1000"])
+        let purchase =
+            #"{"type":"purchase","event_id":"e","customer_id":"c","amount":0,"occurred_at":"2025-09-01T10:00:00Z"}"#
+        #expect(try customers("native", recipe, purchase).isEmpty)
+        #expect(try customers("native", "", purchase) == ["c: 1 orders, 0"])
+    }
+
+    @Test func theRecipeForLatePaymentsUsesTheDayOfPayment() throws {
+        let input = "format: woocommerce\n\(try recipes("Late payments")[0])"
+        let mapper = RecordMapper(try TestMapping.read(input), owners: TestOwners())
+        let paid = mapper.texts(wooOrder(1, #","date_paid_gmt":"2025-05-06T07:00:00""#)).events
+        #expect(paid.first?.contains(#""occurred_at":"2025-05-06T07:00:00.000Z""#) == true)
+        let unpaid = mapper.texts(wooOrder(2, #","date_paid_gmt":null"#)).events
+        #expect(unpaid.first?.contains(#""occurred_at":"2025-01-01T10:00:00.000Z""#) == true)
+    }
+
+    @Test func theRecipeForSeveralIDsJoinsThemByAddress() throws {
+        func charge(_ id: Int, _ address: String) -> String {
+            #"{"type":"charge.succeeded","created":1757000000,"data":{"object":{"id":"ch_\#(id)","customer":"cus_\#(id)","billing_details":{"email":"\#(address)"},"captured":true,"amount":500,"currency":"eur","status":"succeeded","created":1757000000}}}"#
+        }
+        let found = try customers(
+            "stripe", recipes("Several ids for one customer")[0], charge(1, "Ann@example.com"),
+            charge(2, "ann@example.com"), charge(3, "noemail@example.com"))
+        #expect(found == ["ann@example.com: 2 orders, 1000", "cus_3: 1 orders, 500"])
+    }
+
     @Test func everyFormatHasADescription() {
         #expect(BuiltInFormats.names.count >= 11)
         for name in BuiltInFormats.names {

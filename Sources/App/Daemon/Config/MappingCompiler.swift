@@ -42,6 +42,8 @@ final class MappingCompiler {
         mapping.namesAreLoose = layers.lazy.compactMap(\.matchesNamesLoosely).first ?? false
         mapping.testConditions = (layers.lazy.compactMap(\.testConditions).first ?? []).map(compiler.conditions)
         mapping.backfillConditions = (layers.lazy.compactMap(\.backfillConditions).first ?? []).map(compiler.conditions)
+        mapping.deletionMarks = compiler.paths(layers.lazy.compactMap(\.deletionMarks).first ?? [])
+        mapping.skipsFreeOrders = layers.lazy.compactMap(\.skipsFreeOrders).first ?? false
         mapping.dateZone = calendar
         compiler.checkMoney(mapping)
         return problems.list.count == problemsBefore ? mapping : nil
@@ -132,12 +134,16 @@ final class MappingCompiler {
     ) -> SourceMapping.Event {
         var event = SourceMapping.Event(kind: kind, when: when)
         if kind == .skip { return event }
-        for field in Field.allCases {
-            let sources = layers.flatMap { layer in
-                (layer[field.name] ?? []).compactMap { source(resolvingUnit($0, field, layer), field) }
+        func sources(named name: String, like field: Field) -> [SourceMapping.Source] {
+            layers.flatMap { layer in
+                (layer[name] ?? []).compactMap { source(resolvingUnit($0, field, layer), field) }
             }
-            if !sources.isEmpty { event.fields[field] = sources }
         }
+        for field in Field.allCases {
+            let found = sources(named: field.name, like: field)
+            if !found.isEmpty { event.fields[field] = found }
+        }
+        event.excluded = sources(named: Written.excludedField, like: .returned)
         var required: [Field] = [.customerID, .occurredAt]
         switch kind {
         case .purchase: required += [.amount]
@@ -210,12 +216,12 @@ final class MappingCompiler {
         case .constant(let text): return .constant(text.value)
         case .sum(let writtenPaths, let times):
             let paths = paths(writtenPaths)
-            if times != nil, let writtenPath = zip(writtenPaths, paths).first(where: { !$1.endsInName })?.0 {
+            if !times.isEmpty, let writtenPath = zip(writtenPaths, paths).first(where: { !$1.endsInName })?.0 {
                 add(
                     writtenPath.location, writtenPath.key,
                     "with 'times', the path must end in a member name, such as /products/*/price")
             }
-            return paths.isEmpty ? nil : .sum(paths, quantityMember: times.map { MemberName($0.value.utf8) }, options)
+            return paths.isEmpty ? nil : .sum(paths, quantityMembers: times.map { MemberName($0.value.utf8) }, options)
         case .join(let writtenPaths): return .join(paths(writtenPaths))
         case .customerOfOrder: return .customerOfOrder
         case .noCustomer: return .anonymous
@@ -227,7 +233,11 @@ final class MappingCompiler {
     }
 
     private func conditions(_ written: [Written.Condition]) -> [SourceMapping.Condition] {
-        written.map { .init(paths: paths($0.paths), patterns: patterns($0.values), differentFrom: paths($0.unlike)) }
+        written.map {
+            .init(
+                paths: paths($0.paths), patterns: patterns($0.values), differentFrom: paths($0.unlike),
+                isNegated: $0.isNegated)
+        }
     }
 
     private func paths(_ writtenPaths: [Located<String>]) -> [RecordPath] { writtenPaths.compactMap(path) }

@@ -46,22 +46,37 @@ events:
       customer_id: { of: order }
       amount: { at: /amount/value, unit: minor, digits: { CLP: 2, CVE: 0, IDR: 0, ISK: 2 } }
   # The defence against a chargeback failed after all. All notifications of a dispute share one reference, so the event
-  # id includes the event code.
+  # id includes the event code. Adyen sends originalReference with this event and with CHARGEBACK_REVERSED only if the
+  # webhook's additional settings include it. Otherwise pspReference is tried as the payment's reference.
   - type: refund
     when: { /eventCode: SECOND_CHARGEBACK }
     fields:
       event_id: { join: [/pspReference, /eventCode] }
+      order_id: [/originalReference, /pspReference]
       customer_id: { of: order }
       amount: { at: /amount/value, unit: minor, digits: { CLP: 2, CVE: 0, IDR: 0, ISK: 2 } }
-  # The shop gets refunded money back, because a refund failed after it was reported or a chargeback was defended.
   - type: purchase
     same_order: add
-    when: { /eventCode: [REFUND_FAILED, REFUNDED_REVERSED, CHARGEBACK_REVERSED] }
+    when: { /eventCode: CHARGEBACK_REVERSED, /originalReference: null }
+    fields:
+      event_id: { join: [/pspReference, /eventCode] }
+      order_id: /pspReference
+      customer_id: { of: order }
+      amount: { at: /amount/value, unit: minor, digits: { CLP: 2, CVE: 0, IDR: 0, ISK: 2 } }
+  # The shop gets refunded money back, because a refund failed or was taken back, or a chargeback was defended.
+  - type: purchase
+    same_order: add
+    when: { /eventCode: [REFUND_FAILED, REFUNDED_REVERSED, VOID_PENDING_REFUND, CHARGEBACK_REVERSED] }
     fields:
       customer_id: { of: order }
       amount: { at: /amount/value, unit: minor, digits: { CLP: 2, CVE: 0, IDR: 0, ISK: 2 } }
 fields:
   event_id: /pspReference
   order_id: /originalReference
+  # The shop's own gift cards count when they are bought, because a payment does not say what it was for.
+  excluded:
+    sum: ["/[paymentMethod=givex]/amount/value", "/[paymentMethod=svs]/amount/value", "/[paymentMethod=valuelink]/amount/value"]
+    unit: minor
+    digits: { CLP: 2, CVE: 0, IDR: 0, ISK: 2 }
   currency: /amount/currency
   occurred_at: /eventDate

@@ -6,6 +6,11 @@ names: loose
 # Debezium's initial snapshot of the table is backfill.
 backfill: [{ record/op: r }, { record/payload/op: r }, { /__op: r }]
 kind: { at: /type }
+# A row that is marked as deleted does not count. Each of these may be a flag or a time.
+deleted:
+  [/deleted_at, /deleted_on, /deleted_date, /deleted_time, /date_deleted, /delete_at, /delete_date, /delete_time, /deletion_date,
+   /deletion_time, /discarded_at, /removed_at, /trashed_at, /deleted, /is_deleted, /is_delete, /is_del, /del_flag, /delete_flag,
+   /deleted_flag, /delete_status, /soft_deleted, /removed, /is_removed]
 events:
   - type: skip
     when: [{ record/op: [d, t, m] }, { record/payload/op: [d, t, m] }, { /__deleted: true }]
@@ -16,7 +21,7 @@ events:
       - { record/payload/source/table: ["*_items", "*_item", "*_lines", "*_line", items, "*_products", "*_details", "*_status_history"], /order_id: "*" }
   # A purchase with a cancelled or refunded status removes its order. A purchase that is still unpaid is skipped.
   - type: order
-    when: { /type: purchase, /status: [cancelled, canceled, refunded, returned, voided, void, failed, rejected, expired] }
+    when: { /type: purchase, /status: [cancelled, canceled, refunded, returned, voided, void, failed, rejected, expired, deleted, removed, trash, trashed] }
     fields:
       status: { value: gone }
   - type: skip
@@ -83,7 +88,7 @@ fields:
   # To map other status values, set them in the input's own fields: status: { at: /status, counts: [confirmed] }
   status:
     - at: [/status, /order_status, /state, /order_state, /payment_status, /payment_state, /financial_status]
-      gone: [gone, cancelled, canceled, cancel, refunded, returned, voided, void, failed, rejected, expired]
+      gone: [gone, cancelled, canceled, cancel, refunded, returned, voided, void, failed, rejected, expired, deleted, removed, trash, trashed]
       else: next
     - { at: /delivery_status, gone: [cancelled, canceled, returned], else: next }
     # In some schemas these fields are Boolean flags rather than amounts.

@@ -1,6 +1,11 @@
 # Rows of an orders table that a JDBC source connector reads again whenever they change.
 # A base64 decimal without a schema needs its scale: fields: { amount: { at: /TOTAL, scale: 2 } }
 names: loose
+# A row that is marked as deleted does not count. Each of these may be a flag or a time.
+deleted:
+  [/deleted_at, /deleted_on, /deleted_date, /deleted_time, /date_deleted, /delete_at, /delete_date, /delete_time, /deletion_date,
+   /deletion_time, /discarded_at, /removed_at, /trashed_at, /deleted, /is_deleted, /is_delete, /is_del, /del_flag, /delete_flag,
+   /deleted_flag, /delete_status, /soft_deleted, /removed, /is_removed]
 events:
   # Skip refunds that are still pending or were declined.
   - type: skip
@@ -50,7 +55,7 @@ fields:
   # To map other status values, set them in the input's own fields: status: { at: /status, counts: [confirmed] }
   status:
     - at: [/status, /order_status, /state, /order_state, /payment_status, /payment_state, /financial_status]
-      gone: [cancelled, canceled, cancel, refunded, returned, voided, void, failed, rejected, expired]
+      gone: [cancelled, canceled, cancel, refunded, returned, voided, void, failed, rejected, expired, deleted, removed, trash, trashed]
       else: next
     - { at: /delivery_status, gone: [cancelled, canceled, returned], else: next }
     # In some schemas these fields are Boolean flags rather than amounts.

@@ -20,6 +20,9 @@ events:
         - $MPPageLeave
         - $AppRemoteConfigChanged
         - $ABTestTrigger
+  # Skip what Sensors Focus records about the shop's own campaigns.
+  - type: skip
+    when: { /event: ["$PlanMsg*", "$PlanAudience*", "$Journey*"] }
   - type: purchase
     when: { /event: [PayOrder, 支付订单] }
   - type: refund

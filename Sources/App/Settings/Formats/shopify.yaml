@@ -76,6 +76,13 @@ fields:
     - { at: [/email, /contact_email, /customer/email], case: lower }
     - { of: nobody }
   amount: [/current_total_price, /current_total_price_set/shop_money/amount, /total_price, /total_price_set/shop_money/amount]
+  # A gift card counts when it is spent, because an order does not say how much of it was paid by gift card.
+  excluded:
+    sum:
+      - "/line_items/[gift_card=true]/price"
+      - "/line_items/nodes/[is_gift_card=true]/original_total_set/shop_money/amount"
+      - "/line_items/edges/*/node/[is_gift_card=true]/original_total_set/shop_money/amount"
+    times: [current_quantity, quantity]
   currency: [/currency, /currency_code, /current_total_price_set/shop_money/currency_code, /total_price_set/shop_money/currency_code]
   status:
     at: [/financial_status, /display_financial_status]

@@ -14,7 +14,10 @@ events:
       amount: { at: [/data/object/payment/total_money/amount, /data/object/payment/amount_money/amount], unit: minor }
       returned: [{ at: /data/object/payment/refunded_money/amount, unit: minor }, { value: 0 }]
       currency: [/data/object/payment/total_money/currency, /data/object/payment/amount_money/currency]
-      status: { at: /data/object/payment/status, counts: [completed], gone: [canceled, failed], pending: [approved, pending] }
+      status:
+        # A gift card counts when it is bought, because a payment does not say what it was for.
+        - { at: /data/object/payment/card_details/card/card_brand, gone: [square_gift_card], else: next }
+        - { at: /data/object/payment/status, counts: [completed], gone: [canceled, failed], pending: [approved, pending] }
       occurred_at: /data/object/payment/created_at
       updated_at: /data/object/payment/updated_at
   # Square reports a refund when it is requested and again when it completes. Only the completion counts.

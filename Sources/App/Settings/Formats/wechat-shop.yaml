@@ -6,20 +6,21 @@ events:
     fields:
       event_id: /after_sale_order/after_sale_order_id
       order_id: /after_sale_order/order_id
-      customer_id: /after_sale_order/openid
+      customer_id: [/after_sale_order/present_giver_openid, /after_sale_order/openid]
       amount: { at: /after_sale_order/refund_info/amount, unit: minor }
       occurred_at: { at: /after_sale_order/update_time, unit: s }
   - type: order
     when: { /order/order_id: "*" }
 fields:
   order_id: /order/order_id
-  # With several shops under one account, put /order/unionid first, here and in the refund above.
-  customer_id: /order/openid
+  # A present counts for the giver, who paid. With several shops under one account, use present_giver_unionid and
+  # unionid instead, here and in the refund above.
+  customer_id: [/order/present_giver_openid, /order/openid]
   # The price includes shipping.
   amount: { at: /order/order_detail/price_info/order_price, unit: minor }
   currency: { value: CNY }
   # pending: unpaid, gift not accepted, group purchase not full. counts: paid, partly shipped, shipped, completed. gone:
-  # fully refunded, never paid.
-  status: { at: /order/status, pending: [10, 12, 13], counts: [20, 21, 30, 100], gone: [200, 250] }
+  # cancelled as oversold, fully refunded, never paid.
+  status: { at: /order/status, pending: [10, 12, 13], counts: [20, 21, 30, 100], gone: [190, 200, 250] }
   occurred_at: { at: /order/create_time, unit: s }
   updated_at: { at: /order/update_time, unit: s }

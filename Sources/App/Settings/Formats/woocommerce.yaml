@@ -3,6 +3,12 @@ events:
   # Skip subscriptions. They look like orders, but their payments arrive as separate orders.
   - type: skip
     when: { /billing_period: "*" }
+  # Marketplace plugins repeat an order as one sub-order for each vendor. Instalments, renewals and upsells may have a
+  # parent too, but they are payments of their own.
+  - type: skip
+    when:
+      /parent_id: { not: [0, null] }
+      /created_via: { not: ["*deposit*", "*subscription*", "*renewal*", "*upsell*"] }
   - type: order
     when: { /order_key: "*", /status: "*" }
 fields:

@@ -15,6 +15,7 @@ struct MappingReader {
     }
 
     private enum Names: String, CaseIterable { case exact, loose }
+    private enum FreeOrders: String, CaseIterable { case count, skip }
 
     private mutating func mapping() -> MappingSettings {
         var mapping = MappingSettings()
@@ -28,6 +29,10 @@ struct MappingReader {
         if let node = section.node("backfill") {
             mapping.backfillConditions = alternatives(node, section.fullKey("backfill"))
         }
+        if let node = section.node("deleted") {
+            mapping.deletionMarks = recordPaths(node, section.fullKey("deleted"), section)
+        }
+        mapping.skipsFreeOrders = section.choice("free_orders", FreeOrders.self).map { $0 == .skip }
         if var kind = section.section("kind") {
             readKind(&kind, into: &mapping)
             kind.finish()
@@ -103,14 +108,21 @@ struct MappingReader {
             if case .mapping = node.content {
                 var inner = Section(node, path: key, problems: problems)
                 defer { inner.finish() }
+                if let negated = inner.node("not") {
+                    return .init(
+                        paths: keyPaths, values: values(in: negated, inner.fullKey("not"), inner), isNegated: true)
+                }
                 return inner.required("unlike", at: node.location).map {
                     .init(paths: keyPaths, values: [], unlike: [$0])
                 }
             }
-            let items: [YAMLNode]
-            if case .sequence(let list) = node.content { items = list } else { items = [node] }
-            return .init(paths: keyPaths, values: values(items, key, section))
+            return .init(paths: keyPaths, values: values(in: node, key, section))
         }
+    }
+
+    /// Reads one value or a list of values.
+    private func values(in node: YAMLNode, _ key: String, _ section: Section) -> [MappingSettings.Value] {
+        if case .sequence(let list) = node.content { values(list, key, section) } else { values([node], key, section) }
     }
 
     private func values(_ nodes: [YAMLNode], _ key: String, _ section: Section) -> [MappingSettings.Value] {
@@ -158,7 +170,7 @@ struct MappingReader {
         var origins: [MappingSettings.Source.Origin] = []
         if let node = section.node("at") { origins.append(.at(recordPaths(node, section.fullKey("at"), section))) }
         if let value = section.text("value") { origins.append(.constant(value)) }
-        let times = section.nonEmpty("times")
+        let times = section.node("times").map { recordPaths($0, section.fullKey("times"), section) } ?? []
         if let node = section.node("sum") {
             origins.append(.sum(recordPaths(node, section.fullKey("sum"), section), times: times))
         }
@@ -192,7 +204,7 @@ struct MappingReader {
             source.unit = unit(&section, ["rfc3339", "utc", "any", "s", "ms", "us", "ns", "d"])
             source.zone = section.nonEmpty("zone")
             source.subtractedMilliseconds = section.duration("earlier", in: 1...3_600_000)
-        case "amount", "returned":
+        case "amount", "returned", MappingSettings.excludedField:
             source.unit = unit(&section, ["major", "minor"])
             source.scale = section.integer("scale", in: 0...38)
             source.decimal =

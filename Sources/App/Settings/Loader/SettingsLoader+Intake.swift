@@ -6,7 +6,9 @@ import Model
 
 extension SettingsLoader {
     /// The input keys that only the intake supports.
-    private static let intakeOnlyKeys = ["each", "events", "test", "backfill", "zone", "names", "shop", "prefix"]
+    private static let intakeOnlyKeys = [
+        "each", "events", "test", "backfill", "zone", "names", "shop", "prefix", "deleted", "free_orders",
+    ]
 
     /// Reads the intake settings of an input. Returns nil if the input uses no intake feature, so that shards read it
     /// directly.
@@ -85,11 +87,12 @@ extension SettingsLoader {
     }
 
     /// Returns whether an entry of `kind` or `fields` needs the intake. Both types of input accept a list of names for
-    /// a kind. Only the intake accepts `skip`, a list of paths, a path that is not a JSON pointer, and the units and
+    /// a kind. Only the intake accepts `skip`, `excluded`, a list of paths, a path that is not a JSON pointer, and the units and
     /// options listed below.
     private static func requiresIntake(_ key: YAMLNode, _ value: YAMLNode, inKind: Bool) -> Bool {
         guard case .scalar(let name, _) = key.content else { return false }
         if inKind && name != "at" { return name == "skip" }
+        if name == MappingSettings.excludedField { return true }
         switch value.content {
         case .scalar(let text, _): return isNonPointerPath(text)
         case .sequence: return true

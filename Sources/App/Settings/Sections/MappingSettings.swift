@@ -8,7 +8,7 @@ package struct MappingSettings: Sendable {
             /// The value at the first of these paths that has one.
             case at([Located<String>])
             case constant(Located<String>)
-            case sum([Located<String>], times: Located<String>?)
+            case sum([Located<String>], times: [Located<String>])
             case join([Located<String>])
             /// The customer who placed the order that the event refers to.
             case customerOfOrder
@@ -51,6 +51,8 @@ package struct MappingSettings: Sendable {
         /// Used instead of `values`. The condition holds if the values at these paths and at `paths` both exist and
         /// differ.
         package var unlike: [Located<String>] = []
+        /// Whether the condition holds if none of `values` matches (`not`).
+        package var isNegated = false
     }
 
     package struct Event: Sendable {
@@ -74,6 +76,10 @@ package struct MappingSettings: Sendable {
     /// Alternative lists of conditions. A record is a test record if all conditions of any one list hold.
     package var testConditions: [[Condition]]?
     package var backfillConditions: [[Condition]]?
+    /// The paths of the flags and times that mark a row as deleted.
+    package var deletionMarks: [Located<String>]?
+    /// Whether purchases and orders with an amount of zero are left out (`free_orders: skip`).
+    package var skipsFreeOrders: Bool?
     package var events: [Event] = []
     /// The paths of the value that identifies a record's kind. Together with `kinds`, this is the short form of
     /// `events`.
@@ -87,7 +93,10 @@ package struct MappingSettings: Sendable {
     package static let eventKinds = ["purchase", "refund", "order", "click", "skip"]
     package static let fieldNames = [
         "event_id", "customer_id", "order_id", "amount", "currency", "status", "occurred_at", "updated_at", "returned",
+        excludedField,
     ]
+    /// The field for the part of an amount that is no sale. Only mappings have it, because the intake subtracts it.
+    package static let excludedField = "excluded"
 }
 
 /// The settings of an input whose records the intake converts to native events.

@@ -41,21 +41,68 @@ extension FieldReader {
         return currency
     }
 
-    /// Appends an amount in the format of native events, without a sign, and returns its range. Returns nil if there is
-    /// no amount. If the amount's string names a currency, this sets `currency`.
-    func amount(_ rule: MappingRule, _ field: Field, _ currency: inout Currency) throws(Rejection) -> Range<Int>? {
-        for source in rule.sources(field) {
+    /// The money of one event. The ranges are in `buffer`, in the format of native events and without a sign.
+    struct Amounts {
+        var currency: Currency
+        /// The amount without its excluded part.
+        var amount: Range<Int>?
+        var returned: Range<Int>?
+        /// True if the record's own amount is zero.
+        var isFree = false
+        /// True if the excluded part is the whole amount.
+        var isWhollyExcluded = false
+    }
+
+    func amounts(_ rule: MappingRule) throws(Rejection) -> Amounts {
+        var result = Amounts(currency: try currency(rule))
+        if var amount = try decimal(rule.sources(.amount), rule, .amount, &result.currency) {
+            if amount.coefficient < 0 && rule.kind != .refund {
+                throw Rejection(.negativeAmount, field: Field.amount.name)
+            }
+            result.isFree = amount.coefficient == 0
+            if !result.isFree, let excluded = try excludedAmount(rule, &result.currency) {
+                guard let rest = amount.withSign(1).adding(excluded.withSign(-1)) else {
+                    throw Rejection(.amountOutOfRange, field: Field.amount.name)
+                }
+                result.isWhollyExcluded = rest.coefficient <= 0
+                amount = Decimal(coefficient: max(rest.coefficient, 0), scale: rest.scale)
+            }
+            result.amount = try append(amount, rule, .amount, result.currency)
+        }
+        if rule.kind == .order, let returned = try decimal(rule.sources(.returned), rule, .returned, &result.currency) {
+            result.returned = try append(returned, rule, .returned, result.currency)
+        }
+        return result
+    }
+
+    /// Returns the part of the amount that is no sale, or nil if there is none.
+    func excludedAmount(_ rule: MappingRule, _ currency: inout Currency) throws(Rejection) -> Decimal? {
+        do throws(Rejection) {
+            guard let excluded = try decimal(rule.excluded, rule, .amount, &currency) else { return nil }
+            return excluded.coefficient == 0 ? nil : excluded
+        } catch {
+            let paths = rule.excluded.flatMap(\.paths).map(\.text).joined(separator: " or ")
+            throw Rejection(.wrongField, field: "excluded", expected: "an amount in the event's currency (at \(paths))")
+        }
+    }
+
+    /// Returns the amount of the first source that has one. If the amount's string names a currency, this sets
+    /// `currency`.
+    private func decimal(
+        _ sources: [Source], _ rule: MappingRule, _ field: Field, _ currency: inout Currency
+    ) throws(Rejection) -> Decimal? {
+        for source in sources {
             let amount: Decimal?
             switch source {
             case .at(let path, let options):
                 guard let scalar = scalar(path), scalar.kind != .boolean else { continue }
                 amount = try majorUnits(scalar, options, rule, field, &currency)
             case .constant(let text): amount = try? Decimal(text)
-            case .sum(let paths, let quantityMember, let options):
-                amount = try sum(paths, quantityMember, options, rule, field, &currency)
+            case .sum(let paths, let quantityMembers, let options):
+                amount = try sum(paths, quantityMembers, options, rule, field, &currency)
             default: continue
             }
-            if let amount { return try append(amount, rule, field, currency) }
+            if let amount { return amount }
         }
         return nil
     }
@@ -63,9 +110,6 @@ extension FieldReader {
     private func append(
         _ amount: Decimal, _ rule: MappingRule, _ field: Field, _ currency: Currency
     ) throws(Rejection) -> Range<Int> {
-        if amount.coefficient < 0 && field == .amount && rule.kind != .refund {
-            throw Rejection(.negativeAmount, field: field.name)
-        }
         // A refund's order may have been paid in a currency with more decimal places than the base currency.
         let isCurrencyUnknown = currency.code == nil && rule.kind == .refund && !money.rates.isEmpty
         let decimalPlaces =
@@ -167,18 +211,19 @@ extension FieldReader {
 
     /// Returns the sum over all paths, or nil if none of them has anything to add.
     private func sum(
-        _ paths: [RecordPath], _ quantityMember: MemberName?, _ options: SourceMapping.ReadOptions, _ rule: MappingRule,
+        _ paths: [RecordPath], _ quantityMembers: [MemberName], _ options: SourceMapping.ReadOptions,
+        _ rule: MappingRule,
         _ field: Field,
         _ currency: inout Currency
     ) throws(Rejection) -> Decimal? {
         var sum: Decimal?
         for path in paths {
             let part: Decimal?
-            if path.isSingleValued && quantityMember == nil {
+            if path.isSingleValued && quantityMembers.isEmpty {
                 guard let scalar = scalar(path), scalar.kind != .boolean else { continue }
                 part = try majorUnits(scalar, options, rule, field, &currency)
             } else {
-                part = try self.sum(path, quantityMember, options, rule, field, &currency)
+                part = try self.sum(path, quantityMembers, options, rule, field, &currency)
             }
             guard let part else { continue }
             guard let total = (sum ?? Decimal(coefficient: 0, scale: 0)).adding(part) else {
@@ -192,7 +237,7 @@ extension FieldReader {
     /// Returns the sum over one path. The result is nil if there are no elements, and 0 if no element matches the
     /// path's filters.
     private func sum(
-        _ path: RecordPath, _ quantityMember: MemberName?, _ options: SourceMapping.ReadOptions, _ rule: MappingRule,
+        _ path: RecordPath, _ quantityMembers: [MemberName], _ options: SourceMapping.ReadOptions, _ rule: MappingRule,
         _ field: Field,
         _ currency: inout Currency
     ) throws(Rejection) -> Decimal? {
@@ -217,7 +262,8 @@ extension FieldReader {
                 throw invalid(rule, field, "a number in every element")
             }
             var part = try majorUnits(scalar, options, rule, field, &currency)
-            if let quantityMember, let count = view.member(quantityMember, of: parent).flatMap(view.scalar) {
+            let counts = quantityMembers.compactMap { view.member($0, of: parent).flatMap(view.scalar) }
+            if let count = counts.first {
                 guard let count = try? Decimal(count.bytes) else {
                     throw invalid(rule, field, "a numeric quantity in every element")
                 }
@@ -230,6 +276,12 @@ extension FieldReader {
             sum = total
         }
         // Round to the minor unit. A quarter of a metre may cost a fraction of a cent, but nobody pays that.
-        return quantityMember == nil ? sum : sum.rounded(to: currency.exponent(money) ?? 0)
+        return quantityMembers.isEmpty ? sum : sum.rounded(to: currency.exponent(money) ?? 0)
+    }
+}
+
+extension Decimal {
+    fileprivate func withSign(_ sign: Int64) -> Decimal {
+        Decimal(coefficient: sign * Int64(clamping: coefficient.magnitude), scale: scale)
     }
 }

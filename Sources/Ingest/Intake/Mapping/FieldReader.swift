@@ -7,10 +7,11 @@ struct MappingRule {
     let kind: SourceMapping.Kind
     let addsToOrder: Bool
     let when: [[SourceMapping.Condition]]
+    let excluded: [SourceMapping.Source]
     private let sources: [[SourceMapping.Source]]
 
     init(_ event: SourceMapping.Event) {
-        (kind, addsToOrder, when) = (event.kind, event.addsToOrder, event.when)
+        (kind, addsToOrder, when, excluded) = (event.kind, event.addsToOrder, event.when, event.excluded)
         sources = Field.allCases.map { event.fields[$0] ?? [] }
     }
 
@@ -18,6 +19,18 @@ struct MappingRule {
     var modifiesOrder: Bool { kind == .refund || addsToOrder }
 
     func sources(_ field: Field) -> [SourceMapping.Source] { sources[field.rawValue] }
+
+    /// The rule for the same row once it is marked as deleted. It removes the row's order, and is nil if the row is not
+    /// a whole order.
+    var removingOrder: MappingRule? {
+        guard kind == .order || kind == .purchase && !addsToOrder else { return nil }
+        var event = SourceMapping.Event(kind: .order)
+        for field in Field.allCases { event.fields[field] = sources(field) }
+        event.fields[.status] = [.constant("gone")]
+        // A purchase without an order id is known by its event id.
+        if kind == .purchase { event.fields[.orderID] = sources(.orderID) + sources(.eventID) }
+        return MappingRule(event)
+    }
 }
 
 /// Reads the fields of an event. It appends the strings that it finds to `buffer` and returns their ranges.
@@ -69,6 +82,10 @@ final class FieldReader {
             else { return false }
             return !value.elementsEqual(otherValue.bytes.trimmed)
         }
+        return matchesPattern(condition) != condition.isNegated
+    }
+
+    private func matchesPattern(_ condition: SourceMapping.Condition) -> Bool {
         for path in condition.paths {
             let values = path.isSingleValued ? view.first(path, in: item).map { [$0] } ?? [] : view.all(path, in: item)
             let nonEmptyValues = values.filter(view.hasContent)
@@ -76,6 +93,18 @@ final class FieldReader {
             return condition.patterns.contains { pattern in nonEmptyValues.contains { view.matches($0, pattern) } }
         }
         return condition.patterns.contains { $0.matchesAbsent }
+    }
+
+    private static let setFlags = ["true", "t", "yes", "y", "deleted", "是", "AQ=="].map { TextPattern($0) }
+
+    /// Returns true if the path holds a flag that is set, or a time that has come. Tables mark their live rows with
+    /// false, 0, or a time far in the past or the future.
+    func isMarked(at path: RecordPath) -> Bool {
+        guard let text = scalar(path)?.bytes.trimmed.withoutZeroFraction else { return false }
+        if text.count == 1 && (0x31...0x39).contains(text[0]) { return true }
+        if FieldReader.setFlags.contains(where: { $0.matches(text) }) { return true }
+        let year = 365 * CivilTime.millisecondsPerDay
+        return anyTime(at: path).map { $0 > 30 * year && $0 - year < view.record.timestamp } ?? false
     }
 
     func status(_ rule: MappingRule) throws(Rejection) -> String { try statusAndPath(rule).name }
@@ -162,7 +191,9 @@ final class FieldReader {
                     isComplete = try append(path, .init(), rule, field) && isComplete
                     // Joining a shop's name to a placeholder does not make a customer id. In other ids a part may be 0,
                     // such as the id of the first shop.
-                    if field == .customerID && bytes(partStart..<buffer.count).isPlaceholderID { isComplete = false }
+                    if field == .customerID && bytes(partStart..<buffer.count).isPlaceholderCustomer {
+                        isComplete = false
+                    }
                 }
                 if !isComplete {
                     buffer.truncate(to: start)
@@ -184,14 +215,17 @@ final class FieldReader {
             let start = buffer.count
             buffer.append(text: options.prefix)
             let idStart = buffer.count
-            if try append(path, options, rule, field), !bytes(idStart..<buffer.count).isPlaceholderID,
-                field != .customerID || !isMasked(bytes(idStart..<buffer.count))
-            {
+            if try append(path, options, rule, field), !isPlaceholder(bytes(idStart..<buffer.count), field) {
                 return start..<buffer.count
             }
             buffer.truncate(to: start)
         }
         return nil
+    }
+
+    /// Returns true if an id stands for a missing one.
+    func isPlaceholder(_ id: UnsafeRawBufferPointer, _ field: Field) -> Bool {
+        field == .customerID ? id.isPlaceholderCustomer || isMasked(id) : id.isPlaceholderID
     }
 
     /// Returns true for a masked name such as 碎**, which many customers may share.
@@ -270,6 +304,16 @@ final class FieldReader {
         }
         return dateOnly.map { $0.milliseconds - $0.subtractedMilliseconds }
     }
+
+    /// Returns the time at a path in whatever form it has, or nil if there is none. A time without a zone is in UTC.
+    func anyTime(at path: RecordPath) -> Int64? {
+        var options = SourceMapping.ReadOptions()
+        (options.infersTimeUnit, options.zone) = (true, .utc)
+        guard let scalar = scalar(path), scalar.kind != .boolean else { return nil }
+        return try? time(scalar, options, FieldReader.emptyRule, .occurredAt)
+    }
+
+    private static let emptyRule = MappingRule(SourceMapping.Event(kind: .skip))
 
     private func inRange(_ milliseconds: Int64, _ field: Field) throws(Rejection) -> Int64 {
         guard milliseconds >= Limits.earliestTime, milliseconds < Limits.latestTime else {

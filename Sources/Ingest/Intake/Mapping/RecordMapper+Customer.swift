@@ -23,6 +23,16 @@ extension RecordMapper {
         return start..<fields.buffer.count
     }
 
+    /// Returns false if it is certain that no earlier record of the order was passed on.
+    func mayHaveCounted(_ order: Range<Int>?) -> Bool {
+        !tracksOwners || order.flatMap(firstOwner).map { !fields.bytes($0).isPlaceholderID } == true
+    }
+
+    /// Records a skipped order as anonymous, so that its refunds are skipped too instead of being rejected.
+    func ignoreRefunds(of order: Range<Int>?) {
+        if let order, !mayHaveCounted(order) { pendingOwners.append((order, anonymousOwner())) }
+    }
+
     /// Returns true if an earlier record of the order named a different customer from the current record.
     func isCustomerOverridden(by order: Range<Int>, _ rule: MappingRule, _ customer: Range<Int>) throws(Rejection)
         -> Bool

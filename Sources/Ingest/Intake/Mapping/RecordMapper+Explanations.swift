@@ -48,6 +48,9 @@ extension RecordMapper {
             var explanation = Explanation(
                 kind: rule.kind, decidingValues: (matched ?? []).map(pathValue), paths: paths(rule),
                 status: status(rule))
+            if let mark = deletionMark.flatMap(pathValue) {
+                (explanation.status, explanation.paths[.status]) = (mark, mark.path)
+            }
             if rule.kind == .order && explanation.status == nil { explanation.ignoredStatus = ignoredStatus(rule) }
             return explanation
         }
@@ -79,8 +82,8 @@ extension RecordMapper {
     /// names in databases.
     private func unusedMembers(of item: TypedNode) -> [String] {
         let conditions = (mapping.testConditions + mapping.backfillConditions + rules.flatMap(\.when)).joined()
-        let sources = rules.flatMap { Field.allCases.flatMap($0.sources) }
-        let usedByMapping = conditions.flatMap(\.allPaths) + sources.flatMap(\.paths)
+        let sources = rules.flatMap { Field.allCases.flatMap($0.sources) + $0.excluded }
+        let usedByMapping = conditions.flatMap(\.allPaths) + sources.flatMap(\.paths) + mapping.deletionMarks
         let names = usedByMapping.filter { $0.root == .item }.compactMap(\.firstName)
         return view.names(in: item).filter { name in !names.contains { $0.matchesLoosely(MemberName(name.utf8)) } }
     }
@@ -108,6 +111,12 @@ extension RecordMapper {
                 field == .status
                 ? status(rule)?.path : rule.sources(field).lazy.compactMap { self.describeSource($0, field) }.first
         }
+        var currency = (try? fields.currency(rule)) ?? FieldReader.Currency()
+        if let total = paths[.amount], (try? fields.excludedAmount(rule, &currency)) != nil,
+            let excluded = rule.excluded.compactMap({ describeSource($0, .amount) }).first
+        {
+            paths[.amount] = "\(total) minus \(excluded)"
+        }
         return paths
     }
 
@@ -116,22 +125,23 @@ extension RecordMapper {
         switch source {
         case .at(let paths, _): paths.first { hasValue($0, field) }?.text
         case .constant: "the mapping"
-        case .sum(let paths, let quantityMember, _): describeSum(paths, quantityMember)
+        case .sum(let paths, let quantityMembers, _): describeSum(paths, quantityMembers)
         case .join(let paths):
             paths.allSatisfy { hasValue($0, field) } ? paths.map(\.text).joined(separator: " and ") : nil
         case .customerOfOrder, .anonymous: nil
         }
     }
 
-    private func describeSum(_ paths: [RecordPath], _ quantityMember: MemberName?) -> String? {
+    private func describeSum(_ paths: [RecordPath], _ quantityMembers: [MemberName]) -> String? {
         let parts = paths.filter { $0.isSingleValued ? hasValue($0, .amount) : view.hasElements($0, in: fields.item) }
-            .map { path in "\(path.text)\(quantityMember.map { quantityNote(of: path, $0) } ?? "")" }
+            .map { path in path.text + quantityNote(of: path, quantityMembers) }
         return parts.isEmpty ? nil : "sum of \(parts.joined(separator: " and "))"
     }
 
-    private func quantityNote(of path: RecordPath, _ quantityMember: MemberName) -> String {
+    private func quantityNote(of path: RecordPath, _ quantityMembers: [MemberName]) -> String {
+        if quantityMembers.isEmpty { return "" }
         let parents = path.parent.map { view.all($0.path, in: fields.item) } ?? []
-        let isPresent = parents.contains { view.member(quantityMember, of: $0) != nil }
+        let isPresent = parents.contains { parent in quantityMembers.contains { view.member($0, of: parent) != nil } }
         return isPresent
             ? ", each times its quantity" : ", each counted once: no element has the member named in 'times'"
     }
@@ -139,7 +149,8 @@ extension RecordMapper {
     private func hasValue(_ path: RecordPath, _ field: Field) -> Bool {
         guard let scalar = fields.scalar(path), scalar.kind != .boolean else { return false }
         switch field {
-        case .eventID, .customerID, .orderID: return !scalar.bytes.trimmed.withoutZeroFraction.isPlaceholderID
+        case .eventID, .customerID, .orderID:
+            return !fields.isPlaceholder(scalar.bytes.trimmed.withoutZeroFraction, field)
         default: return true
         }
     }
@@ -160,7 +171,7 @@ package final class PointerFinder {
         defer { view.close() }
         let found = pointers.lazy.compactMap { pointer -> RecordMapper.PathValue? in
             guard let path = try? RecordPath(pointer), let found = self.view.first(path, in: root) else { return nil }
-            if isCustomer, self.view.scalar(found)?.bytes.isPlaceholderID == true { return nil }
+            if isCustomer, self.view.scalar(found)?.bytes.isPlaceholderCustomer == true { return nil }
             return self.view.pathValue(found, at: pointer)
         }
         return found.first

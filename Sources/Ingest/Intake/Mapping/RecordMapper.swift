@@ -33,6 +33,12 @@ package final class RecordMapper {
         case pending
         /// The customer is anonymous.
         case anonymousCustomer
+        /// The row is marked as deleted, and is not an order that could be removed.
+        case deleted
+        /// The amount is zero, and the mapping skips free orders.
+        case free
+        /// The whole amount is excluded.
+        case excluded
     }
 
     package enum Outcome {
@@ -182,15 +188,22 @@ package final class RecordMapper {
         alternatives.contains { $0.allSatisfy(fields.isMet) }
     }
 
+    /// The path that marks the current item as deleted, or nil if there is none.
+    var deletionMark: RecordPath? { mapping.deletionMarks.first { fields.isMarked(at: $0) } }
+
     // MARK: Events
 
     /// Maps the current item. Returns the reason if it was skipped, or nil if it produced an event.
     private func readEvent(_ index: Int, of count: Int) throws(Rejection) -> SkipReason? {
-        guard let rule = rules.first(where: { $0.when.isEmpty || matches(anyOf: $0.when) }) else {
+        guard var rule = rules.first(where: { $0.when.isEmpty || matches(anyOf: $0.when) }) else {
             return .noMatchingRule
         }
         if rule.kind == .skip { return .skipRule }
         if matches(anyOf: mapping.testConditions) { return .test }
+        if deletionMark != nil {
+            guard let removingOrder = rule.removingOrder else { return .deleted }
+            rule = removingOrder
+        }
         let status = rule.kind == .order ? try fields.status(rule) : nil
         do throws(Rejection) { return try write(rule, status, index, of: count) } catch {
             // An unpaid basket may lack any field.
@@ -214,6 +227,18 @@ package final class RecordMapper {
         }
         guard let occurredAt = try fields.time(rule, .occurredAt) else { throw fields.missing(rule, .occurredAt) }
         let updatedAt = rule.kind == .order ? try fields.time(rule, .updatedAt) : nil
+        var status = status
+        let amounts = rule.kind == .click ? nil : try fields.amounts(rule)
+        if let amounts, let reason = reasonForNoSale(rule, amounts), status != "gone" {
+            // An order that may have counted must be removed. One that is wholly excluded is still placed by its
+            // customer, so it is passed on, too.
+            let isPassedOn = rule.kind == .order && (reason == .excluded || mayHaveCounted(order))
+            guard isPassedOn else {
+                ignoreRefunds(of: order)
+                return reason
+            }
+            if status == "counts" { status = "gone" }
+        }
         let start = json.count
         json.append(contentsOf: "{\"type\":\"")
         json.append(text: rule.kind.rawValue)
@@ -227,7 +252,7 @@ package final class RecordMapper {
         }
         json.append(contentsOf: ",\"occurred_at\":")
         json.appendTimestamp(occurredAt)
-        if rule.kind != .click { try writeMoney(rule, status) }
+        if let amounts { try writeMoney(amounts, rule, status) }
         if let status {
             json.append(contentsOf: ",\"status\":\"")
             json.append(text: status)
@@ -245,6 +270,11 @@ package final class RecordMapper {
                 occurredAt: occurredAt, index: index))
         if let order, tracksOwners, rule.kind != .refund { pendingOwners.append((order, customer)) }
         return nil
+    }
+
+    private func reasonForNoSale(_ rule: MappingRule, _ amounts: FieldReader.Amounts) -> SkipReason? {
+        if amounts.isWhollyExcluded { return .excluded }
+        return mapping.skipsFreeOrders && amounts.isFree && rule.kind != .refund ? .free : nil
     }
 
     private func lengthChecked(
@@ -274,21 +304,19 @@ package final class RecordMapper {
         json.appendJSON(try lengthChecked(start..<fields.buffer.count, .eventID))
     }
 
-    private func writeMoney(_ rule: MappingRule, _ status: String?) throws(Rejection) {
-        var currency = try fields.currency(rule)
-        let amount = try fields.amount(rule, .amount, &currency)
-        if amount == nil && rule.kind != .refund && status != "gone" { throw fields.missing(rule, .amount) }
-        if let amount {
+    private func writeMoney(_ amounts: FieldReader.Amounts, _ rule: MappingRule, _ status: String?) throws(Rejection) {
+        if amounts.amount == nil && rule.kind != .refund && status != "gone" { throw fields.missing(rule, .amount) }
+        if let amount = amounts.amount {
             json.append(contentsOf: ",\"amount\":")
             json.appendJSON(fields.bytes(amount))
         } else if status != nil {
             json.append(contentsOf: ",\"amount\":\"0\"")
         }
-        if rule.kind == .order, let returned = try fields.amount(rule, .returned, &currency) {
+        if let returned = amounts.returned {
             json.append(contentsOf: ",\"returned\":")
             json.appendJSON(fields.bytes(returned))
         }
-        if let code = currency.code {
+        if let code = amounts.currency.code {
             json.append(contentsOf: ",\"currency\":")
             json.appendJSON(code)
         }

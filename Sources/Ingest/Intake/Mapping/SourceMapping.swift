@@ -15,9 +15,14 @@ package struct SourceMapping: Sendable {
         /// An alternative to `patterns`, configured with `unlike`. The condition is met if `paths` and these paths
         /// both have a value and the values differ.
         package var differentFrom: [RecordPath]
+        /// True for `not`. The condition is met if none of `patterns` matches.
+        package var isNegated: Bool
 
-        package init(paths: [RecordPath], patterns: [TextPattern], differentFrom: [RecordPath] = []) {
-            (self.paths, self.patterns, self.differentFrom) = (paths, patterns, differentFrom)
+        package init(
+            paths: [RecordPath], patterns: [TextPattern], differentFrom: [RecordPath] = [], isNegated: Bool = false
+        ) {
+            (self.paths, self.patterns) = (paths, patterns)
+            (self.differentFrom, self.isNegated) = (differentFrom, isNegated)
         }
 
         /// Every path that the condition reads.
@@ -62,8 +67,8 @@ package struct SourceMapping: Sendable {
         /// The value at the first path that has one.
         case at([RecordPath], ReadOptions)
         case constant(String)
-        /// The sum of all amounts at these paths, each multiplied by its sibling member `quantityMember`.
-        case sum([RecordPath], quantityMember: MemberName?, ReadOptions)
+        /// The sum of all amounts at these paths, each multiplied by the first of `quantityMembers` beside it.
+        case sum([RecordPath], quantityMembers: [MemberName], ReadOptions)
         case join([RecordPath])
         /// The customer who placed the order in `order_id`.
         case customerOfOrder
@@ -130,6 +135,8 @@ package struct SourceMapping: Sendable {
         package var when: [[Condition]]
         /// The sources of each field. The first source that has a value is used.
         package var fields: [Field: [Source]]
+        /// The sources of the part of the amount that is no sale, such as the gift cards in an order.
+        package var excluded: [Source] = []
 
         package init(kind: Kind, when: [[Condition]] = [], fields: [Field: [Source]] = [:]) {
             (self.kind, self.when, self.fields) = (kind, when, fields)
@@ -147,6 +154,10 @@ package struct SourceMapping: Sendable {
     package var testConditions: [[Condition]] = []
     /// Like `testConditions`, but for backfill, which updates state without emitting events.
     package var backfillConditions: [[Condition]] = []
+    /// The paths of the flags and times that mark a row as deleted.
+    package var deletionMarks: [RecordPath] = []
+    /// True if purchases and orders with an amount of zero do not count.
+    package var skipsFreeOrders = false
     /// The rules in order of precedence. The first one that matches determines the kind of event.
     package var events: [Event]
     /// The time zone in which a date without a time of day is interpreted.

@@ -63,7 +63,9 @@ package struct Node: BitwiseCopyable {
         var found: Node?
         for child in children where name.isSame(as: child.key) { found = child }
         if found == nil && matchesNamesLoosely {
-            for child in children where name.matchesLoosely(child.key) { found = child }
+            for child in children where name.matchesLoosely(child.key) && !name.isConfusedWithMarker(child.key) {
+                found = child
+            }
         }
         return found
     }
@@ -102,6 +104,14 @@ package struct MemberName: Sendable, Equatable {
 
     var text: String { String(decoding: bytes, as: UTF8.self) }
     func matchesLoosely(_ other: MemberName) -> Bool { normalised == other.normalised }
+
+    /// Debezium adds this member to a row that was removed from its table. It must not be taken for the table's own
+    /// column `deleted`, or the other way round.
+    private static let removalMarker = MemberName("__deleted".utf8)
+
+    func isConfusedWithMarker(_ key: UnsafeRawBufferPointer) -> Bool {
+        (self == MemberName.removalMarker) != MemberName.removalMarker.isSame(as: key)
+    }
 
     private static func isSeparator(_ byte: UInt8) -> Bool { byte == 0x5F || byte == 0x2D || byte == 0x20 }
 

@@ -50,7 +50,7 @@ struct MappingAdvice {
         "cancel", "refund", "return", "status", "paid", "delet", "void", "draft", "currency",
     ]
 
-    private static func advice(_ text: String, _ line: String) -> String {
+    static func advice(_ text: String, _ line: String) -> String {
         "\n\(TextTable.wrapped(DeadLetterText.escaped(text), indent: 0))\n\n    \(DeadLetterText.escaped(line))\n"
     }
 }

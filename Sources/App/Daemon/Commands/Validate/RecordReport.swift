@@ -55,6 +55,8 @@ final class RecordInspector {
     /// Decodes the input's records if they are read directly, and otherwise the native events that the mapper produces.
     private let decoder: RecordDecoder
     private let mapper: OfflineMapper?
+    /// Opens the records of an input that is read directly, only so that `patterns` can examine them.
+    private let opener: OfflineMapper
     private let finder = PointerFinder()
     private let now = TrustedClock().now()
 
@@ -72,6 +74,7 @@ final class RecordInspector {
     private(set) var unmappedFields: [String] = []
     /// For the first record that lacks a required field, all missing fields and the names of its unmapped fields.
     private(set) var missing: (fields: [Field], names: [String])?
+    private(set) var patterns = ShopPatterns()
 
     init(_ configuration: Configuration, _ input: OfflineInput) {
         self.input = input
@@ -80,11 +83,17 @@ final class RecordInspector {
         decoder = RecordDecoder(configuration.version.mappings[input.mappingIndex], money: money)
         mapper = input.source.map { OfflineMapper($0, owners: InMemoryOrderOwners(), configuration.registry) }
         mapper?.mapper.recordsExplanations = true
+        var unmapped = SourceMapping(topic: input.topic, events: [], money: money)
+        unmapped.eventPaths = ["/after", "/payload/after", "record"].compactMap { try? RecordPath($0) }
+        opener = OfflineMapper(unmapped, owners: InMemoryOrderOwners(), nil)
     }
 
     /// Returns one report for each event in the record.
     func reports(of record: OfflineRecord) throws(CommandFailure) -> [RecordReport] {
-        guard let mapper else { return [directReport(record)] }
+        guard let mapper else {
+            _ = try opener.read(record, now: now)
+            return [noting(directReport(record), opener.mapper.probes.first)]
+        }
         switch try mapper.read(record, now: now) {
         case .rejected(let rejection):
             // If the mapper set `expected`, its message already contains the path.
@@ -97,12 +106,24 @@ final class RecordInspector {
             }
             let path = field.flatMap { finding?.paths[$0] }
             return [RecordReport(outcome: .rejected(rejection, at: path.map { "at \($0)" } ?? ""))]
-        case .skipped(let reason): return [skipped(reason, mapper.mapper.explanations)]
+        case .skipped(let reason):
+            return [noting(skipped(reason, mapper.mapper.explanations), mapper.mapper.probes.first)]
         case .waiting(let reason): throw CommandFailure(message: "cannot read \(record.location) yet: \(reason)")
         case .events:
-            let findings = mapper.mapper.explanations
-            return mapper.mapper.events.map { mappedReport($0, findings[$0.index], record) }
+            let (findings, probes) = (mapper.mapper.explanations, mapper.mapper.probes)
+            return mapper.mapper.events.map { noting(mappedReport($0, findings[$0.index], record), probes[$0.index]) }
         }
+    }
+
+    /// Lets `patterns` examine the record that was just decoded, and returns its report.
+    private func noting(_ report: RecordReport, _ probe: RecordMapper.Probe?) -> RecordReport {
+        guard let probe else { return report }
+        switch report.outcome {
+        case .event: patterns.noteEvent(decoder, probe, isDirect: mapper == nil)
+        case .skipped: patterns.noteSkipped(probe)
+        case .rejected: break
+        }
+        return report
     }
 
     // MARK: Inputs that go through the intake
@@ -155,6 +176,9 @@ final class RecordInspector {
             case .test: "a test order"
             case .pending: "an order that is not paid yet"
             case .anonymousCustomer: "the customer is anonymous"
+            case .deleted: "it is marked as deleted"
+            case .free: "its amount is zero"
+            case .excluded: "its whole amount is excluded"
             }
         return RecordReport(outcome: .skipped(explanation))
     }

@@ -130,6 +130,7 @@ struct ValidateCommand {
             printOut("\(padding)\(number)  \(TextTable.wrapped(DeadLetterText.escaped(category), indent: 8))\n")
         }
         advise(inspector)
+        printOut(inspector.patterns.advice)
         if used == 0 { throw CommandFailure(message: "none of these records can be used") }
         return ExitCode.success
     }

@@ -1,0 +1,31 @@
+// Looks up values that a mapping does not read, so that `rfmd validate` can point out what they mean for the shop.
+
+extension RecordMapper {
+    /// One item of the most recently read record. It is valid until the next call to `read`.
+    package struct Probe {
+        fileprivate let fields: FieldReader
+        fileprivate let item: TypedNode
+
+        /// Returns the string, number or boolean at a path, or nil if there is none.
+        package func text(at path: String) -> String? {
+            read(path) { fields.scalar($0).map { String(decoding: $0.bytes.trimmed, as: UTF8.self) } }
+        }
+
+        /// Returns the time at a path in ms since 1970, or nil if there is none.
+        package func time(at path: String) -> Int64? { read(path) { fields.anyTime(at: $0) } }
+
+        /// Returns true if the path holds a flag that is set, or a time that has come.
+        package func isMarked(at path: String) -> Bool { read(path) { fields.isMarked(at: $0) } ?? false }
+
+        /// True if the item has an id and nothing else, like a shop's webhook for a deleted order.
+        package var isBareID: Bool { text(at: "/id") != nil && Array(item.node.children).count == 1 }
+
+        private func read<Value>(_ path: String, _ value: (RecordPath) -> Value?) -> Value? {
+            fields.item = item
+            return (try? RecordPath(path)).flatMap(value)
+        }
+    }
+
+    /// One probe for each item of the most recently read record, whose bytes must still be valid.
+    package var probes: [Probe] { (view.root.map { items(of: $0) } ?? []).map { Probe(fields: fields, item: $0) } }
+}

@@ -1,0 +1,56 @@
+// Tests that `rfmd validate` points to a setting when its sample shows the pattern, and no longer once it is applied.
+import Foundation
+import TestSupport
+import Testing
+
+@Suite struct ShopPatternsTests {
+    private let folder: TemporaryFolder
+
+    init() throws { folder = try TemporaryFolder() }
+
+    private func validate(_ input: String, _ records: [String]) throws -> String {
+        let text = "kafka: { bootstrap: b }\ninputs: [{ topic: t, \(input) }]\n"
+        let result = try Command.run(
+            try Repository.binary(), ["validate", try folder.write(text, to: "rfmd.yaml"), "--sample", "-"],
+            input: Data(records.joined(separator: "\n").utf8))
+        #expect(result.status == 0, "\(result.errorText)")
+        return result.outputText
+    }
+
+    private static func row(_ id: Int, customer: Int = 7, amount: Int = 5, _ more: String = "") -> String {
+        #"{"op":"c","after":{"type":"purchase","event_id":"e\#(id)","order_id":\#(id),"customer_id":\#(customer),"amount":\#(amount),"occurred_at":"2025-01-01T10:00:00Z"\#(more)}}"#
+    }
+
+    private static let patterns: [(section: String, record: String)] = [
+        ("deleted-orders", row(2, #","is_deleted":true"#)), ("sub-orders", row(2, #","parent_id":1"#)),
+        ("free-orders", row(2, amount: 0)), ("late-payments", row(2, #","paid_at":"2025-03-01T10:00:00Z""#)),
+        ("several-ids-for-one-customer", row(2, customer: 8, #","email":"Ann@example.com""#)),
+    ]
+
+    @Test(arguments: patterns) func theSuggestedLineEndsTheAdvice(section: String, record: String) throws {
+        let records = [ShopPatternsTests.row(1, #","email":"ann@example.com""#), record]
+        let output = try validate("format: debezium", records)
+        #expect(output.components(separatedBy: "docs/mapping.md#").count == 2, "\(output)")
+        #expect(output.contains("docs/mapping.md#\(section)"))
+        let heading = "### " + section.replacing("-", with: "[- ]")
+        #expect(try Repository.text("docs/mapping.md").lowercased().contains(Regex(heading)))
+        let line = try #require(output.split(separator: "\n").last).trimmingCharacters(in: .whitespaces)
+        let isField = output.replacing("\n", with: " ").contains("input's fields")
+        let corrected = try validate("format: debezium, \(isField ? "fields: { \(line) }" : line)", records)
+        #expect(!corrected.contains("docs/mapping.md#"), "\(corrected)")
+    }
+
+    @Test(arguments: ["format: debezium", "format: debezium, intake: true"])
+    func aSkippedDeletionIsPointedOut(input: String) throws {
+        let records = [ShopPatternsTests.row(1), #"{"op":"d","before":{"order_id":1},"after":null}"#]
+        #expect(try validate(input, records).contains("docs/mapping.md#deleted-orders"))
+    }
+
+    @Test func anOrdinarySampleGetsNoSuchAdvice() throws {
+        let records = [
+            ShopPatternsTests.row(1, #","email":"none@shop.de","paid_at":"2025-01-04T10:00:00Z","parent_id":0"#),
+            ShopPatternsTests.row(2, customer: 8, #","email":"none@shop.de","deleted_at":null"#),
+        ]
+        #expect(try !validate("format: debezium", records).contains("docs/mapping.md#"))
+    }
+}
