@@ -2,6 +2,9 @@
 #pragma once
 #include <microhttpd.h>
 
+// How long a connection may be idle, in seconds, unless `rfmd_http_set_timeout` changes that.
+#define RFMD_HTTP_IDLE_SECONDS 10U
+
 // Starts a server with limits on the number of connections, their memory and their idle time, so that many, large or
 // slow requests cannot tie it up. It listens on `address`, or on the already listening `socket` if `address` is NULL.
 // With `thread_each`, every connection has its own thread, so a handler may be slow. Returns NULL and sets errno if the
@@ -19,8 +22,13 @@ static inline struct MHD_Daemon *rfmd_http_start(
     {MHD_OPTION_END, 0, NULL}};
   return MHD_start_daemon(
       flags, 0, NULL, NULL, answer, context, MHD_OPTION_ARRAY, where, MHD_OPTION_NOTIFY_COMPLETED, ended, context,
-      MHD_OPTION_CONNECTION_LIMIT, 64U, MHD_OPTION_CONNECTION_TIMEOUT, 10U, MHD_OPTION_CONNECTION_MEMORY_LIMIT,
-      (size_t)32768, MHD_OPTION_END);
+      MHD_OPTION_CONNECTION_LIMIT, 64U, MHD_OPTION_CONNECTION_TIMEOUT, RFMD_HTTP_IDLE_SECONDS,
+      MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)32768, MHD_OPTION_END);
+}
+
+// Sets how long a connection may be idle. That includes the time in which the client does not read its response.
+static inline void rfmd_http_set_timeout(struct MHD_Connection *connection, unsigned int seconds) {
+  MHD_set_connection_option(connection, MHD_CONNECTION_OPTION_TIMEOUT, seconds);
 }
 
 // Returns the bound port, which the system chooses if port 0 was requested.

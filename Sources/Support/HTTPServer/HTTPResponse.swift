@@ -1,5 +1,6 @@
 // An HTTP response, whose body is either complete or streamed in parts that are produced on demand.
 import CMicroHTTPD
+import Glibc
 
 package struct HTTPResponse: Sendable {
     package enum Body: Sendable {
@@ -42,8 +43,41 @@ package struct HTTPResponse: Sendable {
         init(_ next: @escaping @Sendable () -> Part) { self.next = next }
     }
 
-    func send(to connection: OpaquePointer) -> MHD_Result {
-        guard let response = response() else { return .NO }
+    /// Queues the response. Without chunked encoding, a client cannot tell the end of a streamed body from a broken
+    /// connection. The body is then collected first, and sent with its length.
+    func send(to connection: OpaquePointer, allowsChunks: Bool = true) -> MHD_Result {
+        guard !allowsChunks, case .parts(let next) = body else { return queue(response(), on: connection) }
+        do throws(HTTPFailure) { return queue(try HTTPResponse.spool(next), on: connection) } catch {
+            return HTTPResponse(503, "\(error.text)\n").send(to: connection)
+        }
+    }
+
+    /// Collects a streamed body in an unnamed temporary file, because it may be too large for memory.
+    private static func spool(_ next: () -> Part) throws(HTTPFailure) -> OpaquePointer? {
+        func fileFailure() -> HTTPFailure {
+            HTTPFailure(
+                text:
+                    "cannot buffer the response for HTTP/1.0 in /tmp: \(String(cString: strerror(errno))); use HTTP/1.1"
+            )
+        }
+        guard let file = tmpfile() else { throw fileFailure() }
+        defer { fclose(file) }
+        while true {
+            switch next() {
+            case .bytes(let bytes):
+                if fwrite(bytes, 1, bytes.count, file) != bytes.count { throw fileFailure() }
+            case .aborted: throw HTTPFailure(text: "the response could not be completed: try again")
+            case .end:
+                // libmicrohttpd closes this descriptor together with the response.
+                let descriptor = fflush(file) == 0 ? dup(fileno(file)) : -1
+                if descriptor < 0 { throw fileFailure() }
+                return MHD_create_response_from_fd64(UInt64(ftell(file)), descriptor)
+            }
+        }
+    }
+
+    private func queue(_ response: OpaquePointer?, on connection: OpaquePointer) -> MHD_Result {
+        guard let response else { return .NO }
         defer { MHD_destroy_response(response) }
         var all = [(name: "Content-Type", value: type), ("X-Content-Type-Options", "nosniff")] + headers
         if !headers.contains(where: { $0.name == "Cache-Control" }) { all.append(("Cache-Control", "no-store")) }

@@ -4,8 +4,8 @@ import Glibc
 
 package final class HTTPServer: Sendable {
     package struct Options: Sendable {
-        /// Whether each connection gets its own thread, which allows slow responses. Otherwise one thread handles all
-        /// requests.
+        /// Whether each connection gets its own thread, which allows slow responses and slow readers. Otherwise one
+        /// thread handles all requests.
         package var usesThreadPerConnection = false
         /// Whether POST is accepted. GET and HEAD always are.
         package var acceptsPosts = false
@@ -32,6 +32,8 @@ package final class HTTPServer: Sendable {
     }
 
     private static let maxBodyBytes = 2 << 20
+    /// How long a client may pause while it reads a response. A loader pauses whenever its own destination is busy.
+    private static let readerPauseSeconds: UInt32 = 3_600
 
     private let context: Context
     private nonisolated(unsafe) let daemon: OpaquePointer
@@ -83,8 +85,10 @@ package final class HTTPServer: Sendable {
     }
 
     private static let callback: MHD_AccessHandlerCallback = {
-        pointer, connection, url, method, _, data, size, requestState in
-        guard let pointer, let connection, let url, let method, let size, let requestState else { return .NO }
+        pointer, connection, url, method, version, data, size, requestState in
+        guard let pointer, let connection, let url, let method, let version, let size, let requestState else {
+            return .NO
+        }
         let context = Unmanaged<Context>.fromOpaque(pointer).takeUnretainedValue()
         let methodName = String(cString: method)
         guard ["GET", "HEAD"].contains(methodName) || methodName == "POST" && context.options.acceptsPosts else {
@@ -110,10 +114,20 @@ package final class HTTPServer: Sendable {
             return HTTPResponse(413, "more than \(maxBodyBytes) bytes were sent\n").send(to: connection)
         }
         let request = HTTPRequest(connection, methodName, path: String(cString: url), body: body.bytes)
-        return context.handler(request).send(to: connection)
+        let response = context.handler(request)
+        if context.options.usesThreadPerConnection { rfmd_http_set_timeout(connection, readerPauseSeconds) }
+        return response.send(to: connection, allowsChunks: allowsChunks(String(cString: version), request))
     }
 
-    private static let onCompleted: MHD_RequestCompletedCallback = { _, _, requestState, _ in
+    /// Returns false if the request used HTTP/1.0 on any part of its way. Proxies report the earlier parts in `Via`.
+    private static func allowsChunks(_ version: String, _ request: HTTPRequest) -> Bool {
+        let hops = (request.headers["via"] ?? "").split(separator: ",").compactMap { $0.split(separator: " ").first }
+        return !(hops + [version[...]]).contains { $0 == "HTTP/1.0" || $0 == "1.0" }
+    }
+
+    private static let onCompleted: MHD_RequestCompletedCallback = { _, connection, requestState, reason in
+        // Only a connection whose request succeeded stays open for another one.
+        if reason == .REQUEST_TERMINATED_COMPLETED_OK { rfmd_http_set_timeout(connection, RFMD_HTTP_IDLE_SECONDS) }
         guard let requestState, let bodyPointer = requestState.pointee else { return }
         Unmanaged<RequestBody>.fromOpaque(bodyPointer).release()
         requestState.pointee = nil

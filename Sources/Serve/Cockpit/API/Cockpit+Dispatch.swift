@@ -78,7 +78,7 @@ struct RouteCall {
         /// Returns the sender and their role. A TCP client without a session gets a principal without permissions.
         func authenticate(_ request: HTTPRequest) -> (Principal, Route.Role) {
             switch self {
-            case .socket, .inProcess: return (Principal.local, .administrator)
+            case .socket, .inProcess: return (Principal.localProcess, .administrator)
             case .tcp(let server):
                 guard let principal = server.authenticator.principal(request) else {
                     return (Principal(name: nil, canEdit: false), .anyone)

@@ -25,6 +25,7 @@ extension Cockpit {
             ).run(shards)
         }
         if format != .json {
+            if request.parameters["end"] != nil { try requireAllShards(list.metadata) }
             let limit = request.parameters["limit"].flatMap { Int($0) } ?? .max
             let count = min(limit, list.total)
             if count > Cockpit.maxSortedRows && count < list.total {
@@ -37,8 +38,9 @@ extension Cockpit {
                 let search = CustomerSearch(
                     query, of: try candidates(movement), list.caveats.display, format, limit: count,
                     isDisconnected: request.isDisconnected)
-                return exportResponse(
-                    format, list.header, try search.run(shards).rows, list.caveats, request, "customers")
+                let longer = try search.run(shards)
+                if request.parameters["end"] != nil { try requireAllShards(longer.metadata) }
+                return exportResponse(format, list.header, longer.rows, list.caveats, request, "customers")
             }
             if count > list.rows.count {
                 let stream = CustomerStream(
@@ -59,13 +61,23 @@ extension Cockpit {
     }
 
     /// Exports customers as NDJSON. With the parameter `offsets`, the export is the initial load of another system.
+    /// With `end`, a last line confirms that it is complete.
     func customerLines(_ request: HTTPRequest, _ principal: Principal) throws(Problem) -> HTTPResponse {
-        if request.parameters["offsets"] != nil { return try initialLoad(request, principal) }
-        return try customers(request, principal, .ndjson)
+        let end = request.parameters["end"]
+        if let end, end != "1" { throw .invalidParameter("end", end, "expected 1") }
+        let isInitialLoad = request.parameters["offsets"] != nil
+        var response = isInitialLoad ? try initialLoad(request, principal) : try customers(request, principal, .ndjson)
+        if end != nil { response.body = EndLine.append(to: response.body, headerLines: isInitialLoad ? 1 : 0) }
+        return response
+    }
+
+    private func requireAllShards(_ metadata: QueryMetadata) throws(Problem) {
+        if metadata.respondingShards == metadata.shardCount { return }
+        throw Problem(503, "the export would be incomplete", "a shard is unavailable: try again")
     }
 
     private func initialLoad(_ request: HTTPRequest, _ principal: Principal) throws(Problem) -> HTTPResponse {
-        if let other = request.parameters.keys.sorted().first(where: { !["offsets", "as"].contains($0) }) {
+        if let other = request.parameters.keys.sorted().first(where: { !["offsets", "end", "as"].contains($0) }) {
             throw .invalidParameter(
                 other, request.parameters[other] ?? "", "'offsets' always returns all customers, unsorted")
         }
@@ -82,10 +94,10 @@ extension Cockpit {
         return .listed(try movement.customers(history, try aggregatesCache.current()))
     }
 
-    /// Reports an export for the audit log. Lists in the terminal format are left out, because they are read on this
-    /// machine, where every command is logged anyway.
+    /// Reports an export for the audit log. The tables that `rfmd query` prints are left out, because they are read on
+    /// this machine, where every command is logged anyway.
     private func reportExport(_ request: HTTPRequest, _ principal: Principal, rows: Int) {
-        guard !request.path.hasSuffix(".txt") else { return }
+        if principal.isLocalProcess && request.path.hasSuffix(".txt") { return }
         let parameters = request.parameters.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
         options.onExport(principal.name, "\(request.path) \(parameters.joined(separator: " "))", rows)
     }

@@ -147,7 +147,7 @@ private enum Parameters {
     static let count: [String] = filter + ["sum"]
     static let customers: [String] = filter + ["sort", "limit"]
     static let customerPage: [String] = customers + ["sum", "page"]
-    static let lines: [String] = customers + ["offsets"]
+    static let lines: [String] = customers + ["offsets", "end"]
     static let followUps: [String] = ["reason", "due", "sort", "limit"]
     static let followUpPage: [String] = followUps + ["page"]
     static let changes: [String] = ["customer", "ladder", "warning", "from", "to", "limit"]

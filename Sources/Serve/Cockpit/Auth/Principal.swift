@@ -5,8 +5,16 @@ package struct Principal: Sendable, Equatable {
     package var name: String?
     /// Whether the user may mark follow-ups as done and export lists.
     package var canEdit: Bool
+    /// Whether the request came from a process on this machine, through the Unix socket or by a direct call.
+    var isLocalProcess = false
 
     package init(name: String?, canEdit: Bool) { (self.name, self.canEdit) = (name, canEdit) }
 
     package static let local = Principal(name: nil, canEdit: true)
+
+    static var localProcess: Principal {
+        var principal = local
+        principal.isLocalProcess = true
+        return principal
+    }
 }
