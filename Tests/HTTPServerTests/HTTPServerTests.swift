@@ -1,4 +1,5 @@
 // Checks that the HTTP server responds to GET and HEAD requests only, and how it parses and reports its listen address.
+import Foundation
 import HTTPServer
 import TestSupport
 import Testing
@@ -32,6 +33,14 @@ import Testing
         let first = try server()
         let address = String(first.address.dropFirst("http://".count))
         #expect(throws: HTTPFailure(text: "Address already in use")) { _ = try server(at: address) }
+    }
+
+    @Test func aSocketReplacesOnlyAStaleSocket() throws {
+        let folder = try TemporaryFolder()
+        let (socket, file) = (folder.url("socket").path, try folder.write("mine", to: "file"))
+        for _ in 0..<2 { _ = try HTTPServer(socket: socket) { _ in HTTPResponse(200, "") } }
+        #expect(throws: HTTPFailure.self) { _ = try HTTPServer(socket: file) { _ in HTTPResponse(200, "") } }
+        #expect(try Command.run("cat", [file]).outputText == "mine")
     }
 
     @Test(arguments: [

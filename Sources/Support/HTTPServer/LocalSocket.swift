@@ -3,9 +3,13 @@ import Glibc
 
 package enum LocalSocket {
     /// Returns a socket that listens at `path`. Throws if another process accepts connections there. Otherwise an
-    /// existing socket file is stale, and is replaced.
+    /// existing socket is stale, and is replaced. Any other kind of file is left alone.
     static func listen(at path: String) throws(HTTPFailure) -> Int32 {
         if isListening(path) { throw HTTPFailure(text: "another process listens at \(path)") }
+        var status = stat()
+        if lstat(path, &status) == 0, status.st_mode & S_IFMT != S_IFSOCK {
+            throw HTTPFailure(text: "\(path) exists and is not a socket: choose another path, or remove the file")
+        }
         unlink(path)
         let socket = Glibc.socket(AF_UNIX, Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0)
         let previousMask = umask(0o117)
