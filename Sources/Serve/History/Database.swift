@@ -30,7 +30,10 @@ package final class Database {
         }
     }
 
-    private let pointer: OpaquePointer
+    /// The connection, or nil once it is closed.
+    private var pointer: OpaquePointer?
+    /// What SQLite reported when it first found the file to be corrupt.
+    private(set) var damage: String?
     /// Prepared statements cached by their SQL, so that each is prepared only once.
     private var statements: [String: OpaquePointer] = [:]
 
@@ -48,15 +51,29 @@ package final class Database {
         sqlite3_busy_timeout(pointer, 10_000)
     }
 
-    deinit {
+    deinit { close() }
+
+    /// Closes the connection, so that the file can be moved. All later statements fail.
+    func close() {
         for statement in statements.values { sqlite3_finalize(statement) }
         sqlite3_close_v2(pointer)
+        (statements, pointer) = ([:], nil)
     }
 
     private func failure(_ code: Int32) -> DatabaseFailure {
-        DatabaseFailure(
-            text: String(cString: sqlite3_errmsg(pointer)),
-            isCorrupt: [SQLITE_CORRUPT, SQLITE_NOTADB].contains(code & 0xFF))
+        guard let pointer else { return DatabaseFailure(text: "the file is being replaced") }
+        let text = String(cString: sqlite3_errmsg(pointer))
+        // SQLite reports an impossible format number in the file's header as a generic error.
+        let isCorrupt = [SQLITE_CORRUPT, SQLITE_NOTADB].contains(code & 0xFF) || text == "unsupported file format"
+        if isCorrupt { damage = damage ?? text }
+        return DatabaseFailure(text: text, isCorrupt: isCorrupt)
+    }
+
+    /// Reads every page, and throws if one is damaged. Other statements notice damage only in the pages that they use.
+    func checkIntegrity() throws(DatabaseFailure) {
+        var result = ""
+        try run("PRAGMA integrity_check(1)") { result = $0.text(0) }
+        if result != "ok" { throw DatabaseFailure(text: "database disk image is malformed", isCorrupt: true) }
     }
 
     /// Executes one or more statements that have no parameters.

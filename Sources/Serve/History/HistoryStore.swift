@@ -17,10 +17,15 @@ package final class HistoryStore: Sendable {
         var idsByName: [String: Int64] = [:]
         /// The sequence number of the next change. It distinguishes and orders changes that have the same time.
         var nextSequence: Int64 = 0
+        /// Why `checkIntegrity` rejected the file.
+        var failedCheck: String?
     }
 
     let state: Mutex<State>
+    package let path: String
     package let limits: Limits
+    /// Why the previous file was moved aside when this store was opened, if it was.
+    package let damageAtOpening: String?
 
     private static let schemaVersion: Int64 = 1
     // `standing` holds the number of customers on each rung (segment) at the end of a day. `flows` holds the number of
@@ -46,25 +51,55 @@ package final class HistoryStore: Sendable {
 
     /// Opens the store. A damaged file is renamed to `<path>.damaged`, and the history restarts empty.
     package init(_ path: String, _ limits: Limits) throws(DatabaseFailure) {
-        self.limits = limits
-        let database: Database
-        do throws(DatabaseFailure) { database = try HistoryStore.open(path) } catch {
+        (self.path, self.limits) = (path, limits)
+        let opened: State
+        var damage: String?
+        do throws(DatabaseFailure) { opened = try HistoryStore.open(path) } catch {
             guard error.isCorrupt else { throw error }
-            rename(path, "\(path).damaged")
-            for suffix in ["-wal", "-shm"] { unlink(path + suffix) }
-            database = try HistoryStore.open(path)
+            damage = error.text
+            try HistoryStore.moveAside(path)
+            opened = try HistoryStore.open(path)
         }
-        let nextSequence = try database.number("SELECT value FROM facts WHERE name = 'next'") ?? 0
-        state = Mutex(State(database: database, nextSequence: nextSequence))
+        damageAtOpening = damage
+        state = Mutex(opened)
     }
 
-    private static func open(_ path: String) throws(DatabaseFailure) -> Database {
+    private static func open(_ path: String) throws(DatabaseFailure) -> State {
         let database = try Database(path)
         try database.execute("PRAGMA auto_vacuum = INCREMENTAL; PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL")
         // Checkpoint only every 64 MiB. Each checkpoint waits for the disk, and also stalls other writers to that disk.
         try database.execute("PRAGMA wal_autocheckpoint = 16384")
         try database.prepareSchema(schema, version: schemaVersion, purpose: "history tables")
-        return database
+        let nextSequence = try database.number("SELECT value FROM facts WHERE name = 'next'") ?? 0
+        return State(database: database, nextSequence: nextSequence)
+    }
+
+    // MARK: Damage
+
+    /// Why the file is damaged, if any statement or `checkIntegrity` has found that out. This never waits for a
+    /// running statement, and is nil during one.
+    package var damage: String? { state.withLockIfAvailable { $0.failedCheck ?? $0.database.damage } ?? nil }
+
+    /// Reads the whole file and sets `damage` if necessary. It uses its own connection, so queries need not wait.
+    package func checkIntegrity() {
+        do throws(DatabaseFailure) { try Database(path).checkIntegrity() } catch {
+            if error.isCorrupt { state.withLock { $0.failedCheck = error.text } }
+        }
+    }
+
+    /// Closes this store for good, renames its file to `<path>.damaged`, and returns an empty store in its place.
+    package func replacement() throws(DatabaseFailure) -> HistoryStore {
+        state.withLock { $0.database.close() }
+        try HistoryStore.moveAside(path)
+        return try HistoryStore(path, limits)
+    }
+
+    private static func moveAside(_ path: String) throws(DatabaseFailure) {
+        // Remove the write-ahead log first, so that it can never be applied to the new file.
+        for suffix in ["-wal", "-shm"] { unlink(path + suffix) }
+        if rename(path, "\(path).damaged") != 0 && errno != ENOENT {
+            throw DatabaseFailure(text: "cannot rename the damaged file: \(String(cString: strerror(errno)))")
+        }
     }
 
     // MARK: Writing

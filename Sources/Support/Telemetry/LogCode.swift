@@ -102,6 +102,8 @@ package enum LogCode: String, Sendable, CaseIterable {
     case cockpitReloadUnsupported = "cockpit_reload_unsupported"
     case cockpitFolderUnwritable = "cockpit_folder_unwritable"
     case historyStalled = "history_stalled"
+    case historyDamaged = "history_damaged"
+    case followUpMarksRewritten = "follow_up_marks_rewritten"
     case customersExported = "customers_exported"
     case followerStarted = "follower_started"
     case followerShardUnavailable = "follower_shard_unavailable"

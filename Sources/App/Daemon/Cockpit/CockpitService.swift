@@ -4,6 +4,7 @@
 import Cockpit
 import Glibc
 import HTTPServer
+import History
 import KafkaTransport
 import Rules
 import Settings
@@ -14,7 +15,7 @@ import Worker
 final class CockpitService {
     private let logger: Logger
     private let shards = FollowedShards()
-    private let stores: CockpitStores
+    private var stores: CockpitStores
     private let cockpit: Cockpit
     private let monitor: DaemonMonitor
     private let authenticator: Authenticator
@@ -67,6 +68,11 @@ final class CockpitService {
 
     func poll() {
         starter.poll(shards)
+        if let damage = stores.history?.damage {
+            feed?.stop()
+            (feed, cockpit.history) = (nil, nil)
+            stores.replaceHistory(damage: damage)
+        }
         if feed == nil, let store = stores.history, let partitions = starter.partitions {
             (feed, cockpit.history) = history.start(store, partitions)
         }

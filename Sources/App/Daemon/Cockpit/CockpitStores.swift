@@ -9,7 +9,8 @@ import Telemetry
 struct CockpitStores {
     let users: UserStore
     let followUps: FollowUpStore?
-    let history: HistoryStore?
+    private(set) var history: HistoryStore?
+    private let logger: Logger
     /// A lock on the folder, held until the process exits, so that no other cockpit writes to it.
     private let lock: Int32
 
@@ -20,6 +21,7 @@ struct CockpitStores {
     /// Opens the stores. If the folder is not writable, the cockpit still serves queries, but has no history and
     /// accepts no follow-up marks.
     init(_ settings: CockpitSettings, _ logger: Logger) throws(Failure) {
+        self.logger = logger
         let folder = settings.folder.value
         mkdir(folder, 0o750)
         lock = open("\(folder)/lock", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
@@ -35,14 +37,50 @@ struct CockpitStores {
             do throws(DatabaseFailure) {
                 let limits = HistoryStore.Limits(
                     days: Int64(settings.historyDays), bytes: Int64(settings.historyBytes))
-                history = try HistoryStore("\(folder)/history.db", limits)
+                let store = try HistoryStore("\(folder)/history.db", limits)
+                if let damage = store.damageAtOpening { CockpitStores.logHistoryDamage(damage, store.path, logger) }
+                history = store
             } catch { throw Failure(text: "\(folder)/history.db: \(error.text)") }
-            do throws(DatabaseFailure) {
-                followUps = settings.acceptsFollowUpMarks ? try FollowUpStore("\(folder)/ticks.db") : nil
-            } catch { throw Failure(text: "\(folder)/ticks.db: \(error.text)") }
+            followUps =
+                settings.acceptsFollowUpMarks ? try CockpitStores.openFollowUps("\(folder)/ticks.db", logger) : nil
         }
         do throws(UserStore.Failure) { users = try UserStore("\(folder)/people") } catch {
             throw Failure(text: error.text)
         }
+    }
+
+    private static func openFollowUps(_ path: String, _ logger: Logger) throws(Failure) -> FollowUpStore {
+        do throws(DatabaseFailure) {
+            return try FollowUpStore(path) { reason in
+                logger.warning(
+                    .followUpMarksRewritten, "the file of follow-up marks was damaged and has been written again",
+                    [("file", path), ("reason", reason)])
+            }
+        } catch {
+            let advice =
+                ". It holds the users' follow-up marks, which rfmd cannot rebuild: restore it from a backup, "
+                + "or move it away to start without them (docs/tasks/run-the-cockpit.md)"
+            throw Failure(text: "\(path): \(error.text)\(error.isCorrupt ? advice : "")")
+        }
+    }
+
+    /// Replaces the damaged history with an empty one. If that fails, the cockpit continues without a history.
+    mutating func replaceHistory(damage: String) {
+        guard let damaged = history else { return }
+        do throws(DatabaseFailure) {
+            history = try damaged.replacement()
+            CockpitStores.logHistoryDamage(damage, damaged.path, logger)
+        } catch {
+            history = nil
+            logger.warning(
+                .historyStalled, "the history is not being updated",
+                [("reason", "\(damaged.path): \(error.text); remove the file and restart the cockpit")])
+        }
+    }
+
+    private static func logHistoryDamage(_ reason: String, _ path: String, _ logger: Logger) {
+        logger.warning(
+            .historyDamaged, "the history was damaged: rebuilding it from Kafka",
+            [("reason", reason), ("moved_to", "\(path).damaged")])
     }
 }

@@ -95,6 +95,7 @@ package final class HistoryFeed: Sendable {
 
     private func run() {
         SystemThread.lowerPriority()
+        store.checkIntegrity()
         while !isStopping.load(ordering: .relaxed) {
             do throws(FeedError) { try consume() } catch {
                 if isStopping.load(ordering: .relaxed) { break }
