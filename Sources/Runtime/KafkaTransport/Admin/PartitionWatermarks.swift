@@ -35,13 +35,13 @@ enum PartitionWatermarks: Int64 {
 
 extension PartitionWatermarks {
     /// Groups partitions by leader, so that one request covers each group. Partitions without a leader form one group.
-    /// If the metadata request fails, all partitions form one group.
+    /// Returns nil if no broker responds to the metadata request.
     static func byLeader(
         _ client: OpaquePointer, _ partitions: [TopicPartition], timeout: Int32
-    ) -> [[TopicPartition]] {
+    ) -> [[TopicPartition]]? {
         var metadata: UnsafePointer<rd_kafka_metadata>?
         guard rd_kafka_metadata(client, 0, nil, &metadata, timeout) == RD_KAFKA_RESP_ERR_NO_ERROR, let metadata else {
-            return [partitions]
+            return nil
         }
         defer { rd_kafka_metadata_destroy(metadata) }
         var leaders: [TopicPartition: Int32] = [:]

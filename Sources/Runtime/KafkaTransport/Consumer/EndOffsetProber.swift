@@ -26,6 +26,8 @@ final class EndOffsetProber: Sendable {
         var assignmentEpoch = 0
         var endOffsets: [TopicPartition: EndOffsetSample] = [:]
         var successCount = 0
+        /// When a metadata request first failed since any broker last responded, in monotonic ms.
+        var unansweredSince: Int64?
         var isStopping = false
     }
 
@@ -58,6 +60,7 @@ final class EndOffsetProber: Sendable {
         state.withLock {
             $0.partitions = partitions
             $0.unresponsive = []
+            $0.unansweredSince = nil
             $0.assignmentEpoch += 1
             $0.endOffsets = [:]
         }
@@ -71,6 +74,9 @@ final class EndOffsetProber: Sendable {
 
     /// The number of successful queries so far, across all assignments.
     var successCount: Int { state.withLock { $0.successCount } }
+
+    /// How long no broker has responded, in ms.
+    var silenceMilliseconds: Int64 { state.withLock { $0.unansweredSince }.map { TrustedClock.monotonic() - $0 } ?? 0 }
 
     /// Stops and joins the threads. This waits for any query that is in progress.
     func stop() {
@@ -109,7 +115,12 @@ final class EndOffsetProber: Sendable {
     /// partitions are queried one by one so that the healthy ones still get an end offset.
     private func queryByLeader(_ partitions: [TopicPartition], _ assignmentEpoch: Int) {
         if partitions.isEmpty { return }
-        for group in PartitionWatermarks.byLeader(client, partitions, timeout: EndOffsetProber.timeoutMilliseconds) {
+        let groups = PartitionWatermarks.byLeader(client, partitions, timeout: EndOffsetProber.timeoutMilliseconds)
+        state.withLock { state in
+            guard state.assignmentEpoch == assignmentEpoch else { return }
+            state.unansweredSince = groups == nil ? state.unansweredSince ?? TrustedClock.monotonic() : nil
+        }
+        for group in groups ?? [partitions] {
             guard let error = query(group, assignmentEpoch), error.isFromBroker else { continue }
             for partition in group { _ = query([partition], assignmentEpoch) }
         }
@@ -133,6 +144,7 @@ final class EndOffsetProber: Sendable {
             switch result {
             case .success(let ends):
                 state.successCount += 1
+                state.unansweredSince = nil
                 guard state.assignmentEpoch == assignmentEpoch else { return nil }
                 state.unresponsive.subtract(partitions)
                 for (partition, end) in ends {

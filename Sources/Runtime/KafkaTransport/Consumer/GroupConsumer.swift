@@ -29,6 +29,9 @@ package final class GroupConsumer: RecordSource {
     /// The prober's success count at the time when all brokers went down, or nil while brokers are reachable. A higher
     /// count shows that they are back. A record does not show that, because it may have been prefetched.
     private var successCountWhenDown: Int?
+    /// How long the brokers may leave all requests unanswered before they count as down, in ms. Frozen brokers keep
+    /// their connections open, so librdkafka reports nothing until `socket.timeout.ms` has passed.
+    private static let silenceLimitMilliseconds: Int64 = 10_000
     /// The last connection error for an individual broker. librdkafka's "all brokers down" error gives no cause.
     private var lastConnectionError: (code: rd_kafka_resp_err_t, text: String)?
     private var batch = [UnsafeMutablePointer<rd_kafka_message_t>?](repeating: nil, count: 4_096)
@@ -134,6 +137,9 @@ package final class GroupConsumer: RecordSource {
         if let countWhenDown = successCountWhenDown, prober.successCount > countWhenDown {
             successCountWhenDown = nil
             events.append(.connection(problem: nil))
+        } else if successCountWhenDown == nil, prober.silenceMilliseconds > GroupConsumer.silenceLimitMilliseconds {
+            successCountWhenDown = prober.successCount
+            events.append(.connection(problem: "the brokers have stopped responding to requests"))
         }
         return events.isEmpty ? nil : events.removeFirst()
     }
