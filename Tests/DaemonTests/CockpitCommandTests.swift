@@ -82,6 +82,21 @@ import Testing
         }
     }
 
+    @Test func commandsThatUseOnlyTheSocketNeedNoSecret() throws {
+        var withCredential = ""
+        try withCockpit(listen: "127.0.0.1:0") { path, _ in
+            withCredential = try folder.write(
+                try String(contentsOfFile: path, encoding: .utf8).replacing(
+                    ":1\" }", with: ":1\", properties: { sasl.password: { credential: absent } } }"), to: "secret.yaml")
+            for command in [["cockpit", "link"], ["cockpit", "user"], ["query"], ["explain", "ann"], ["fit"]] {
+                let run = try Command.run(Repository.binary(), command + ["--config", withCredential])
+                #expect(run.status != 78 && !run.errorText.contains("credential"), "\(command): \(run.errorText)")
+            }
+        }
+        let withoutCockpit = try Command.run(Repository.binary(), ["query", "--config", withCredential])
+        #expect(withoutCockpit.status == 78 && withoutCockpit.errorText.contains("there is no credential 'absent'"))
+    }
+
     /// Without users, the cockpit does not even open its port on an address other than loopback.
     @Test func publicAddressRequiresAtLeastOneUser() throws {
         try withCockpit(listen: "0.0.0.0:0") { _, log in

@@ -50,6 +50,18 @@ import Testing
             ])
     }
 
+    @Test func aListIsDeliveredFromAStateFile() throws {
+        let configuration = try folder.write(
+            """
+            kafka: { bootstrap: "127.0.0.1:1" }
+            inputs: [{ topic: t }]
+            cockpit: { socket: \(folder.url("socket").path), lists: [{ name: all, folder: \(folder.url.path) }] }
+            """, to: "rfmd.yaml")
+        let state = try saveState("all.snapshot")
+        let run = try rfmd("query", "--config", configuration, "--list", "all", "--deliver", "--state", state)
+        #expect(run.status == 0 && run.outputText.hasPrefix("2 customers: "), "\(run.errorText)")
+    }
+
     @Test func longListIsSortedAndLimited() throws {
         let events = (1...100_002).map {
             #"{"type":"purchase","event_id":"e","customer_id":"c\#($0)","amount":\#($0),"occurred_at":"2026-01-01T00:00:00Z"}"#

@@ -13,7 +13,9 @@ struct CockpitCommand {
     private let signals: StopSignals
 
     static func run(_ invocation: Invocation) -> Int32 {
-        guard let configuration = loadConfiguration(invocation.value("config") ?? OptionTable.defaultConfig) else {
+        // The subcommands use only the socket, so they need no secrets.
+        let path = invocation.value("config") ?? OptionTable.defaultConfig
+        guard let configuration = loadConfiguration(path, isForKafka: invocation.operands.isEmpty) else {
             return ExitCode.configuration
         }
         switch invocation.operands.first {

@@ -27,4 +27,10 @@ extension Configuration {
         if let configuration = loadConfiguration(path, isForKafka: isForKafka) { return configuration }
         throw CommandExit(code: ExitCode.configuration)
     }
+
+    /// Loads the configuration for a `CustomerQueryRunner`. It needs the secrets only if there is no cockpit to ask.
+    static func forQueries(_ path: String) throws(CommandExit) -> Configuration {
+        let withoutSecrets = try required(path, isForKafka: false)
+        return CockpitClient(withoutSecrets).isReachable ? withoutSecrets : try required(path)
+    }
 }

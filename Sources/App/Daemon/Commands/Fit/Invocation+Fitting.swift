@@ -32,7 +32,7 @@ extension Invocation {
     /// its own rules, so in that case a configuration is returned only if --config names one.
     func stateRunner() throws(CommandExit) -> (CustomerQueryRunner, Configuration?) {
         guard let state = value("state") else {
-            let live = try Configuration.required(value("config") ?? OptionTable.defaultConfig)
+            let live = try Configuration.forQueries(value("config") ?? OptionTable.defaultConfig)
             return (CustomerQueryRunner(live), live)
         }
         let configuration = try value("config").map { path throws(CommandExit) in

@@ -5,7 +5,6 @@ import Settings
 
 struct NamedList {
     private let list: ListSettings
-    private let configuration: Configuration
 
     /// Looks up a list by name. If there is no such list, prints an error and returns nil.
     init?(_ name: String?, _ configuration: Configuration) {
@@ -21,7 +20,7 @@ struct NamedList {
             printError("rfmd query: --list: '\(name)' is not in cockpit.lists; \(known)\n")
             return nil
         }
-        (self.list, self.configuration) = (list, configuration)
+        self.list = list
     }
 
     /// Adds the list's rule, order and limit to the parameters. Values from the command line take precedence.
@@ -31,12 +30,11 @@ struct NamedList {
         parameters["limit"] = parameters["limit"] ?? list.limit.map { String($0) }
     }
 
-    func deliver(_ parameters: [String: String]) -> Int32 {
+    func deliver(_ parameters: [String: String], from runner: CustomerQueryRunner) -> Int32 {
         guard list.folder != nil || !list.mail.isEmpty else {
             printError("rfmd query: the list '\(list.name)' has neither folder nor mail in the configuration\n")
             return ExitCode.configuration
         }
-        let runner = CustomerQueryRunner(configuration)
         defer { runner.printWarnings() }
         let table: CockpitClient.Response
         do throws(CockpitFailure) {

@@ -9,7 +9,7 @@ enum QueryCommand {
     /// Creates the query runner, either for the file given by --state or for the daemon's state.
     private static func makeRunner(_ invocation: Invocation) throws(CommandExit) -> CustomerQueryRunner {
         guard let path = invocation.value("state") else {
-            return CustomerQueryRunner(try .required(invocation.value("config") ?? OptionTable.defaultConfig))
+            return CustomerQueryRunner(try .forQueries(invocation.value("config") ?? OptionTable.defaultConfig))
         }
         return try CommandExit.reporting(invocation) { () throws(CommandFailure) in try CustomerQueryRunner(state: path)
         }
@@ -42,16 +42,17 @@ enum QueryCommand {
         }
         // Request errors as plain text, whatever the format of the result.
         parameters["as"] = "text"
+        var listToDeliver: NamedList?
         if invocation.value("list") != nil || invocation.flags.contains("deliver") {
-            guard let configuration = loadConfiguration(invocation.value("config") ?? OptionTable.defaultConfig) else {
-                return ExitCode.configuration
-            }
+            let path = invocation.value("config") ?? OptionTable.defaultConfig
+            guard let configuration = loadConfiguration(path, isForKafka: false) else { return ExitCode.configuration }
             guard let list = NamedList(invocation.value("list"), configuration) else { return ExitCode.usage }
             list.fill(&parameters)
-            if invocation.flags.contains("deliver") { return list.deliver(parameters) }
+            if invocation.flags.contains("deliver") { listToDeliver = list }
         }
         let runner: CustomerQueryRunner
         do throws(CommandExit) { runner = try self.makeRunner(invocation) } catch { return error.code }
+        if let listToDeliver { return listToDeliver.deliver(parameters, from: runner) }
         defer { runner.printWarnings() }
         do throws(CockpitFailure) {
             switch formats.first {
