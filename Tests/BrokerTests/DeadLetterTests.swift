@@ -107,6 +107,19 @@ extension BrokerTests {
                     .hasSuffix("22 dead letters: 20 unknown_currency, 2 not_json; 21 replayed\n"))
         }
 
+        @Test func aRebuildSupersedesTheDeadLettersThatItReadsAgain() throws {
+            let shop = try Shop("dlq-rebuild")
+            try shop.sendRejectedRecords(2)
+            try shop.drain(3, withRate: false)
+            try shop.fixture.cluster.delete(shop.fixture.outputs.journal)
+            try shop.fixture.startDaemon({ $0.extraYAML = "money: { currency: CNY }" }, arguments: ["--rebuild"])
+                .awaitReady().stop()
+            let replay = try shop.dlq(["replay", "--all", "--dry-run", "--json"])
+            #expect(
+                replay.outputText == "{\"replayed\":0,\"dry_run\":true,\"skipped\":{\"rebuilt\":3}}\n",
+                "\(replay.errorText)")
+        }
+
         /// Each dead letter is sent exactly once, no matter when a replay is killed and the next one takes over.
         @Test func aReplayThatIsKilledSendsNothingTwice() throws {
             let shop = try Shop("dlq-kill")

@@ -94,6 +94,45 @@ extension BrokerTests {
             #expect(events.contains { $0.valueText.contains("\"23.80\"") }, "\(events.map(\.valueText))")
         }
 
+        /// Both refunds are rejected at first. One is replayed before the recount, and the other is not.
+        @Test func noDeadLetterCountsTwiceAfterARecount() throws {
+            let fixture = try DaemonFixture("recounted-letters", partitions: 1)
+            func mapping(_ amount: String) -> (inout DaemonFixture.Options) -> Void {
+                { options in
+                    self.mappingOptions(fixture, amount: amount)(&options)
+                    options.inputYAML = options.inputYAML?.replacing("type: purchase", with: "type: refund")
+                    options.properties = [("session.timeout.ms", "2000"), ("heartbeat.interval.ms", "500")]
+                }
+            }
+            func run(_ amount: String) throws {
+                let daemon = try fixture.startDaemon(mapping(amount)).awaitReady()
+                try wait(for: "the inputs to be read", context: daemon.log) {
+                    try fixture.read(fixture.outputs.deadLetters).count >= 2
+                        && (amount == "who" || fixture.read(fixture.outputs.events).count == 3)
+                }
+                try daemon.stop()
+            }
+            let path = try fixture.folder.write(fixture.yaml(mapping("total")), to: "dlq.yaml")
+            func dlq(_ arguments: String...) throws -> String {
+                try Command.run(try Repository.binary(), ["dlq"] + arguments + ["--config", path]).outputText
+            }
+            try fixture.producer().send([order("ann", 1), order("bo", 2)], to: fixture.inputs[0])
+            try run("who")
+            #expect(try dlq("replay", "0:0") == "1 dead letter replayed\n")
+            #expect(try recount(fixture, mapping("total")).status == 0)
+            try run("total")
+
+            let ids = try fixture.read(fixture.outputs.events).compactMap {
+                $0.valueText.firstMatch(of: /"event_id":"([^"]*)"/).map { String($0.1) }
+            }
+            #expect(ids.count == 3 && Set(ids).count == 2, "\(ids)")
+            #expect(try dlq("list").contains("(superseded)"))
+            #expect(
+                try dlq("replay", "--all", "--json")
+                    == "{\"replayed\":0,\"dry_run\":false,\"skipped\":{\"replayedBefore\":1,\"recounted\":1}}\n")
+            #expect(try dlq("replay", "--all", "--force", "--dry-run").hasPrefix("1 dead letter would be replayed"))
+        }
+
         /// If a recount would lose customers, the command reports that before it deletes anything.
         @Test func recountRefusesWhenInputRecordsWereDeleted() throws {
             let fixture = try DaemonFixture("truncated-input", partitions: 2)

@@ -376,7 +376,8 @@ package enum OptionTable {
                 to their input topics, where they are processed like any other record.
 
                 Each dead letter is replayed exactly once, even if the command is interrupted or run again. Fix the \
-                cause of the rejection first, because a record that is rejected again becomes a new dead letter.
+                cause of the rejection first, because a record that is rejected again becomes a new dead letter. A \
+                dead letter is superseded, and skipped, once a recount or a rebuild has read its record again.
                 """,
             options: [
                 config,
@@ -384,6 +385,7 @@ package enum OptionTable {
                 Option("input", "TOPIC", help: "only dead letters from this input (for list and replay)"),
                 Option("all", help: "all dead letters (for replay)"),
                 Option("dry-run", help: "report what would be sent, and send nothing (for replay)"),
+                Option("force", help: "also send superseded dead letters, which may count twice (for replay)"),
                 Option("value", help: "print only the record's value, byte for byte (for show)"),
                 Option("json", help: "print JSON, one object per line"),
             ], operands: "list|show|replay [PARTITION:OFFSET...]", operandCount: 1...10_000),

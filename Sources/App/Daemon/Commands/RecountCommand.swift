@@ -51,6 +51,11 @@ struct RecountCommand {
             try deleteTopics(admin)
         } catch { throw LiveTopics.failure(error, client.bootstrap) }
         try deleteSnapshots()
+        do throws(TransportFailure) { try supersedeDeadLetters() } catch {
+            guard case .denied(let text) = error else { throw LiveTopics.failure(error, client.bootstrap) }
+            printError(
+                "rfmd recount: cannot mark the existing dead letters as superseded, so do not replay them: \(text)\n")
+        }
         printOut(
             "The next start of rfmd rebuilds the state from the inputs, and emits no events for past records.\n"
                 + (configuration.sources.isEmpty
@@ -126,6 +131,44 @@ struct RecountCommand {
             usleep(200_000)
         }
         for topic in topics { printOut("deleted: the topic '\(topic)'\n") }
+    }
+
+    /// Marks the existing dead letters, whose records the next start reads again. This comes last, because a start
+    /// after an interrupted recount may continue with the old state.
+    private func supersedeDeadLetters() throws(TransportFailure) {
+        let admin = try KafkaAdmin(client)
+        defer { admin.close() }
+        let topics = try admin.topics()
+        func partitions(_ topic: String) -> [TopicPartition] {
+            (0..<topics[topic, default: 0]).map { TopicPartition(topic: topic, partition: $0) }
+        }
+        let reader = try PartitionReader(client, name: client.instance)
+        defer { reader.close() }
+        var used: [TopicPartition] = []
+        for partition in partitions(outputs.deadLetters) {
+            if try reader.range(of: partition).end > 0 { used.append(partition) }
+        }
+        if used.isEmpty { return }
+        var marker = RecountMarker()
+        for partition in configuration.inputTopics.flatMap(partitions) {
+            let first = try reader.range(of: partition).first
+            if first > 0 { marker.firstOffsets[partition] = first }
+        }
+        let producer = try DeadLetterReplay.makeProducer(client)
+        defer { producer.close() }
+        while true {
+            let writer = MessageWriter(producer)
+            for partition in used {
+                try writer.add(
+                    topic: writer.topicIndex(partition.topic), partition: partition.partition, key: nil, value: nil,
+                    headers: writer.addHeaders([marker.header]))
+            }
+            switch try writer.commit(.none) {
+            case .committed: return printOut("superseded: the dead letters whose records will be read again\n")
+            case .refused: throw .fatal("'\(outputs.deadLetters)' rejected the marker: raise its max.message.bytes")
+            case .retry: continue
+            }
+        }
     }
 
     private func deleteSnapshots() throws(CommandFailure) {

@@ -298,7 +298,7 @@ package final class RecordMapper {
                 fields.buffer.appendDecimal(updatedAt)
             }
         } else {
-            fields.buffer.append(text: "\(view.record.topic)-\(view.record.partition)-\(view.record.offset)")
+            fields.buffer.append(text: "\(view.record.topic)-\(view.record.partition)-\(view.record.originalOffset)")
             if count > 1 { fields.buffer.append(text: "-\(index)") }
         }
         json.appendJSON(try lengthChecked(start..<fields.buffer.count, .eventID))

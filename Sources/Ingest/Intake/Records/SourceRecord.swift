@@ -26,6 +26,16 @@ package struct SourceRecord {
         self.value = value
         self.headers = headers
     }
+
+    /// The header in which a replayed dead letter carries the offset of the record that was rejected first.
+    package static let originalOffsetHeader = "rfmd-original-offset"
+
+    /// The offset from which event ids are derived. A replayed dead letter shares it with its original, so that a
+    /// recount, which reads both, recognises the duplicate.
+    var originalOffset: Int64 {
+        let header = headers.last { $0.name.elementsEqual(SourceRecord.originalOffsetHeader.utf8) }
+        return header?.value.flatMap { Int64(String(decoding: $0, as: UTF8.self)) } ?? offset
+    }
 }
 
 /// Stores the customer of each order, for mappings whose refunds contain only an order id.

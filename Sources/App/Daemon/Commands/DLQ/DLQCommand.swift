@@ -1,6 +1,7 @@
 // `rfmd dlq list|show|replay` inspects dead letters, and resends them once the cause of their rejection is fixed.
 import Codec
 import Glibc
+import Intake
 import KafkaTransport
 import Model
 import Options
@@ -21,7 +22,7 @@ struct DLQCommand {
 
     /// The options that each action accepts in addition to --config and --json.
     private static let options: [String: Set<String>] = [
-        "list": ["reason", "input"], "show": ["value"], "replay": ["reason", "input", "all", "dry-run"],
+        "list": ["reason", "input"], "show": ["value"], "replay": ["reason", "input", "all", "dry-run", "force"],
     ]
 
     static func run(_ invocation: Invocation) -> Int32 {
@@ -116,10 +117,10 @@ struct DLQCommand {
             let admin = try KafkaAdmin(client)
             defer { admin.close() }
             let topics = try admin.topics()
-            guard let partitions = topics[topic] else {
+            guard topics[topic] != nil else {
                 throw .fatal("there is no topic '\(topic)': 'rfmd run' creates it (outputs.topics.dead_letters)")
             }
-            let queue = try DeadLetterQueue(client, topic: topic, partitions: partitions) {
+            let queue = try DeadLetterQueue(client, configuration.outputs, topics: topics) {
                 printError("rfmd dlq: \($0)\n")
             }
             defer { queue.close() }
@@ -198,7 +199,7 @@ struct DLQCommand {
         let isDryRun = invocation.flags.contains("dry-run")
         let known = configuration.topicsRead
         let producer: TransactionalProducer?
-        do throws(TransportFailure) { producer = isDryRun ? nil : try makeFencingProducer() } catch {
+        do throws(TransportFailure) { producer = isDryRun ? nil : try DeadLetterReplay.makeProducer(client) } catch {
             throw failure(error)
         }
         defer { producer?.close() }
@@ -207,10 +208,14 @@ struct DLQCommand {
         var startedReplay: DeadLetterReplay?
         do throws(Failure) {
             try withQueue { (queue, topics) throws(TransportFailure) in
-                let replay = DeadLetterReplay(producer, queue, inputs: topics.filter { known.contains($0.key) }) {
-                    // Do not list dead letters that were already replayed. There may be very many, and they need no
-                    // action.
-                    if $1 != .replayedBefore { printError("rfmd dlq: skipped \($0.id): \($1.rawValue)\n") }
+                let replay = DeadLetterReplay(
+                    producer, queue, inputs: topics.filter { known.contains($0.key) },
+                    sources: configuration.sources.map(\.topic), replaysSuperseded: invocation.flags.contains("force")
+                ) {
+                    // Do not list dead letters that need no action. There may be very many of them.
+                    if ![.replayedBefore, .recounted, .otherDeadLetter].contains($1) {
+                        printError("rfmd dlq: skipped \($0.id): \($1.rawValue)\n")
+                    }
                 }
                 startedReplay = replay
                 try forEachSelected(queue) { (deadLetter) throws(TransportFailure) in try replay.add(deadLetter) }
@@ -225,24 +230,6 @@ struct DLQCommand {
         }
         if let startedReplay { summarize(startedReplay.replayed, startedReplay.skipped, isDryRun) }
     }
-
-    /// Creates this group's replay producer, which fences any earlier replay so that it can no longer commit.
-    private func makeFencingProducer() throws(TransportFailure) -> TransactionalProducer {
-        let producer = try TransactionalProducer(client, name: "dlq", messageBytes: DLQCommand.messageBytes)
-        var until = TrustedClock.monotonic() + DLQCommand.timeoutMilliseconds
-        do throws(TransportFailure) { try producer.initialize { TrustedClock.monotonic() > until } } catch {
-            producer.close()
-            throw error
-        }
-        // The producer keeps the closure. Disable the timeout, which applies only to initialisation.
-        until = .max
-        return producer
-    }
-
-    /// Use the highest client limit, so that the topic's own limit decides whether a record is too large.
-    private static let messageBytes = ClientOptions.maxMessageBytes
-    /// How long to wait for the brokers, in milliseconds.
-    private static let timeoutMilliseconds: Int64 = 30_000
 
     private func summarize(_ replayed: Int, _ skipped: [DeadLetterReplay.Skipped: Int], _ isDryRun: Bool) {
         if isJSON {

@@ -1,4 +1,5 @@
-// Reads the dead-letter topic, which holds dead letters and the markers of those that were replayed.
+// Reads the dead-letter topic, which holds dead letters and the markers of replays and recounts.
+import Codec
 import KafkaTransport
 import Model
 import Worker
@@ -62,6 +63,8 @@ package struct StoredDeadLetter {
     var offset: Int64
     /// Whether the record has been resent to its input.
     var isReplayed: Bool
+    /// Why the dead letter should not be replayed although it never was, if there is a reason.
+    var supersededBy: Supersession.Cause?
 
     /// Returns nil if the record is not one of rfmd's dead letters.
     package init?(_ record: CopiedRecord, at id: DeadLetterID, isReplayed: Bool) {
@@ -104,27 +107,65 @@ final class DeadLetterQueue {
     /// The end offset of each partition.
     private var endOffsets: [Int64] = []
     private(set) var replayed: Set<DeadLetterID> = []
+    private var supersession: Supersession
     private let onWait: (String) -> Void
 
-    /// Opens the topic and loads its replay markers. `onWait` is called with a message when a read takes long.
-    init(_ client: ClientOptions, topic: String, partitions: Int32, onWait: @escaping (String) -> Void)
+    /// Opens the topic and loads its markers. `topics` has the partition count of every visible topic. `onWait` is
+    /// called with a message when a read takes long.
+    init(_ client: ClientOptions, _ outputs: OutputTopics, topics: [String: Int32], onWait: @escaping (String) -> Void)
         throws(TransportFailure)
     {
-        self.topic = topic
+        topic = outputs.deadLetters
         self.onWait = onWait
         reader = try PartitionReader(client, name: client.instance)
         lookupReader = try PartitionReader(client, name: client.instance)
+        supersession = Supersession(intakeOutput: outputs.events)
+        let partitions = topics[outputs.deadLetters] ?? 0
         for partition in 0..<partitions {
             endOffsets.append(try reader.range(of: TopicPartition(topic: topic, partition: partition)).end)
         }
         for partition in 0..<partitions {
             try read(partition) { (offset, record) throws(TransportFailure) in
+                self.supersession.add(record, at: DeadLetterID(partition: partition, offset: offset))
                 guard record.errorHeader("reason") == nil,
                     let replayed = record.header(DeadLetterQueue.replayedHeader).flatMap({ Int64($0) })
                 else { return }
                 self.replayed.insert(DeadLetterID(partition: partition, offset: replayed))
             }
         }
+        do throws(TransportFailure) {
+            for shard in 0..<(topics[outputs.journal] ?? 0) {
+                try noteRebuild(TopicPartition(topic: outputs.journal, partition: shard))
+            }
+        } catch {
+            guard case .denied(let text) = error else { throw error }
+            onWait("cannot tell whether the state was rebuilt, because the journal cannot be read: \(text)")
+        }
+    }
+
+    /// How many offsets at the end of a journal are searched first for its last record.
+    private static let journalTail: Int64 = 100
+
+    /// Finds out from a shard's last journal record which input records a rebuild has read again.
+    private func noteRebuild(_ journal: TopicPartition) throws(TransportFailure) {
+        let end = try reader.range(of: journal).end
+        var last: JournalRecord?
+        for start in [end - DeadLetterQueue.journalTail, 0] where last == nil {
+            try read(reader, journal, from: start, end: end) { (_, record) throws(TransportFailure) in
+                last = record.value?.withUnsafeBytes { JournalRecord($0) } ?? last
+            }
+        }
+        guard let genesis = last?.genesis else { return }
+        for (input, end) in genesis.rebuiltOffsets {
+            guard let start = genesis.startOffsets[input], start < end else { continue }
+            supersession.rebuilt[TopicPartition(topic: input, partition: journal.partition)] = start..<end
+        }
+    }
+
+    private func deadLetter(_ record: CopiedRecord, at id: DeadLetterID) -> StoredDeadLetter? {
+        guard var deadLetter = StoredDeadLetter(record, at: id, isReplayed: replayed.contains(id)) else { return nil }
+        if !deadLetter.isReplayed { deadLetter.supersededBy = supersession.cause(for: deadLetter, replayed: replayed) }
+        return deadLetter
     }
 
     func close() {
@@ -138,9 +179,7 @@ final class DeadLetterQueue {
         for partition in endOffsets.indices.map(Int32.init) where shouldContinue {
             try read(partition) { (offset, record) throws(TransportFailure) in
                 let id = DeadLetterID(partition: partition, offset: offset)
-                guard shouldContinue,
-                    let deadLetter = StoredDeadLetter(record, at: id, isReplayed: self.replayed.contains(id))
-                else { return }
+                guard shouldContinue, let deadLetter = self.deadLetter(record, at: id) else { return }
                 shouldContinue = try body(deadLetter)
             }
         }
@@ -151,7 +190,7 @@ final class DeadLetterQueue {
         guard Int(id.partition) < endOffsets.count, id.offset < endOffsets[Int(id.partition)] else { return nil }
         let partition = TopicPartition(topic: topic, partition: id.partition)
         guard let record = try record(of: partition, at: id.offset) else { return nil }
-        return StoredDeadLetter(record, at: id, isReplayed: replayed.contains(id))
+        return deadLetter(record, at: id)
     }
 
     /// Returns the record at an offset of any topic, or nil if it has been deleted.

@@ -3,6 +3,7 @@
 // One transaction writes the record to its input and a replay marker to the dead-letter topic. A replay first fences
 // the previous one, and only then reads the markers. So neither a killed replay nor two concurrent replays can send a
 // dead letter twice (docs/development/decisions/0014).
+import Intake
 import KafkaTransport
 import Model
 import Worker
@@ -10,6 +11,9 @@ import Worker
 final class DeadLetterReplay {
     enum Skipped: String, CaseIterable {
         case replayedBefore = "already replayed"
+        case recounted = "superseded: a recount has read its record again"
+        case rebuilt = "superseded: a rebuild has read its record again; use --force if it was still rejected then"
+        case otherDeadLetter = "superseded: its record has another dead letter that was replayed or is newer"
         case notAnInput = "its topic is no longer a configured input"
         case noSuchPartition = "its partition no longer exists in the input"
         case gone = "it was truncated, and the original record is no longer in the input"
@@ -26,6 +30,9 @@ final class DeadLetterReplay {
     private let queue: DeadLetterQueue
     /// The partition count of each input topic.
     private let inputs: [String: Int32]
+    /// The inputs that the intake reads.
+    private let sources: [String]
+    private let replaysSuperseded: Bool
     private var pending: [(letter: StoredDeadLetter, record: CopiedRecord)] = []
     private var pendingBytes = 0
     private(set) var replayed = 0
@@ -35,14 +42,34 @@ final class DeadLetterReplay {
     /// `queue` must be opened after `producer` is initialised, so that it has every marker that an earlier replay
     /// committed. Without a producer this is a dry run, which counts dead letters as if they were sent.
     init(
-        _ producer: TransactionalProducer?, _ queue: DeadLetterQueue, inputs: [String: Int32],
-        onSkip: @escaping (StoredDeadLetter, Skipped) -> Void
+        _ producer: TransactionalProducer?, _ queue: DeadLetterQueue, inputs: [String: Int32], sources: [String],
+        replaysSuperseded: Bool, onSkip: @escaping (StoredDeadLetter, Skipped) -> Void
     ) {
         self.producer = producer
         self.queue = queue
         self.inputs = inputs
+        self.sources = sources
+        self.replaysSuperseded = replaysSuperseded
         self.onSkip = onSkip
     }
+
+    /// Creates this group's replay producer, which fences any earlier replay so that it can no longer commit.
+    static func makeProducer(_ client: ClientOptions) throws(TransportFailure) -> TransactionalProducer {
+        let producer = try TransactionalProducer(client, name: "dlq", messageBytes: DeadLetterReplay.messageBytes)
+        var until = TrustedClock.monotonic() + DeadLetterReplay.timeoutMilliseconds
+        do throws(TransportFailure) { try producer.initialize { TrustedClock.monotonic() > until } } catch {
+            producer.close()
+            throw error
+        }
+        // The producer keeps the closure. Disable the timeout, which applies only to initialisation.
+        until = .max
+        return producer
+    }
+
+    /// Use the highest client limit, so that the topic's own limit decides whether a record is too large.
+    private static let messageBytes = ClientOptions.maxMessageBytes
+    /// How long to wait for the brokers, in milliseconds.
+    private static let timeoutMilliseconds: Int64 = 30_000
 
     private enum Plan {
         case send(CopiedRecord)
@@ -51,6 +78,13 @@ final class DeadLetterReplay {
 
     private func plan(_ deadLetter: StoredDeadLetter) throws(TransportFailure) -> Plan {
         if deadLetter.isReplayed { return .skip(.replayedBefore) }
+        if let cause = deadLetter.supersededBy, !replaysSuperseded {
+            switch cause {
+            case .recount: return .skip(.recounted)
+            case .rebuild: return .skip(.rebuilt)
+            case .otherDeadLetter: return .skip(.otherDeadLetter)
+            }
+        }
         guard let partitions = inputs[deadLetter.source.topic] else { return .skip(.notAnInput) }
         guard (0..<partitions).contains(deadLetter.source.partition) else { return .skip(.noSuchPartition) }
         var record = deadLetter.record
@@ -69,6 +103,11 @@ final class DeadLetterReplay {
         }
         let location = "\(queue.topic)[\(deadLetter.id.partition)]@\(deadLetter.id.offset)"
         record.headers.append(RecordHeader(name: DeadLetterReplay.sourceHeader, value: Array(location.utf8)))
+        // A record that is replayed a second time already has this header.
+        let originalOffset = SourceRecord.originalOffsetHeader
+        if sources.contains(deadLetter.source.topic) && record.header(originalOffset) == nil {
+            record.headers.append(RecordHeader(name: originalOffset, value: Array(String(deadLetter.offset).utf8)))
+        }
         return .send(record)
     }
 

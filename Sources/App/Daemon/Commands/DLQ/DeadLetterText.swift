@@ -10,7 +10,7 @@ package enum DeadLetterText {
         let id = pad("\(deadLetter.id)", 12)
         let time = deadLetter.timestamp.map { CivilTime.text($0) } ?? "-"
         let source = pad(escaped("\(deadLetter.source)@\(deadLetter.offset)"), 32)
-        let flags = (deadLetter.isTruncated ? " (truncated)" : "") + (deadLetter.isReplayed ? " (replayed)" : "")
+        let flags = (deadLetter.isTruncated ? " (truncated)" : "") + status(deadLetter)
         buffer.append(
             text:
                 "\(id) \(pad(time, 24)) \(source) \(escaped(deadLetter.reason)): \(escaped(deadLetter.message))\(flags)\n"
@@ -27,6 +27,10 @@ package enum DeadLetterText {
         )
     }
 
+    private static func status(_ deadLetter: StoredDeadLetter) -> String {
+        deadLetter.isReplayed ? " (replayed)" : deadLetter.supersededBy != nil ? " (superseded)" : ""
+    }
+
     static func countText(_ count: Int) -> String { count.counted("dead letter") }
 
     private static func pad(_ text: String, _ width: Int) -> String {
@@ -36,7 +40,7 @@ package enum DeadLetterText {
     /// Appends all details of one dead letter.
     package static func appendDetails(_ deadLetter: StoredDeadLetter, to buffer: ByteBuffer) {
         func line(_ name: String, _ value: String) { buffer.append(text: "\(pad(name, 10)) \(value)\n") }
-        line("id", "\(deadLetter.id)\(deadLetter.isReplayed ? " (replayed)" : "")")
+        line("id", "\(deadLetter.id)\(status(deadLetter))")
         line("record", escaped("\(deadLetter.source)@\(deadLetter.offset)"))
         line("time", deadLetter.timestamp.map { CivilTime.text($0) } ?? "-")
         line("reason", "\(escaped(deadLetter.reason)): \(escaped(deadLetter.message))")
@@ -63,6 +67,7 @@ package enum DeadLetterText {
         buffer.append(contentsOf: ",\"message\":")
         buffer.appendJSON(deadLetter.message)
         buffer.append(text: ",\"truncated\":\(deadLetter.isTruncated),\"replayed\":\(deadLetter.isReplayed)")
+        buffer.append(text: ",\"superseded\":\(deadLetter.supersededBy != nil)")
         append("key", deadLetter.record.key, to: buffer)
         if includesContents {
             buffer.append(contentsOf: ",\"headers\":[")
