@@ -7,7 +7,7 @@ PACKAGES := librdkafka-dev libsimdjson-dev libyaml-dev libxxhash-dev libzstd-dev
 # An unpacked Swift toolchain needs these to run and to link.
 PACKAGES += binutils libcurl4 libncurses6 libsqlite3-0 libstdc++-12-dev libxml2 zlib1g
 DEB_PACKAGES := build-essential debhelper
-DEB_TEST_PACKAGES := debootstrap lintian systemd-container
+DEB_TEST_PACKAGES := debootstrap lintian systemd-container openssl python3
 PROMTOOL := .build/promtool/promtool
 TEST_PACKAGES := python3-jsonschema systemd xz-utils iproute2 valgrind openssl
 # Java is needed only to start a Kafka broker.
@@ -216,9 +216,9 @@ deb: $(if $(filter file,$(origin BINARY)),build)
 	@$(call packages,$(DEB_PACKAGES))
 	BINARY=$(abspath $(BINARY)) debian/build.sh
 
-# Installs, upgrades, removes and purges the package in a fresh Debian 12, which it boots in a container: needs root.
+# Installs, runs, upgrades and purges the package in a fresh Debian 12, which it boots in a container. It needs root and KAFKA_HOME.
 deb-test:
-	@$(call packages,$(DEB_TEST_PACKAGES))
+	@$(call packages,$(DEB_TEST_PACKAGES) $(JAVA_PACKAGES))
 	debian/test.sh
 
 format:

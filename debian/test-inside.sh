@@ -1,10 +1,10 @@
 #!/bin/bash
-# Runs as root in the container that test.sh boots, and uses the package as an operator does. The service waits for a broker
-# where none is: the container shares the network of its host, which may have one.
+# Runs as root in the container that test.sh boots, and uses the package as an operator does. The container shares the
+# network of its host, so no service here may use a well-known port.
 set -euo pipefail
 export DEBIAN_FRONTEND=noninteractive LC_ALL=C.UTF-8
 now="the beginning"
-trap 'echo "FAILED: $now (line $LINENO)"; journalctl --no-pager --lines=30 --unit=rfmd; exit 1' ERR
+trap 'echo "FAILED: $now (line $LINENO)"; journalctl --no-pager --lines=60 --unit="rfmd*"; exit 1' ERR
 ok() { echo "ok: $now"; }
 not() { if "$@"; then return 1; fi; }
 is() { [ "$1" = "$2" ] || { echo "'$1' is not '$2'"; return 1; }; }
@@ -13,7 +13,14 @@ within() { for _ in {1..300}; do if "$@"; then return 0; fi; sleep 0.2; done; ec
 # Between the old process and the new one there is none.
 isnew() { local pid; pid="$(systemctl show --property=MainPID --value "$1")"; [ "$pid" != 0 ] && [ "$pid" != "$2" ]; }
 waits() { isnew rfmd "$1" && [ -n "$(property StatusText)" ]; }
-install() { apt-get install -y -q -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold "$1" > /test/apt.log 2>&1 || { cat /test/apt.log; return 1; }; }
+# Prints the first code block in the manual's page on security that contains a text.
+manual() { awk -v text="$1" '/^ *```/ { if (inside && index(block, text)) { printf "%s", block; exit } inside = !inside; block = ""; next }
+    { sub(/^   /, ""); block = block $0 "\n" }' /usr/share/doc/rfmd/tasks/secure.md; }
+answers() { curl --silent --fail --output /dev/null --unix-socket /run/rfmd-cockpit/socket "http://localhost$1"; }
+counts() { [ "$(rfmd query --count 2>&1)" = "$1" ]; }
+logged() { journalctl --no-pager --quiet --unit="$1" --grep="$2" > /dev/null; }
+fits() { systemctl start rfmd-fit.service && logged rfmd-fit "Published the fit"; }
+install() { apt-get install -y -q --no-install-recommends -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold "$@" > /test/apt.log 2>&1 || { cat /test/apt.log; return 1; }; }
 
 now="it installs, with what it needs, where there is no Swift"
 not command -v swift
@@ -42,7 +49,7 @@ man -w rfmd
 ls /usr/share/bash-completion/completions/rfmd /usr/share/zsh/vendor-completions/_rfmd /usr/share/fish/vendor_completions.d/rfmd.fish /usr/share/doc/rfmd/copyright /usr/share/doc/rfmd/operating.md \
     /usr/share/doc/rfmd/README.md /usr/share/doc/rfmd/tasks/monitor.md /usr/share/doc/rfmd/concepts/glossary.md \
     /usr/share/rfmd/rfmd.rules.yml /usr/share/rfmd/rfmd.json
-rfmd validate
+rfmd validate > /dev/null
 ok
 
 now="the demo runs"
@@ -67,8 +74,8 @@ apt-get install -y -q --allow-downgrades -o Dpkg::Options::=--force-confold /tes
 ok
 
 now="an upgrade keeps configuration and state, and restarts the service in order"
-{ sed 's/localhost:9092/127.0.0.1:1/' /test/example.yaml; echo "instance: mine"; } > /etc/rfmd/rfmd.yaml
-rfmd validate
+{ sed 's/localhost:9092/127.0.0.1:1/' /test/example.yaml; echo 'cockpit: { listen: "127.0.0.1:0" }'; echo "instance: mine"; } > /etc/rfmd/rfmd.yaml
+rfmd validate > /dev/null
 systemctl start --no-block rfmd
 within waits 0
 is "$(systemctl is-active rfmd-fit.timer)" active
@@ -92,6 +99,66 @@ journalctl --no-pager --unit=rfmd --grep="code=config_rejected"
 is "$(systemctl is-active rfmd)" active
 ok
 
+now="Postfix runs, delivers only locally, and listens on no port"
+# The package must not start it before it is configured.
+printf '#!/bin/sh\nexit 101\n' > /usr/sbin/policy-rc.d
+chmod +x /usr/sbin/policy-rc.d
+printf 'postfix postfix/main_mailer_type select Local only\npostfix postfix/mailname string shop.test\n' | debconf-set-selections
+install postfix curl iproute2
+rm /usr/sbin/policy-rc.d
+postconf master_service_disable=inet default_transport=error relay_transport=error myhostname=shop.test mydestination=shop.test
+useradd mei
+systemctl start postfix@-
+not grep master <<< "$(ss --listening --tcp --udp --numeric --processes)"
+ok
+
+now="the daemon becomes ready with a Kafka credential that is set up as the manual says"
+systemctl stop rfmd rfmd-cockpit
+{ echo "editor() { cat /test/password > \"\$1\"; }"; manual "editor /etc"; manual LoadCredential; } > /test/secure.sh
+(cd /test && bash -e secure.sh)
+{
+    manual sasl.password | sed "s/bootstrap: .*/bootstrap: \"$(cat /test/bootstrap)\"/"
+    cat <<'YAML'
+inputs: [{ topic: shop.events }]
+preset: adaptive
+cockpit:
+  listen: "127.0.0.1:0"
+  lists: [{ name: call-today, sort: "-spend(90d)", limit: 7, mail: [mei@shop.test] }]
+instance: mine
+YAML
+} > /etc/rfmd/rfmd.yaml
+systemctl reset-failed
+systemctl start rfmd
+within logged rfmd code=ready
+ok
+
+now="the cockpit answers, also to commands that have no credential"
+systemctl start rfmd-cockpit
+within answers /readyz
+within counts 400
+rfmd cockpit link > /dev/null
+ok
+
+now="the scheduled fit is published and comes into force"
+within fits
+within logged rfmd code=fit_in_force
+ok
+
+now="the list is delivered by mail, with the cockpit and without it"
+systemctl start rfmd-list@call-today.service
+within grep -qs "^Subject: .*call-today" /var/mail/mei
+rm /var/mail/mei
+systemctl stop rfmd-cockpit
+systemctl start rfmd-list@call-today.service
+within grep -qs "^Subject: .*call-today" /var/mail/mei
+systemctl start rfmd-cockpit
+ok
+
+now="a list that is not configured fails without retries"
+not systemctl start rfmd-list@absent.service 2> /dev/null
+is "$(systemctl is-active rfmd-list@absent.service || true)" failed
+ok
+
 now="remove stops the service, and leaves configuration and state"
 apt-get remove -y -q rfmd > /test/apt.log 2>&1
 is "$(systemctl is-active rfmd || true)" inactive
@@ -102,6 +169,7 @@ is "$(cat /var/lib/rfmd/snapshots/kept)" "a customer"
 ok
 
 now="purge takes both"
+rm -r /etc/rfmd/credentials /etc/rfmd/kafka-ca.pem
 apt-get purge -y -q rfmd > /test/apt.log 2>&1
 not ls /etc/rfmd 2> /dev/null
 not ls /var/lib/rfmd 2> /dev/null

@@ -1,9 +1,11 @@
 #!/bin/bash
 # What ./rfmd_*.deb does on a fresh Debian 12 without Swift, which is booted in a container: `make deb-test`. test-inside.sh says what is checked.
-# Packages come from where this machine's apt has them from.
+# Packages come from where this machine's apt has them from. The container shares this machine's network, so it reaches
+# the broker that this script starts from KAFKA_HOME on loopback.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-[ "$(id -u)" -eq 0 ] || { echo "a container needs root: sudo make deb-test" >&2; exit 1; }
+[ "$(id -u)" -eq 0 ] || { echo "a container needs root: sudo make deb-test KAFKA_HOME=…" >&2; exit 1; }
+[ -n "${KAFKA_HOME:-}" ] || { echo "deb-test needs a broker: set KAFKA_HOME to a Kafka distribution" >&2; exit 1; }
 package="$(ls rfmd_*.deb 2>/dev/null)" || { echo "there is no package: run 'make deb' first" >&2; exit 1; }
 
 lintian --allow-root --fail-on error,warning "$package"
@@ -27,6 +29,11 @@ dpkg-deb --raw-extract "$package" "$work/next"
 sed -i 's/^Version: .*/&.next/' "$work/next/DEBIAN/control"
 echo "# The next version's." >> "$work/next/usr/share/rfmd/rfmd.yaml"
 dpkg-deb --root-owner-group --build "$work/next" "$root/test/next.deb" > /dev/null
+
+# shellcheck source=debian/test-broker.sh
+. debian/test-broker.sh
+start_broker "$work/broker" "$root/test"
+echo "ok: a broker that demands TLS and a password is running"
 
 cat > "$root/etc/systemd/system/test.service" <<'UNIT'
 [Service]
