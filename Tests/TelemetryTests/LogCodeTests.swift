@@ -24,7 +24,7 @@ import Testing
     @Test func aRewordedMessageKeepsItsReleasedID() {
         let released: [(code: LogCode, text: String, id: String)] = [
             (.starting, "rfmd starts", "06ad0c86e23f1d11948c12126913fc7d"),
-            (.ready, "ready: processing records", "ecb187492321c57369b1dcb0abf24fc5"),
+            (.ready, "ready: records flow", "ecb187492321c57369b1dcb0abf24fc5"),
             (.fatalError, "rfmd cannot go on", "5783325f44ff5dc1cdaed2e1e03f193e"),
             (.librdkafka, "librdkafka", "cfaf9aa8f18a082dcfc802b70de847ce"),
             (.shardRebuilt, "state given up and begun anew", "17eb1fdea9d16f744fda8730ece80666"),
