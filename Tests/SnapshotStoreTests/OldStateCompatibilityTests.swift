@@ -165,15 +165,15 @@ import Testing
         #expect(try OldStateCompatibilityTests.customer("ida", of: shard.engine) == "2 5900 potential")
     }
 
-    /// Batches committed after the newest snapshot can only be replayed by the engine that wrote them.
-    @Test func batchesOfAnOlderEngineAreNotReplayed() throws {
-        let fixture = try StateFixture("engine-6", snapshots: 1)
-        guard Engine.revision != 6 else { return }
-        do {
-            _ = try fixture.recover()
-            Issue.record("recovery succeeded, but should have been refused")
-        } catch WorkerFailure.refused(let text) {
-            #expect(text.contains("engine 6"), "\(text)")
+    /// The earlier build crashed before it wrote its last snapshot. The batches since then include a change of rules.
+    @Test(arguments: [6, 7]) func batchesOfAnOlderEngineAreReplayed(engine number: Int) throws {
+        let fixture = try StateFixture("engine-\(number)", snapshots: 1)
+        let (shard, versions) = try fixture.recover(from: .snapshot(batch: 2))
+        try fixture.source().replay(shard, versions)
+        #expect(shard.sealed.record == fixture.records(of: "rfm.journal").last && shard.differingBatches.isEmpty)
+        let stopped = try StateFixture("engine-\(number)").recover()
+        for id in ["ann", "ben", "cleo", "dan", "eve", "fay", "gus", "hal"] {
+            #expect(try Self.customer(id, of: shard.engine) == Self.customer(id, of: stopped.engine), "\(id)")
         }
     }
 }
@@ -183,6 +183,7 @@ private final class StateFixture: LogReader {
     private struct Line: Decodable {
         var topic: String
         var offset: Int64
+        var timestamp: Int64
         var key: String?
         var value: String?
         var bytes: Data?
@@ -215,9 +216,23 @@ private final class StateFixture: LogReader {
         Dictionary(uniqueKeysWithValues: records(of: "rfm.versions").map { (Digest(of: $0), $0) })
     }
 
-    /// Recovers the shard. The configured rules are the fixture's last rules version, as this build would read them
-    /// from a configuration.
-    func recover() throws -> Shard {
+    /// Returns a source of the fixture's input records.
+    func source() -> MemoryLog {
+        let log = MemoryLog()
+        for line in lines {
+            guard let value = line.value else { continue }
+            log.append(
+                Array(value.utf8), key: line.key ?? "", timestamp: line.timestamp,
+                to: TopicPartition(topic: line.topic, partition: 0))
+        }
+        return log
+    }
+
+    func recover() throws -> Shard { try recover(from: nil).shard }
+
+    /// Recovers the shard from `point`, or else from a snapshot of its last batch. The configured rules are the
+    /// fixture's last rules version, as this build would read them from a configuration.
+    func recover(from point: RecoveryPoint?) throws -> (shard: Shard, versions: VersionCache) {
         let history = try JournalHistory.read(TopicPartition(topic: "rfm.journal", partition: 0), of: "rfmd", self) {}
         let versions = try versions()
         let last = try #require(history.last?.record)
@@ -228,8 +243,8 @@ private final class StateFixture: LogReader {
         try cache.setConfigured(version)
         var recovery = RecoveryTests.recovery(version, storage, self, history, cache)
         let recovered = try recovery.recover()
-        #expect(recovered.point == .snapshot(batch: last.batch))
-        return recovered.shard
+        #expect(recovered.point == (point ?? .snapshot(batch: last.batch)))
+        return (recovered.shard, cache)
     }
 
     func range(of partition: TopicPartition) -> (first: Int64, end: Int64) {

@@ -71,9 +71,9 @@ import Testing
         }
     }
 
-    /// An older rfmd was stopped with a backlog of due timers. Only that rfmd may finish firing them.
+    /// An older rfmd was stopped with a backlog of due timers. They stay due, so that this one fires them.
     @Test(arguments: [true, false], [true, false])
-    func unfinishedWorkOfAnotherEngineIsRefused(isSettled: Bool, hasOtherLimits: Bool) throws {
+    func dueTimersOfAnOlderEngineAreTakenOver(isSettled: Bool, hasOtherLimits: Bool) throws {
         let folder = try TestFolder()
         let storage = try FileSnapshotStorage(folder: folder.path, instance: "one")
         var (old, new) = (RecoveryTests.version(["t"]), RecoveryTests.version(["t"]))
@@ -100,24 +100,19 @@ import Testing
         let log = FixedLog([bytes])
         let history = try JournalHistory.read(TopicPartition(topic: "journal", partition: 0), of: "rfmd", log) {}
         var recovery = RecoveryTests.recovery(new, storage, log, RecordingObserver(), history, cache)
-        var text: String?
-        do throws(WorkerFailure) {
-            _ = try recovery.recover()
-        } catch { if case .refused(let refusal) = error { text = refusal } else { text = "\(error)" } }
-        #expect((text == nil) == isSettled, "\(text ?? "recovered")")
-        if let text { #expect(text.contains("was stopped while timers were due"), "\(text)") }
+        #expect(try recovery.recover().shard.engine.isSettled == isSettled)
     }
 
-    /// Without a snapshot, only the engine that wrote a batch can replay it. No rfmd can replay a journal that two
-    /// engines wrote, so that is a loss, which `--rebuild` accepts.
-    @Test(arguments: [false, true]) func batchesOfTwoEnginesAreALoss(newEngineHasCommitted: Bool) throws {
+    /// After a downgrade without a snapshot, only the newer rfmd can replay its batches, and only if this one has not
+    /// committed since. `--rebuild` gets past the refusal in either case.
+    @Test(arguments: [false, true]) func batchesOfANewerEngineAreRefused(thisEngineHasCommitted: Bool) throws {
         let folder = try TestFolder()
         let storage = try FileSnapshotStorage(folder: folder.path, instance: "one")
-        let (old, new) = (RecoveryTests.version(["t"], engine: Engine.revision - 1), RecoveryTests.version(["t"]))
+        let (old, new) = (RecoveryTests.version(["t"], engine: Engine.revision + 1), RecoveryTests.version(["t"]))
         let genesis = Genesis(
             id: Digest(high: 1, low: 2), group: "rfmd", createdAt: 0, emitFrom: .min, startOffsets: ["t": 0])
         var (records, chain) = ([[UInt8]](), Digest.zero)
-        for (batch, version) in [old, old, new].prefix(newEngineHasCommitted ? 3 : 2).enumerated() {
+        for (batch, version) in [old, old, new].prefix(thisEngineHasCommitted ? 3 : 2).enumerated() {
             var slice = Slice(version: version.digest, wallTime: 5, caughtUpAt: nil, ranges: [0..<0])
             slice.installsVersion = batch == 2
             var record = JournalRecord(
@@ -140,14 +135,16 @@ import Testing
                 Issue.record("\(error)")
                 return
             }
-            #expect(text.contains("--rebuild") == newEngineHasCommitted, "\(text)")
-            #expect(text.contains("start that rfmd again") != newEngineHasCommitted, "\(text)")
+            #expect(text.contains("--rebuild"), "\(text)")
+            #expect(text.contains("Start that build of rfmd again") != thisEngineHasCommitted, "\(text)")
         }
+        recovery = RecoveryTests.recovery(new, storage, log, RecordingObserver(), history, cache, allowsRebuild: true)
+        #expect(try recovery.recover().point == .newGenesis)
     }
 
     /// Adds more customers than one slice can fire timers for, then advances the clock past every customer's first
     /// timer.
-    private static func createTimerBacklog(_ engine: Engine) {
+    static func createTimerBacklog(_ engine: Engine) {
         let day: Int64 = 86_400_000
         for number in 0..<Limits.deadlinesPerSlice + 100 {
             var id = UInt64(number)
@@ -261,20 +258,19 @@ import Testing
 
     private static func recovery(
         _ version: Version, _ storage: FileSnapshotStorage, _ log: any LogReader, _ observer: RecordingObserver,
-        _ journal: JournalHistory,
-        _ versions: VersionCache
+        _ journal: JournalHistory, _ versions: VersionCache, allowsRebuild: Bool = false
     ) -> ShardRecovery {
         let options = WorkerOptions(
             number: 0, group: "rfmd", partitions: 1,
             topics: OutputTopics(ladders: [:], warnings: "w", deadLetters: "d", journal: "journal", versions: "v"),
             format: .structured, source: "/rfmd/test", version: version, emitFrom: .min, snapshotInterval: 60_000,
-            snapshotsKept: 2, allowsRebuild: false)
+            snapshotsKept: 2, allowsRebuild: allowsRebuild)
         let context = RecoveryContext(
             group: options.group, topics: options.topics, bounds: options.bounds,
             inputs: Set(version.mappings.map(\.topic)), clock: TrustedClock(), storage: storage,
             executors: ThreadExecutorFactory(),
             observe: { observer.observe($0, worker: 0) }, reader: log, versions: versions, progress: {}, pause: {},
-            feedWatchdog: {})
+            feedWatchdog: {}, replaysOlderEngines: true)
         let recoveryInputs = ShardRecoveryInputs(index: 0, committed: [:], journal: journal, retained: nil)
         return ShardRecovery(context, options, recoveryInputs, randomID: { Digest(high: 3, low: 4) })
     }

@@ -126,7 +126,7 @@ package enum OptionTable {
                 Option(
                     "rebuild",
                     help:
-                        "if state cannot be recovered at this start, accept the loss and rebuild it from the records that the inputs still hold"
+                        "if state cannot be recovered at this start, accept the loss and rebuild it from the records that the inputs still hold; in an upgrade, accept different results and keep the state"
                 ),
             ]),
         CommandSpec(

@@ -54,6 +54,10 @@ package final class Worker: Sendable {
     static let rebuildInstructions =
         "Restore the missing data, or accept the loss: 'rfmd run --rebuild' rebuilds the state from the records that the inputs still "
         + "contain, and does not resend anything that was already sent"
+    /// Tells the operator how to continue if only another build of rfmd can recover a shard.
+    static let otherBuildInstructions =
+        "Start that build of rfmd again and stop it gracefully, so that it writes a snapshot. Or discard the shard's state: "
+        + "'rfmd run --rebuild' rebuilds it from the records that the inputs still contain"
 
     package init(_ options: WorkerOptions, _ ports: WorkerPorts) {
         self.options = Mutex(options)

@@ -58,6 +58,8 @@ package enum LogCode: String, Sendable, CaseIterable {
     case shardRecovered = "shard_recovered"
     case shardCaughtUp = "shard_caught_up"
     case shardRebuilt = "shard_rebuilt"
+    case upgradeChecking = "upgrade_checking"
+    case upgradeResultsDiffer = "upgrade_results_differ"
     case snapshotUnusable = "snapshot_unusable"
     case snapshotWriteFailed = "snapshot_write_failed"
     case snapshotWritten = "snapshot_written"

@@ -20,8 +20,9 @@ final class OlderEngineWorker {
         func observe(_ event: WorkerEvent, worker: Int) {}
     }
 
-    /// Replaces the stopped daemon `instance` and uses the same rules.
-    init(_ fixture: DaemonFixture, instance: String = "a") throws {
+    /// Replaces the stopped daemon `instance` and uses the same rules. If `decidesDifferently` is true, the worker
+    /// emits no events for its records, so that the current engine cannot reproduce its batches.
+    init(_ fixture: DaemonFixture, instance: String = "a", decidesDifferently: Bool = false) throws {
         let stored = try fixture.read(fixture.outputs.versions, partitions: 1).last?.value
         guard var version = stored?.withUnsafeBytes({ Version(encoded: $0) }) else {
             throw UnmetExpectation("no stored rules version")
@@ -41,9 +42,11 @@ final class OlderEngineWorker {
                 allowsRebuild: false),
             WorkerPorts(
                 source: { () throws(TransportFailure) in
-                    try GroupConsumer(
+                    let consumer = try GroupConsumer(
                         options, worker: 0, topics: topics, prefetch: PrefetchLimits(partitions: 2),
                         now: { clock.now() })
+                    if decidesDifferently { return BackfillSource(consumer) as any RecordSource }
+                    return consumer as any RecordSource
                 },
                 sink: { () throws(TransportFailure) in
                     try TransactionalProducer(options, worker: 0, messageBytes: 2 << 20)
@@ -65,4 +68,33 @@ final class OlderEngineWorker {
     }
 
     var isRunning: Bool { worker.status.phase == .running }
+}
+
+/// Marks every record of another source as backfill.
+private final class BackfillSource: RecordSource {
+    private let source: any RecordSource
+
+    init(_ source: any RecordSource) { self.source = source }
+
+    func headers(of record: RawRecord) -> [RecordHeader] { [RecordHeader(name: "rfm-backfill", value: nil)] }
+
+    var wake: @Sendable () -> Void { source.wake }
+    func poll(timeout: Int32) -> GroupEvent? { source.poll(timeout: timeout) }
+    func assign(_ offsets: [TopicPartition: Int64]) throws(TransportFailure) { try source.assign(offsets) }
+    func unassign() { source.unassign() }
+    func close() { source.close() }
+    func wait(timeout: Int32) { source.wait(timeout: timeout) }
+    func release(_ records: ArraySlice<RawRecord>) { source.release(records) }
+    func isBeingWritten(_ partition: TopicPartition) -> Bool { source.isBeingWritten(partition) }
+    func endOffset(of partition: TopicPartition) -> EndOffsetSample? { source.endOffset(of: partition) }
+
+    func take(_ partition: TopicPartition, limit: Int, into records: inout [RawRecord]) throws(TransportFailure)
+        -> Int64?
+    {
+        try source.take(partition, limit: limit, into: &records)
+    }
+
+    func committedOffsets(_ partitions: [TopicPartition]) throws(TransportFailure) -> [TopicPartition: Int64] {
+        try source.committedOffsets(partitions)
+    }
 }

@@ -69,7 +69,7 @@ final class Reload {
             admin.poll()
             switch lookup.poll() {
             case .prepared?: apply(attempt.next)
-            case .refused(let text)?: reject([text])
+            case .refused(let text, _)?: reject([text])
             case nil, .noBroker?, .retrying?:
                 if isOverdue { reject(["no broker responds: cannot create the topics that the new rules need"]) }
             }

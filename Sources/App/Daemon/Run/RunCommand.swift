@@ -65,7 +65,7 @@ struct RunCommand {
             defer { withExtendedLifetime(server) {} }
             ProcessSetup.keepFreedMemory()
             let storage = try makeSnapshotStorage(client.instance)
-            let (topics, cluster) = try prepareTopics(client)
+            let (topics, cluster) = try prepareTopics(client, storage)
             for warning in topics.warnings { logger.warning(warning.code, warning.message) }
             client.maxRecordBytes = topics.maxInputMessageBytes
             client.maxBatchBytes = topics.maxBatchBytes
@@ -88,7 +88,7 @@ struct RunCommand {
                 logger.notice(.stoppingBeforeStart, "stopping before the workers have started")
                 logger.notice(.stopped, "stopped")
                 return ExitCode.success
-            case .failed(let text): return fail(text)
+            case .failed(let text, let exitCode): return fail(text, exitCode)
             }
         }
     }
@@ -96,13 +96,13 @@ struct RunCommand {
     /// The reason why start-up ended before the workers started.
     private enum Stop: Error {
         case requested
-        case failed(String)
+        case failed(String, exitCode: Int32 = ExitCode.failure)
     }
 
-    private func fail(_ text: String) -> Int32 {
+    private func fail(_ text: String, _ exitCode: Int32 = ExitCode.failure) -> Int32 {
         logger.log(.error, .fatalError, "rfmd cannot continue", [("reason", text)], id: text)
         notifier.status(text)
-        return ExitCode.failure
+        return exitCode
     }
 
     private var librdkafkaHandler: @Sendable (Int32, String, String) -> Void {
@@ -138,15 +138,23 @@ struct RunCommand {
         } catch { throw .failed(error.text) }
     }
 
-    /// Creates or checks the topics, and waits indefinitely for the brokers. The requests run on a separate thread, so
-    /// that signals are still handled.
-    private func prepareTopics(_ client: ClientOptions) throws(Stop) -> (TopicPreparation.Result, String) {
+    /// Creates or checks the topics, and waits indefinitely for the brokers. Before it creates any, it checks that an
+    /// upgrade is safe. The work runs on a separate thread, so that signals are still handled.
+    private func prepareTopics(_ client: ClientOptions, _ storage: FileSnapshotStorage) throws(Stop) -> (
+        TopicPreparation.Result, String
+    ) {
         let waitReporter = BrokerWaitReporter(client.bootstrap, logger, notifier)
         let admin: KafkaAdmin
         do throws(TransportFailure) {
             admin = try KafkaAdmin(client) { waitReporter.report($0) }
         } catch { throw .failed(error.text) }
-        let lookup = TopicLookup(TopicPreparation(configuration, admin))
+        var preparation = TopicPreparation(configuration, admin)
+        if !allowsRebuild {
+            preparation.checkUpgrade = { [version = configuration.version, outputs = configuration.outputs, logger] in
+                UpgradeCheck.problem(shards: $0, version, outputs, client, storage, WorkerLog(logger: logger))
+            }
+        }
+        let lookup = TopicLookup(preparation)
         notifier.status("waiting for the brokers at \(client.bootstrap)")
         var nextNotifyAt: Int64 = 0
         while true {
@@ -163,7 +171,7 @@ struct RunCommand {
             case nil: continue
             case .noBroker(let text)?: waitReporter.reportAgain(text)
             case .retrying(let text)?: notifier.status("retrying: \(text)")
-            case .refused(let text)?: throw .failed(text)
+            case .refused(let text, let exitCode)?: throw .failed(text, exitCode: exitCode)
             case .prepared(let result, let cluster)?:
                 lookup.stop()
                 admin.close()
@@ -256,9 +264,7 @@ struct RunCommand {
                         + "name (instance). If there is none, a slow network delivered a request twice: restart rfmd. Kafka reports: \(text)"
                 )
             case .refused(let text), .defect(let text): code = fail(text)
-            case .misconfigured(let text):
-                _ = fail(text)
-                code = ExitCode.configuration
+            case .misconfigured(let text): code = fail(text, ExitCode.configuration)
             }
         }
         if code == ExitCode.success { logger.notice(.stopped, "stopped", totals) }

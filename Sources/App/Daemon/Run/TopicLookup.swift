@@ -13,7 +13,7 @@ final class TopicLookup {
         case noBroker(String)
         /// The check failed, but will be retried in case the brokers' metadata is incomplete.
         case retrying(String)
-        case refused(String)
+        case refused(String, exitCode: Int32 = ExitCode.failure)
     }
 
     private let executor = ThreadExecutorFactory().makeExecutor("question", .normal)
@@ -58,6 +58,7 @@ final class TopicLookup {
         case .failure(.transport(.retriable(let text))):
             retryAt = now + 500
             return .noBroker(text)
+        case .failure(.upgradeRefused(let text, let exitCode)): return .refused(text, exitCode: exitCode)
         case .failure(.refused(let text)):
             let since = failingSince ?? now
             if now - since >= TopicLookup.failureGraceMilliseconds { return .refused(text) }

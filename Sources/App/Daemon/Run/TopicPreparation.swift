@@ -15,6 +15,8 @@ struct TopicPreparation: Sendable {
     /// A problem that prevents start-up.
     enum Problem: Error {
         case refused(String)
+        /// The state of another engine cannot be taken over. Trying again would only repeat a long replay.
+        case upgradeRefused(String, exitCode: Int32)
         /// A request to the brokers failed. The caller retries if the failure is retriable.
         case transport(TransportFailure)
     }
@@ -56,6 +58,8 @@ struct TopicPreparation: Sendable {
     /// The snapshot interval in milliseconds.
     let snapshotIntervalMilliseconds: Int64
     let admin: KafkaAdmin
+    /// Runs before any topic is created, if the group may have state. It receives the number of shards.
+    var checkUpgrade: @Sendable (Int32) -> Problem? = { _ in nil }
 
     static let defaultPartitions: Int32 = 12
 
@@ -144,6 +148,10 @@ struct TopicPreparation: Sendable {
                     + "Raise it to \(result.maxInputMessageBytes + Limits.deadLetterMarginBytes)"
                 result.warnings.append(Warning(code: .deadLetterTopicTooSmall, message: message))
             }
+        }
+        if let shards = existing[outputs.journal], existing[outputs.versions] != nil, let problem = checkUpgrade(shards)
+        {
+            return .failure(problem)
         }
         let missingTopics = requiredTopics.filter { existing[$0.name] == nil }
         if !missingTopics.isEmpty {

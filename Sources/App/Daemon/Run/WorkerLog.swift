@@ -42,6 +42,14 @@ struct WorkerLog: WorkerObserver {
                 .warning, .shardRebuilt, "unrecoverable state discarded: rebuilding the shard",
                 [workerField, ("shard", String(shard)), ("lost", lost)],
                 id: "rebuilt \(shard)")
+        case .checkingUpgrade:
+            logger.notice(.upgradeChecking, "another engine wrote the state: checking it before anything is written")
+        case .replayDiffered(let shard, let batches, let first):
+            logger.log(
+                .warning, .upgradeResultsDiffer,
+                "an older engine's batches have different results here: events that were already sent are not corrected",
+                [workerField, ("shard", String(shard)), ("batches", String(batches)), ("first_batch", String(first))],
+                id: "differed \(shard)")
         case .versionInstalled(let shard, let version):
             logger.notice(
                 .rulesVersionActivated, "activating a new rules version",

@@ -6,13 +6,17 @@ import Worker
 package final class PartitionReader: LogReader {
     private let client: Client
     private let uncommittedClient: Client
+    private let endsAtLastStableOffset: Bool
     /// In ms. `range` makes two requests, and both must finish before the service manager's watchdog expects to hear
     /// from the worker (20 s).
     private static let requestTimeout: Int32 = 4_000
     /// How many one-second polls to wait for the next record. This bounds the wait for an open transaction.
     private static let maxIdlePolls = 180
 
-    package init(_ options: ClientOptions, name: String) throws(TransportFailure) {
+    /// With `endsAtLastStableOffset`, a range ends before any open transaction, so that reading it never waits for one.
+    package init(_ options: ClientOptions, name: String, endsAtLastStableOffset: Bool = false) throws(TransportFailure)
+    {
+        self.endsAtLastStableOffset = endsAtLastStableOffset
         client = try Client(options, .reader, clientID: "rfmd-\(name)")
         uncommittedClient = try Client.forHighWatermarks(options, clientID: "rfmd-\(name)-end")
     }
@@ -78,10 +82,11 @@ package final class PartitionReader: LogReader {
     private func queryOffset(_ watermark: PartitionWatermarks, _ partition: TopicPartition) throws(TransportFailure)
         -> Int64
     {
-        switch watermark.query(uncommittedClient.pointer, partition, timeout: PartitionReader.requestTimeout) {
+        let client = endsAtLastStableOffset ? client : uncommittedClient
+        switch watermark.query(client.pointer, partition, timeout: PartitionReader.requestTimeout) {
         case .success(let offset): return offset
         case .failure(let error):
-            uncommittedClient.refreshMetadata(partition.topic)
+            client.refreshMetadata(partition.topic)
             throw TransportFailure(error.code, "offsets of \(partition)")
         }
     }

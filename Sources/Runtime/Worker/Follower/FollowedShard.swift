@@ -102,7 +102,7 @@ final class FollowedShard {
     private static func followError(_ error: RecoveryError) -> FollowError {
         switch error {
         case .lost(let reason): FollowError(reason: reason)
-        case .otherEngine(let reason, _):
+        case .otherEngine(let reason):
             FollowError(
                 reason:
                     "\(reason): the daemon and its followers must run the same version of rfmd; restart the older one")

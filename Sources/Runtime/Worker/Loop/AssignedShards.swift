@@ -140,6 +140,10 @@ final class AssignedShards {
                 MismatchReport.save(expected: committed, replayed: replayed, shard, ports.storage, group: options.group)
             )
         case .done:
+            if let first = shard.differingBatches.first {
+                session.observe(
+                    .replayDiffered(shard: shard.index, batches: shard.differingBatches.count, first: first))
+            }
             session.observe(.live(shard: shard.index, batch: shard.sealed.batch))
             return true
         }

@@ -1,6 +1,6 @@
 // The failures that end a worker session, classified by how the worker responds.
 
-enum WorkerFailure: Error {
+package enum WorkerFailure: Error {
     /// A Kafka call failed. The worker discards its shards and clients and recovers, unless it was fenced, in which
     /// case it exits.
     case transport(TransportFailure)

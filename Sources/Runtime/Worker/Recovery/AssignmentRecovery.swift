@@ -37,7 +37,7 @@ struct AssignmentRecovery {
                 try member.pollWhileBusy()
                 reader.serveCallbacks()
                 member.source.wait(timeout: 100)
-            }, feedWatchdog: { session.control.statusStore.feedWatchdog() })
+            }, feedWatchdog: { session.control.statusStore.feedWatchdog() }, replaysOlderEngines: true)
     }
 
     /// Recovers every assigned shard. `retained` holds the shards that are still in memory from the previous

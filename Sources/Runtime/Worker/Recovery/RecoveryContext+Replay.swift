@@ -1,5 +1,5 @@
 // Queues committed batches from the journal topic for replay on a shard (the customer state of one partition). It first
-// checks that this build of rfmd has the same rules engine as the build that wrote them, and so can reproduce them.
+// checks that this build of rfmd may replay them, which depends on the rules engine of the build that wrote them.
 import Codec
 import Engine
 import Model
@@ -11,7 +11,7 @@ extension RecoveryContext {
     func planReplay(
         _ shard: Shard, _ records: ArraySlice<JournalRecord>, upTo last: JournalRecord
     ) throws(RecoveryError) -> [String: Int64] {
-        try checkEngine(of: records, upTo: last)
+        shard.acceptsDifferences = try checkEngine(of: records, upTo: last)
         // The start offsets of the inputs of the rules versions that these batches install.
         var added: [String: Int64] = [:]
         for record in records {
@@ -28,22 +28,28 @@ extension RecoveryContext {
         return added
     }
 
-    /// Throws unless this build makes the same decisions as the build that wrote these batches. `last` is the latest
-    /// known record of their journal.
-    func checkEngine(of records: ArraySlice<JournalRecord>, upTo last: JournalRecord) throws(RecoveryError) {
+    /// Throws unless this build may replay these batches, and returns true if an older engine wrote any of them. `last`
+    /// is the latest known record of their journal.
+    @discardableResult
+    func checkEngine(of records: ArraySlice<JournalRecord>, upTo last: JournalRecord) throws(RecoveryError) -> Bool {
+        var hasOlderEngine = false
         for record in records {
             for slice in record.slices {
                 let version = try version(slice.version).version
-                if !version.hasCompatibleEngine { throw try engineMismatch(record, version, upTo: last) }
+                if version.hasCompatibleEngine { continue }
+                guard replaysOlderEngines, version.engineNumber <= Engine.revision else {
+                    throw try engineMismatch(record, version, upTo: last)
+                }
+                hasOlderEngine = true
             }
         }
+        return hasOlderEngine
     }
 
-    /// Returns the error for a batch that was written by an incompatible engine.
+    /// Returns the error for a batch that this build may not replay.
     ///
     /// Normally the operator can run the other build again, which replays its batches and writes a snapshot. That is
-    /// impossible if this build has committed batches since. The state then depended on the snapshot that this build
-    /// started from, and is lost with it.
+    /// impossible if this build has committed batches since. Only a later snapshot can then provide the state.
     private func engineMismatch(_ record: JournalRecord, _ version: Version, upTo last: JournalRecord)
         throws(RecoveryError)
         -> RecoveryError
@@ -53,15 +59,13 @@ extension RecoveryContext {
         if try self.version(last.version).version.hasCompatibleEngine {
             return .lost("there is no usable snapshot since the upgrade: \(reason)")
         }
-        return .otherEngine(
-            "shard \(record.shard): \(reason)",
-            remedy: "start that rfmd again and stop it gracefully, so that it writes a snapshot")
+        return .otherEngine("shard \(record.shard): \(reason)")
     }
 }
 
 extension Version {
-    /// True if this build makes the same decisions as the build that created this rules version, and can therefore
-    /// replay its batches.
+    /// True if this build makes the same decisions as the build that created this rules version, and therefore
+    /// reproduces its batches exactly.
     var hasCompatibleEngine: Bool { engineNumber == Engine.revision && programLimits == Version.builtInLimits }
 
     /// Describes the engine of the build that created this rules version, for error messages.

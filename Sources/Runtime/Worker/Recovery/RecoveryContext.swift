@@ -9,9 +9,8 @@ import Rules
 enum RecoveryError: Error {
     /// The state is lost. The operator can accept the loss with `--rebuild`.
     case lost(String)
-    /// A build of rfmd with a different engine has to finish the remaining work. `remedy` tells the operator of a
-    /// worker how to proceed.
-    case otherEngine(String, remedy: String)
+    /// Only another build of rfmd can read a rules version, or replay a batch, that the state depends on.
+    case otherEngine(String)
     case failure(WorkerFailure)
 }
 
@@ -33,6 +32,9 @@ struct RecoveryContext {
     let pause: () throws(TransportFailure) -> Void
     /// Tells the watchdog that the thread is alive, in code that cannot throw.
     let feedWatchdog: () -> Void
+    /// Whether batches of an older engine may be replayed. A follower does not replay them, because equal results do
+    /// not prove that its state equals the daemon's.
+    var replaysOlderEngines = false
 
     /// How long a broker may report a missing topic, or an end offset below the one already read, before recovery
     /// treats that as permanent, in ms.
@@ -103,16 +105,11 @@ struct RecoveryContext {
             )
         }
         guard Digest(of: bytes) == digest, let version = bytes.withUnsafeBytes({ Version(encoded: $0) }) else {
-            throw .failure(
-                .refused(
-                    "the rules version \(digest.short) in \(topics.versions) was written by a different build of rfmd: start that build, then stop it"
-                ))
+            throw .otherEngine(
+                "the rules version \(digest.short) in \(topics.versions) was written by a different build of rfmd")
         }
         do throws(RulesetProblem) { return try versions.add(version, bytes: bytes) } catch {
-            throw .failure(
-                .refused(
-                    "this rfmd does not accept the rules version \(digest.short): start the build that wrote it, then stop it"
-                ))
+            throw .otherEngine("this rfmd does not accept the rules version \(digest.short)")
         }
     }
 

@@ -72,8 +72,9 @@ struct ShardRecovery {
         } catch {
             switch error {
             case .failure(let failure): throw failure
-            case .otherEngine(let reason, let remedy): throw .refused("\(reason): \(remedy)")
-            case .lost(let reason): return try rebuild(reason)
+            case .otherEngine(let reason) where !options.allowsRebuild:
+                throw .refused("\(reason). \(Worker.otherBuildInstructions)")
+            case .lost(let reason), .otherEngine(let reason): return try rebuild(reason)
             }
         }
     }
@@ -88,7 +89,7 @@ struct ShardRecovery {
                     : "its journal no longer contains any records")
         }
         try checkCommittedOffsets(last)
-        try checkUnreadRecords(last)
+        try restore.checkUnreadRecords(last)
         let (shard, point): (Shard, RecoveryPoint)
         if let retained = recoveryInputs.retained, retained.genesis == last.genesis, retained.sealed.chain == last.chain
         {
@@ -126,19 +127,6 @@ struct ShardRecovery {
         }
     }
 
-    /// Checks that no input was recreated, and that retention has not deleted any record that is still unread.
-    private func checkUnreadRecords(_ last: JournalRecord) throws(RecoveryError) {
-        var lost: String?
-        for topic in context.versions.configured.version.mappings.map(\.topic) {
-            guard let offset = last.offsets[topic] else { continue }
-            let first = try context.range(of: input(topic), readUpTo: offset).first
-            if first > offset && lost == nil {
-                lost = "records \(offset) to \(first - 1) of \(input(topic)) were deleted before they were read"
-            }
-        }
-        if let lost { throw .lost(lost) }
-    }
-
     // MARK: Starting from a new genesis
 
     /// Starts the shard from a new genesis if the operator accepted the loss with `--rebuild`, and refuses to continue
@@ -146,15 +134,7 @@ struct ShardRecovery {
     private func rebuild(_ reason: String) throws(WorkerFailure) -> RecoveredShard {
         // A snapshot that is unreadable now may be readable on the next attempt, so the state does not count as lost
         // yet.
-        if let unreadable = restore.transientFailure {
-            throw .refused(
-                "shard \(recoveryInputs.index) cannot be recovered: \(reason). A snapshot that may contain the missing state cannot be read: \(unreadable.text). "
-                    + "Fix that problem or delete the file, then start rfmd again")
-        }
-        guard options.allowsRebuild else {
-            throw .refused(
-                "shard \(recoveryInputs.index) cannot be recovered: \(reason). \(Worker.rebuildInstructions)")
-        }
+        guard options.allowsRebuild, restore.transientFailure == nil else { throw restore.refusal(lost: reason) }
         // Without a journal, use the newest snapshot. Compare by genesis first, because batch numbers restart with each
         // genesis.
         let previous =

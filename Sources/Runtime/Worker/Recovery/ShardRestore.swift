@@ -59,6 +59,29 @@ struct ShardRestore {
         return (shard, .genesis)
     }
 
+    /// Returns the refusal for a state that is lost, with the steps that the operator can take.
+    func refusal(lost reason: String) -> WorkerFailure {
+        let remedy = transientFailure.map {
+            "A snapshot that may contain the missing state cannot be read: \($0.text). Fix that problem or delete the file, then start rfmd again"
+        }
+        return .refused("shard \(index) cannot be recovered: \(reason). \(remedy ?? Worker.rebuildInstructions)")
+    }
+
+    /// Checks that no configured input was recreated, and that retention has not deleted any record that is still
+    /// unread.
+    func checkUnreadRecords(_ last: JournalRecord) throws(RecoveryError) {
+        var lost: String?
+        for topic in context.versions.configured.version.mappings.map(\.topic) {
+            guard let offset = last.offsets[topic] else { continue }
+            let partition = TopicPartition(topic: topic, partition: index)
+            let first = try context.range(of: partition, readUpTo: offset).first
+            if first > offset && lost == nil {
+                lost = "records \(offset) to \(first - 1) of \(partition) were deleted before they were read"
+            }
+        }
+        if let lost { throw .lost(lost) }
+    }
+
     // MARK: Planning the replay
 
     /// Queues these journal entries for replay, and checks that the replay is possible.
@@ -66,20 +89,7 @@ struct ShardRestore {
         _ shard: Shard, _ entries: ArraySlice<JournalHistory.Entry>, upTo last: JournalRecord
     ) throws(RecoveryError) {
         let added = try context.planReplay(shard, ArraySlice(entries.map(\.record)), upTo: last)
-        try checkNoUnfinishedWork(shard)
         try checkRetained(added, after: shard.sealed.batch, to: last)
-    }
-
-    /// Throws if an incompatible engine left work unfinished, such as timers that were due. That work must finish
-    /// before a new rules version can be installed, and this engine cannot run the old version.
-    private func checkNoUnfinishedWork(_ shard: Shard) throws(RecoveryError) {
-        guard let other = context.versions[shard.versionDigest]?.version, !other.hasCompatibleEngine,
-            !shard.engine.isSettled
-        else { return }
-        throw .otherEngine(
-            "shard \(index): an rfmd with \(other.engineDescription) was stopped while timers were due, but this one has engine \(Engine.revision)",
-            remedy: "start that rfmd again, let it process them, and stop it gracefully, so that it writes a snapshot"
-        )
     }
 
     /// Checks that the inputs still hold the records that replay needs, from `offsets` up to the offsets in `last`.

@@ -2,6 +2,7 @@
 // slices, the offset ranges that were applied in one step. The shard applies them again without producing anything, and
 // checks that each batch has the same result as before.
 import Codec
+import Engine
 import Model
 
 extension Shard {
@@ -25,6 +26,8 @@ extension Shard {
             guard let version = versions[slice.version] else {
                 preconditionFailure("the journal refers to a rules version that recovery did not load")
             }
+            // An older engine may have had no timer due at this point where this one has.
+            while !engine.isSettled { engine.finishSlice(advancingTo: nil) }
             install(version, slice: slice)
         } else {
             guard hasFetched(slice) else { return .needsRecords }

@@ -39,6 +39,11 @@ final class Shard {
     var lastSnapshotBatch: UInt64?
     /// The journal batches that still have to be replayed. They are committed, but not yet part of this state.
     var replayQueue: ArraySlice<JournalRecord> = []
+    /// Whether a replayed batch may differ from the committed one. It may if the replay includes batches of an older
+    /// engine (docs/development/decisions/0045).
+    var acceptsDifferences = false
+    /// The replayed batches that did differ.
+    private(set) var differingBatches: [UInt64] = []
     var pending = ShardBatch()
     /// The record counts since the status was last published, by topic.
     var counts: [String: TopicRecordCounts] = [:]
@@ -152,11 +157,17 @@ final class Shard {
     }
 
     /// Seals a replayed batch, which is already committed, and returns nil. If the batch differs from the committed
-    /// one, returns its journal record instead and changes nothing.
+    /// one and may not, returns its journal record instead and changes nothing.
     func sealReplayed() -> JournalRecord? {
         guard let expected = replayQueue.first else { preconditionFailure("no batch is being replayed") }
-        let (record, bytes) = journalRecord()
-        guard record.chain == expected.chain else { return record }
+        var (record, bytes) = journalRecord()
+        if record.chain != expected.chain {
+            guard acceptsDifferences else { return record }
+            differingBatches.append(expected.batch)
+            // The next batch must continue the committed chain.
+            record = expected
+            bytes = record.seal(after: sealed.chain)
+        }
         sealed = JournalPosition(batch: record.batch, chain: record.chain, record: bytes)
         pending = ShardBatch()
         replayQueue.removeFirst()

@@ -17,6 +17,10 @@ package enum WorkerEvent: Sendable, Equatable {
     case live(shard: Int32, batch: UInt64)
     /// The shard's state could not be recovered and was discarded. `lost` gives the reason.
     case rebuilt(shard: Int32, lost: String)
+    /// Another engine wrote the state, and `UpgradeCheck` is replaying the batches that no snapshot covers.
+    case checkingUpgrade
+    /// The shard was taken over from an older engine, although this many replayed batches had different results.
+    case replayDiffered(shard: Int32, batches: Int, first: UInt64)
     case versionInstalled(shard: Int32, version: String)
     /// Until this time in ms, the longest time window of a new rules version misses some orders, because a state limit
     /// has already reduced them to totals.

@@ -250,6 +250,8 @@ private struct TraceObserver: WorkerObserver, @unchecked Sendable {
         case .recovered(let shard, let point, let batches):
             "shard \(shard) recovered from \(describe(point)), \(batches) batches to replay"
         case .live(let shard, let batch): "shard \(shard) is live after batch \(batch)"
+        case .checkingUpgrade: "the upgrade is checked"
+        case .replayDiffered(let shard, let batches, _): "shard \(shard): \(batches) replayed batches differ"
         case .rebuilt(let shard, let lost): "shard \(shard) is rebuilt: \(lost)"
         case .versionInstalled(let shard, let version): "shard \(shard) uses rules version \(version)"
         case .windowIncomplete(let shard, let until): "shard \(shard): a window is incomplete until \(until)"

@@ -1,0 +1,39 @@
+// Runs the check that precedes an upgrade from another engine against the real brokers.
+import Codec
+import KafkaTransport
+import SnapshotStore
+import Worker
+
+extension UpgradeCheck {
+    /// Returns the reason why the process must not start, or must try again. `shards` is the journal's partition count.
+    static func problem(
+        shards: Int32, _ version: Version, _ outputs: OutputTopics, _ client: ClientOptions,
+        _ storage: FileSnapshotStorage,
+        _ log: WorkerLog
+    ) -> TopicPreparation.Problem? {
+        let name = "\(client.instance)-upgrade"
+        let reader: PartitionReader
+        do throws(TransportFailure) {
+            reader = try PartitionReader(client, name: "\(name)-reader", endsAtLastStableOffset: true)
+        } catch { return .transport(error) }
+        defer { reader.close() }
+        let clock = TrustedClock()
+        let prefetch = PrefetchLimits(partitions: version.mappings.count)
+        let check = UpgradeCheck(
+            group: client.group, topics: outputs, configured: version, storage: storage,
+            reader: reader,
+            makeSource: { () throws(TransportFailure) in
+                try GroupConsumer(client, name: name, topics: nil, prefetch: prefetch, now: { clock.now() })
+            }, observe: { log.observe($0, worker: 0) })
+        do throws(WorkerFailure) { try check.run(shards: shards) } catch {
+            switch error {
+            case .refused(let text), .defect(let text), .transport(.denied(let text)):
+                return .upgradeRefused(text, exitCode: ExitCode.failure)
+            case .misconfigured(let text): return .upgradeRefused(text, exitCode: ExitCode.configuration)
+            // The next attempt has new clients, like a worker's next session.
+            case .transport(let failure): return .transport(.retriable(failure.text))
+            }
+        }
+        return nil
+    }
+}

@@ -1,0 +1,133 @@
+// Decides whether this build may take over a consumer group's state from a build with another engine
+// (docs/development/decisions/0045). It runs before the process writes anything, because the other build cannot start
+// again once this one has committed a batch.
+//
+// It restores every shard (the customer state of one partition) as a worker would, replays the batches that no snapshot
+// covers, and discards the result. It covers all shards of the group, whichever process they will be assigned to.
+import Codec
+import Model
+import Rules
+
+package struct UpgradeCheck {
+    private let context: RecoveryContext
+    private let makeSource: () throws(TransportFailure) -> any RecordSource
+
+    /// The ranges of `reader` must end at the last stable offset, because nothing has aborted the transactions that a
+    /// crash left open yet. `makeSource` creates a consumer that joins no group.
+    package init(
+        group: String, topics: OutputTopics, configured: Version, storage: any SnapshotStorage, reader: any LogReader,
+        makeSource: @escaping () throws(TransportFailure) -> any RecordSource, observe: @escaping (WorkerEvent) -> Void
+    ) {
+        let (clock, versions) = (TrustedClock(), VersionCache(source: ""))
+        do throws(RulesetProblem) { try versions.setConfigured(configured) } catch {
+            preconditionFailure("the configured rules passed validation but do not compile: \(error)")
+        }
+        self.makeSource = makeSource
+        context = RecoveryContext(
+            group: group, topics: topics, bounds: BatchBounds(), inputs: Set(configured.mappings.map(\.topic)),
+            clock: clock, storage: storage,
+            executors: ThreadExecutorFactory(), observe: observe, reader: reader, versions: versions, progress: {},
+            pause: {
+                reader.serveCallbacks()
+                clock.sleep(100)
+            }, feedWatchdog: {}, replaysOlderEngines: true)
+    }
+
+    /// Throws if the process must not start. Unless an upgrade is under way, this reads only the rules versions and at
+    /// most one journal.
+    package func run(shards count: Int32) throws(WorkerFailure) {
+        try readVersions()
+        if context.versions.stored.keys.allSatisfy(isOfThisEngine) { return }
+        var restores: [ShardRestore] = []
+        for index in 0..<count {
+            // List the snapshots first, because the other build may still be running and writing newer ones.
+            let listing = context.storage.list(group: context.group, shard: index)
+            let journal = try readJournal(of: index)
+            guard let last = journal.last?.record else { continue }
+            if context.versions.stored[last.version] == nil { try readVersions() }
+            // This engine has committed to the group already. The other build cannot start any more, so a refusal
+            // would leave the group without any build that runs.
+            if isOfThisEngine(last.version) { return }
+            // Without any starting point here, the snapshots may be on another host, whose process checks the shard.
+            let isElsewhere =
+                journal.entries.first?.record.batch != 0 && listing.damaged.isEmpty
+                && !listing.usable.contains { journal.index(of: $0) != nil }
+            if !isElsewhere { restores.append(ShardRestore(context, shard: index, journal, listing)) }
+        }
+        if restores.isEmpty { return }
+        context.observe(.checkingUpgrade)
+        try readVersions()
+        for restore in restores { try check(restore) }
+    }
+
+    private func readJournal(of index: Int32) throws(WorkerFailure) -> JournalHistory {
+        try JournalHistory.read(
+            TopicPartition(topic: context.topics.journal, partition: index), of: context.group, context.reader,
+            progress: context.progress)
+    }
+
+    private func readVersions() throws(WorkerFailure) {
+        do throws(TransportFailure) {
+            try context.versions.readStored(
+                context.topics.versions, group: context.group, context.reader, progress: context.progress)
+        } catch { throw .transport(error) }
+    }
+
+    private func isOfThisEngine(_ digest: Digest) -> Bool {
+        context.versions.stored[digest]?.withUnsafeBytes { Version(encoded: $0) }?.hasCompatibleEngine == true
+    }
+
+    private func check(_ restore: ShardRestore) throws(WorkerFailure) {
+        guard let last = restore.journal.last?.record else { return }
+        var restore = restore
+        let shard: Shard
+        do throws(RecoveryError) {
+            try restore.checkUnreadRecords(last)
+            shard = try restore.restore(upTo: last).0
+        } catch {
+            switch error {
+            case .lost(let reason):
+                // If the other build is still running the shard, it has only replaced the snapshots that were listed.
+                if try readJournal(of: restore.index).end != restore.journal.end { return }
+                throw restore.refusal(lost: reason)
+            case .otherEngine(let reason): throw .refused("\(reason). \(Worker.otherBuildInstructions)")
+            case .failure(let failure): throw failure
+            }
+        }
+        try shard.checkCompatible(context.versions.configured, context.versions)
+        let differing: UInt64?
+        do throws(TransportFailure) { differing = try firstDifferingBatch(of: shard) } catch { throw .transport(error) }
+        guard let differing else { return }
+        let engine = context.versions[shard.versionDigest]?.version.engineDescription ?? "another engine"
+        throw .refused(
+            "shard \(shard.index): no snapshot covers batch \(differing), which an rfmd with \(engine) committed, and this rfmd "
+                + "gets different results from its records. This start has written nothing. To upgrade without differences: "
+                + "(1) install the previous release again and start it; (2) wait until 'systemctl status rfmd' shows a lag of 0; "
+                + "(3) run 'systemctl stop rfmd' on every instance, which writes the snapshots; (4) install this release and start it. "
+                + "If instances have separate snapshot folders, first copy the others' snapshots into this one and try again. "
+                + "Or accept the differences: 'rfmd run --rebuild' keeps the state, and does not correct events that were already sent"
+        )
+    }
+
+    /// Replays the shard's queued batches, and stops at the first whose results differ from the committed ones.
+    private func firstDifferingBatch(of shard: Shard) throws(TransportFailure) -> UInt64? {
+        guard shard.isReplaying else { return nil }
+        shard.acceptsDifferences = false
+        let source = try makeSource()
+        defer {
+            shard.discardRecords(release: source.release)
+            source.close()
+        }
+        try source.assign(shard.fetchOffsets([], context.versions))
+        while true {
+            switch shard.replayNextSlice(context.versions, headers: source.headers, release: source.release) {
+            case .applied: continue
+            case .done: return nil
+            case .mismatch(let committed, _): return committed.batch
+            case .needsRecords:
+                if case .failed(let failure)? = source.poll(timeout: 0) { throw failure }
+                if try !shard.read(from: source) { source.wait(timeout: 50) }
+            }
+        }
+    }
+}
