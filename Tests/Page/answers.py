@@ -87,7 +87,7 @@ def status(state: str) -> Answer:
     shard = {"state": "following", "reason": None, "behind_seconds": 0.2, "batch": 812, "compared": 812}
     count = len(shop(state).customers) // 6
     return {
-        "version": "0.1.0",
+        "version": "0.3.0",
         "started": instant(NOW - DAY),
         "behind_seconds": 0.4,
         "defects": 0,

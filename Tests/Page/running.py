@@ -16,7 +16,7 @@ def daemon(isIll: bool) -> Answer:  # pylint: disable=invalid-name
         "address": "127.0.0.1:9469",
         "is_ready": not isIll,
         "problems": ["2 of 6 shards are recovering"] if isIll else [],
-        "version": "0.1.0",
+        "version": "0.3.0",
         "up_seconds": 9 * DAY / 1000,
         "memory_bytes": 1_950_000_000 if isIll else 188_000_000,
         "memory_limit_bytes": 2_147_483_648,
@@ -54,7 +54,7 @@ def operations(shop: Shop, state: str) -> Answer:
         for n in range(6)
     ]
     return {
-        "version": "0.1.0",
+        "version": "0.3.0",
         "started": instant(NOW - DAY),
         "behind_seconds": 0.3,
         "problem": None,

@@ -9,4 +9,13 @@ import Testing
         let version = try #require(first.firstMatch(of: #/^rfmd \(([^)]+)\) /#)?.1)
         #expect(try Command.run(try Repository.binary(), ["version"]).outputText.hasPrefix("rfmd \(version), "))
     }
+
+    @Test func eachReleaseHasItsOwnNumberAndUpgradeNotes() throws {
+        let versions = try Repository.text("debian/changelog").matches(of: #/(?m)^rfmd \(([^)]+)\) /#).map(\.1)
+        let numbers = versions.map { $0.split(separator: ".").compactMap { Int($0) } }
+        #expect(numbers.count > 2 && zip(numbers, numbers.dropFirst()).allSatisfy { $1.lexicographicallyPrecedes($0) })
+        let guide = try Repository.text("docs/tasks/upgrade.md")
+        for version in versions { #expect(guide.contains("\n| \(version) |"), "the upgrade guide lacks \(version)") }
+        for version in versions.dropFirst() { #expect(guide.contains("\n## Coming from \(version)\n")) }
+    }
 }

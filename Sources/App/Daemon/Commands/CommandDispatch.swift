@@ -7,8 +7,8 @@ import Settings
 import Telemetry
 
 /// The version of the program. `programDate` is its release date.
-package let programVersion = "0.1.0"
-private let programDate = "2026-11-26"
+package let programVersion = "0.3.0"
+private let programDate = "2026-12-26"
 
 public func rfmdMain() -> Never {
     ProcessSetup.reserveStandardStreams()
