@@ -165,7 +165,8 @@ extension SourceMapping {
     /// True if some path refers to the record's key, so that the key has to be decoded too.
     var readsKeys: Bool {
         let conditions = (testConditions + backfillConditions + events.flatMap(\.when)).joined()
-        let sources = events.flatMap { $0.fields.values.joined() }
-        return (eventPaths + conditions.flatMap(\.allPaths) + sources.flatMap(\.paths)).contains { $0.root == .key }
+        let sources = events.flatMap { $0.fields.values.joined() } + events.flatMap(\.excluded)
+        let inputPaths = eventPaths + deletionMarks
+        return (inputPaths + conditions.flatMap(\.allPaths) + sources.flatMap(\.paths)).contains { $0.root == .key }
     }
 }
