@@ -84,6 +84,6 @@ struct ChangedOrderTests {
             """
         let importer = try importer(text)
         #expect(ImportResults.orders(importer.events) == ["u1 10.00"])
-        #expect(importer.report.contains("1 a test: row 3\n"))
+        #expect(importer.report.contains("left out, a test: row 3\n"))
     }
 }

@@ -160,15 +160,32 @@ struct ExportFixtureTests {
             }
         }
         expect(events, customers)
+        expectImportedSums(of: importer, toBeThoseOf: expected)
         var skippedRows: Set<String> = []
-        for (parsed, rows) in zip(importer.tables, importer.settlement.excludedRows) {
-            for row in rows { skippedRows.insert(parsed.table.sheet.map { "\($0)!\(row.row)" } ?? "\(row.row)") }
+        for (table, exclusions) in importer.ledger.reconciliation.exclusions {
+            let sheet = importer.tables[Int(table)].table.sheet
+            for row in exclusions.values.flatMap(\.rowNumbers) {
+                skippedRows.insert(sheet.map { "\($0)!\(row)" } ?? "\(row)")
+            }
         }
         for row in fixture.expected.leftOut ?? [] {
             #expect(
                 skippedRows.contains(row.row.text),
                 "row \(row.row.text) is missing from the skipped rows: \(skippedRows)")
         }
+    }
+
+    private func expectImportedSums(of importer: Importer, toBeThoseOf events: [Expected.Event]) {
+        let account = importer.ledger.reconciliation
+        var (orders, refunds) = (Tally(), Tally())
+        for event in events {
+            let currency = importer.ledger.currency(event.currency)
+            let minorUnits =
+                importer.ledger.exponent(of: currency) == 0 ? hundredths(event.amount) / 100 : hundredths(event.amount)
+            if event.kind == "purchase" { orders.add(minorUnits, in: currency) }
+            if event.kind == "refund" { refunds.add(-minorUnits, in: currency) }
+        }
+        #expect(account.orders.sums == orders.sums && account.refunds.sums == refunds.sums, "\(importer.report)")
     }
 
     private func expect(_ events: [[String: String]], _ customers: [String: Expected.Customer]) {

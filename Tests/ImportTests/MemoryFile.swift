@@ -1,8 +1,10 @@
 // In-memory files, time zones and shortcuts for the import tests.
 import Foundation
-import Import
 import Model
 import TestSupport
+import Testing
+
+@testable import Import
 
 final class MemoryFile: ImportFile {
     let name: String
@@ -38,14 +40,22 @@ enum SystemZones {
 }
 
 extension Importer {
-    /// Imports the files with the current time fixed at 1 December 2026.
+    /// Imports the files with the current time fixed at 1 December 2026. Every import in these tests must reconcile.
     static func read(
         _ files: [MemoryFile], customers: MemoryFile? = nil, _ choices: ImportChoices = ImportChoices(),
         currency: String? = nil
     ) throws(Refusal) -> Importer {
         var environment = ImportEnvironment(now: 1_796_083_200_000, zones: SystemZones.load, progress: { _, _ in })
         environment.currency = currency
-        return try Importer(files, customers: customers, choices, environment)
+        let importer = try Importer(files, customers: customers, choices, environment)
+        #expect(importer.ledger.reconciliation.difference.isEmpty, "\(importer.report)")
+        #expect(importer.ledger.reconciliation.read.rows == importer.tables.reduce(0) { $0 + $1.rows })
+        return importer
+    }
+
+    /// The lines of the report's reconciliation, with single spaces between their words.
+    var reconciliation: [String] {
+        reconciliationSection.split(separator: "\n").dropFirst().map { $0.split(separator: " ").joined(separator: " ") }
     }
 
     var events: [[String: String]] {

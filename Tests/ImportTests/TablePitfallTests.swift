@@ -137,7 +137,7 @@ struct TablePitfallTests {
         var choices = ImportChoices()
         choices.currency = "EUR"
         let report = try Importer.read([MemoryFile(text)], choices).report
-        #expect(report.contains("1 no amount that can be read: row 2\n"), "\(report)")
+        #expect(report.contains("left out, no amount that can be read: row 2\n"), "\(report)")
     }
 
     @Test func strayQuotesAreReadLiterally() throws {

@@ -7,8 +7,8 @@ extension Importer {
         var text = ""
         for index in tables.indices { text += describe(tables[index]) + "\n" }
         text +=
-            skippedTablesSection + totalsSection + unmatchedCustomersSection + excludedRowsSection + uncertainSection
-            + examplesSection
+            skippedTablesSection + totalsSection + unmatchedCustomersSection + duplicatesSection
+            + reconciliationSection + uncertainSection + examplesSection
         return text.sanitised
     }
 
@@ -50,6 +50,8 @@ extension Importer {
                 isName ? "two people with the same name count as one customer" : "")
         }
         add("  with", columns.fullName.map { $0.given == columns.customers[0] ? $0.family : $0.given })
+        add("  else", columns.guestName.first, "for guests", "two guests with the same name count as one customer")
+        add("  with", columns.guestName.dropFirst().first)
         for (index, column) in columns.times.enumerated() {
             let showsDateOrder = parsed.dateOrder != nil && table.profiles[column].isTime
             addWithReason(
@@ -89,7 +91,9 @@ extension Importer {
         addWithReason("owed", columns.owed, "not paid where it is the whole amount")
         addWithReason("paid", columns.balanceImpact, "not paid where it is Memo")
         addWithReason("canceled", columns.isCancelled ?? columns.cancelledAt)
-        for (column, reason) in alternatives(table, columns) { add("not read", column, reason) }
+        for (column, reason) in alternatives(table, columns) {
+            add(columns.guestName.contains(column) ? "  or" : "not read", column, reason)
+        }
         for column in unreadColumns(table, columns).prefix(5) {
             let reason =
                 isAlternativeAmount(column, table, columns)
@@ -150,7 +154,8 @@ extension Importer {
         ]
         return table.columns.indices.compactMap { column in
             let (name, profile) = (table.columns[column], table.profiles[column])
-            guard !columns.used.contains(column), profile.filledRows * 2 > profile.rows, !name.hasAny(others) else {
+            let isUnused = !columns.used.contains(column) || columns.guestName.contains(column)
+            guard isUnused, profile.filledRows * 2 > profile.rows, !name.hasAny(others) else {
                 return nil
             }
             if profile.isTime {
@@ -189,8 +194,9 @@ extension Importer {
                     "\(skipped.table.name): no amounts. \(skipped.matchCount.counted("order that it lists was", "orders that it lists were")) returned in full\n"
                 continue
             }
-            let contents = skipped.kind == .customers ? "one row for each customer, and no orders" : "no orders"
-            text += "\(skipped.table.name): \(contents). It is left out\n"
+            let contents = skipped.kind == .customers ? "one for each customer, and no orders" : "no orders"
+            text += "\(skipped.table.name): \(skipped.rows.counted("row")), \(contents). It is left out\n"
+            if skipped.kind == .unclear { text += "  If it does have orders: \(skipped.reason)\n" }
             if skipped.matchCount == 0 { continue }
             text +=
                 "  It has the numbers of \(skipped.matchCount.counted("customer")) whom the orders identify differently: --customers \(skipped.path.shellQuoted) identifies them by number\n"
@@ -239,27 +245,14 @@ extension Importer {
         return text
     }
 
-    private func money(_ units: Int64, _ exponent: Int) -> String {
+    func money(_ units: Int64, _ exponent: Int) -> String {
         let buffer = ByteBuffer()
         Decimal.append(units, exponent: exponent, to: buffer)
         return String(decoding: buffer.bytes, as: UTF8.self)
     }
 
-    /// The maximum number of row numbers that are listed for each reason.
-    private static let maxListedRows = 20
-
-    private var excludedRowsSection: String {
+    private var duplicatesSection: String {
         var text = ""
-        for (parsed, excluded) in zip(tables, settlement.excludedRows) {
-            for reason in ExclusionReason.allCases {
-                let rows = excluded.filter { $0.reason == reason }.map(\.row)
-                if rows.isEmpty { continue }
-                let hint =
-                    reason == .noCustomer && !choices.inheritsCustomerFromAbove
-                    ? "    If it is the customer above: --named-once\n" : ""
-                text += "  \(rows.count) \(reason.rawValue): \(rowList(of: rows, parsed))\n\(hint)"
-            }
-        }
         let duplicates = ledger.orders.count { $0.isReplaced }
         if duplicates > 0 {
             text +=
@@ -273,13 +266,7 @@ extension Importer {
             text +=
                 "    \(ledger.conflicts.count) of them with different amounts: '\(kept.id)' counts with \(sum(kept)), and not with \(sum(replaced))\n"
         }
-        return text.isEmpty ? "" : "Left out\n\(text)"
-    }
-
-    private func rowList(of rows: [Int], _ parsed: ParsedTable) -> String {
-        let listed = rows.prefix(Importer.maxListedRows).map { "\($0)" }.joined(separator: ", ")
-        let suffix = rows.count > Importer.maxListedRows ? " and \(rows.count - Importer.maxListedRows) more" : ""
-        return "\(tables.count > 1 ? "\(parsed.table.name), " : "")row\(rows.count > 1 ? "s" : "") \(listed)\(suffix)"
+        return text
     }
 
     /// Reports the orders that count in full although they were partly refunded, because the files do not give the
@@ -291,7 +278,7 @@ extension Importer {
             let rows = orders.filter { Int($0.table) == number }.map { Int($0.row) }.sorted()
             if rows.isEmpty { continue }
             text +=
-                "  \(rows.count) partly refunded by an unknown amount, and counted in full: \(rowList(of: rows, parsed))\n"
+                "  \(rows.count) partly refunded by an unknown amount, and counted in full: \(rowList(of: rows, count: rows.count, parsed))\n"
         }
         return text.isEmpty ? "" : "Not sure\n\(text)"
     }

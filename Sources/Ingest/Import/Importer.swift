@@ -30,13 +30,14 @@ struct SkippedTable {
     /// For a table of customers, how many of the imported customers it has a number for. For a table of returns, how
     /// many orders it matches.
     var matchCount = 0
+    var rows = 0
 }
 
 /// A table whose rows have been read.
 struct ParsedTable {
     var table: Table
     var columns: Columns
-    var excludedRows: [(reason: ExclusionReason, row: Int)]
+    var unreadable: UnreadableRows
     var rows: Int
     /// When the table was exported or, if that is unknown, the latest time in it.
     var exportTime: Int64
@@ -64,6 +65,7 @@ package final class Importer {
     /// The cancelled orders to emit. Their events stop an order from counting if an earlier export showed it as paid.
     private(set) var cancellations: [SettledOrder] = []
     private let zone: ZoneTable?
+    private let refusals = Refusals()
     private(set) var knownCustomers = KnownCustomers()
 
     /// Reads all files. It does not write or send anything.
@@ -109,9 +111,12 @@ package final class Importer {
         // bought.
         let buyers = Set(settlement.orders.map { ledger.orders[Int($0.ledgerIndex)].customer })
         selectCancellations { buyers.contains(self.ledger.orders[Int($0.ledgerIndex)].customer) }
-        try refuseIfMostlyUnreadable()
+        refusals.attempt(about: .currency, refuseWithoutCurrency)
+        // The remaining checks would mislead if the tables were read on an assumption.
+        try refusals.throwIfAny()
+        try refuseUnreadableRows()
+        try refuseIfMostlyRefunds()
         try refuseOverlap()
-        try refuseWithoutCurrency()
         for index in skippedTables.indices where skippedTables[index].kind == .customers && knownCustomers.file.isEmpty
         {
             let names = try KnownCustomers(skippedTables[index].table)
@@ -146,7 +151,7 @@ package final class Importer {
                 .sorted()
                 .joined(separator: " and ")
         }
-        if settlement.excludedRows.joined().contains(where: { [.noAmount, .orphanRefund].contains($0.reason) }) {
+        if ledger.reconciliation.exclusions.values.contains(where: { $0[.noAmount] ?? $0[.orphanRefund] != nil }) {
             return
                 ". The amount is taken from \(columnNames { [$0.amounts[0]] }): use --amount to choose another column"
         }
@@ -179,14 +184,19 @@ package final class Importer {
             byFile.append(found)
         }
         byFile = try choices.sheets(of: byFile)
-        for role in ImportChoices.Role.allCases { try choices.check(role, against: byFile.flatMap(\.self)) }
+        for role in ImportChoices.Role.allCases {
+            refusals.attempt { () throws(Refusal) in try choices.check(role, against: byFile.flatMap(\.self)) }
+        }
+        try refusals.throwIfAny()
         for (index, file) in files.enumerated() {
             for table in byFile[index] {
-                switch try ColumnFinder(table: table, choices: choices).find() {
-                case .orders(let columns): tables.append((index, table, columns, nil))
-                case .none(let kind, let reason):
+                let finder = ColumnFinder(table: table, choices: choices, refusals: refusals)
+                switch refusals.attempt(finder.find) {
+                case .some(.orders(let columns)): tables.append((index, table, columns, nil))
+                case .some(.none(let kind, let reason)):
                     let skipped = SkippedTable(table: table, path: file.name, kind: kind, reason: reason)
                     tables.append((index, table, nil, skipped))
+                case nil: tables.append((index, table, finder.assumedColumns(), nil))
                 }
             }
         }
@@ -197,21 +207,26 @@ package final class Importer {
         }
         let hasOrders = tables.contains { $0.columns != nil }
         var all: [OpenedTable] = []
-        for (file, table, columns, skipped) in tables {
-            if let columns {
-                all.append(
-                    OpenedTable(
-                        table: table, columns: columns,
-                        evidence: try TableEvidence(table, columns, environment.progress)))
-            } else if let skipped {
+        for (file, table, found, skipped) in tables {
+            var columns = found
+            if columns == nil, var skipped {
                 // A table that may contain unreadable orders is an error, unless another table of the same file has
                 // orders.
                 let fileHasOrders = tables.contains { $0.file == file && $0.columns != nil }
-                guard fileHasOrders || hasOrders && skipped.kind != .unclear else {
-                    throw Refusal("\(table.name): \(skipped.reason)")
+                if fileHasOrders || hasOrders && skipped.kind != .unclear {
+                    skipped.rows = try table.countRows()
+                    skippedTables.append(skipped)
+                    continue
                 }
-                skippedTables.append(skipped)
+                refusals.add(Refusal("\(table.name): \(skipped.reason)"))
+                if skipped.kind == .customers || table.isQuotesTable { continue }
+                columns = ColumnFinder(table: table, choices: choices, refusals: refusals).assumedColumns()
             }
+            guard let columns else { continue }
+            let evidence = refusals.attempt { () throws(Refusal) in
+                try TableEvidence(table, columns, environment.progress)
+            }
+            if let evidence { all.append(OpenedTable(table: table, columns: columns, evidence: evidence)) }
         }
         for index in all.indices {
             for opened in all where opened.table.hasSameColumns(all[index].table) {
@@ -223,24 +238,26 @@ package final class Importer {
 
     private func read(_ found: OpenedTable) throws(Refusal) {
         let (table, columns, evidence) = (found.table, found.columns, found.evidence)
-        let dateOrder = try evidence.dateOrder(choices)
+        var dateOrder: DateOrder? = .dayFirst
+        refusals.attempt(about: .dates) { () throws(Refusal) in dateOrder = try evidence.dateOrder(choices) }
         let currency = choices.currency ?? currencyInHeader(table, columns) ?? environment.currency
-        let decimalSeparators = try evidence.decimalSeparators(choices, hasCents: hasCents(table, columns, currency))
-        let timeParser = TimeParser(table, dateOrder, zone: zone, now: environment.now, zones: environment.zones)
+        let decimalSeparators = refusals.attempt(about: .decimal) { () throws(Refusal) in
+            try evidence.decimalSeparators(choices, hasCents: hasCents(table, columns, currency))
+        }
+        let timeParser = TimeParser(table, dateOrder, zone: zone, environment, refusals)
         let moneyParser = MoneyParser(
             ledger, table, column: columns.currency, fallback: currency,
-            preferred: [choices.currency, environment.currency].compactMap { $0 })
+            preferred: [currency, environment.currency].compactMap { $0 })
         let reader = OrderReader(
             table, tableIndex: ledgerTableIndex(of: table), columns, ledger, evidence, timeParser, moneyParser,
-            decimalSeparators: decimalSeparators, choices,
-            knownCustomers: knownCustomers)
+            decimalSeparators: decimalSeparators ?? [:], choices, knownCustomers: knownCustomers, refusals)
         try reader.read { environment.progress(table.name, $0) }
         let fileZone = zone ?? ZoneTable(name: "", transitions: [], offsets: [reader.utcOffset])
         let exportTime = exportTime(
             of: table, reader.latestTime, fileZone, choices.dateOrder ?? dateOrder ?? evidence.dates.order)
         tables.append(
             ParsedTable(
-                table: table, columns: columns, excludedRows: reader.excludedRows, rows: reader.rowCount,
+                table: table, columns: columns, unreadable: reader.unreadable, rows: reader.rowCount,
                 exportTime: exportTime.time, isExportTimeKnown: exportTime.isKnown,
                 utcOffset: fileZone.offset(at: exportTime.time),
                 lineTotalRows: reader.lineTotalRows, continuationRows: reader.continuationRows, dateOrder: dateOrder,
@@ -284,7 +301,7 @@ package final class Importer {
     /// thousands separator.
     private func hasCents(_ table: Table, _ columns: Columns, _ currency: String?) -> Bool {
         let codes =
-            columns.currency.map { table.profiles[$0].valueCounts.keys.map { $0.uppercased() } }
+            columns.currency.map { table.profiles[$0].valueCounts.keys.flatMap { CellCurrency.codes($0) ?? [] } }
             ?? [currency].compactMap { $0 }
         // A currency symbol next to the amounts also counts, as in 1,200円.
         let symbolCodes = columns.amounts.prefix(1).flatMap { column in
@@ -297,38 +314,6 @@ package final class Importer {
             !codes.isEmpty && codes.allSatisfy { Currencies.exponent($0) == 0 }
         }
         return !haveNoMinorUnits(codes) && !haveNoMinorUnits(symbolCodes)
-    }
-
-    /// Throws if some rows of a table are orders but most are unreadable, which suggests that the wrong columns were
-    /// chosen. The check is skipped if the user chose the amount or the time column.
-    private func refuseIfMostlyUnreadable() throws(Refusal) {
-        guard choices.columns[.amount] ?? choices.columns[.time] == nil else { return }
-        let counted = Set(settlement.orders.lazy.map { Int(self.ledger.orders[Int($0.ledgerIndex)].table) })
-        for (index, parsed) in tables.enumerated() where counted.contains(index) {
-            let rows = settlement.excludedRows[index].filter {
-                [.orphanRefund, .noAmount, .noTime].contains($0.reason)
-            }
-            guard let first = rows.first, rows.count >= 10, rows.count * 2 > parsed.rows else { continue }
-            let (amount, time) = (
-                parsed.table.columns[parsed.columns.amounts[0]], parsed.table.columns[parsed.columns.times[0]]
-            )
-            throw Refusal(
-                "\(parsed.table.name): \(rows.count) of \(parsed.rows) rows would be left out, such as row \(first.row): \(first.reason.rawValue). "
-                    + "'\(amount.text)' was taken for the amount, and '\(time.text)' for the time: choose the right columns, or confirm these, with "
-                    + "--amount COLUMN and --time COLUMN")
-        }
-    }
-
-    private func refuseWithoutCurrency() throws(Refusal) {
-        guard let order = settlement.orders.first(where: { ledger.orders[Int($0.ledgerIndex)].currency < 0 }) else {
-            return
-        }
-        let found = ledger.orders[Int(order.ledgerIndex)]
-        let parsed = tables[Int(found.table)]
-        let column = parsed.columns.amounts.first.map { parsed.table.columns[$0].text } ?? ""
-        throw Refusal(
-            "\(parsed.table.name): the amounts in '\(column)' do not say in which currency they are, as in row \(found.row): add "
-                + "--currency, such as --currency EUR")
     }
 }
 

@@ -3,6 +3,47 @@
 extension ColumnFinder {
     func customers() -> [Int] {
         if let chosen = userColumn(for: .buyer) { return [chosen] }
+        let scores = customerScores
+        guard var first = bestColumn({ scores[$0] }) else { return [] }
+        // Prefer an unambiguous name, unless both columns group the rows identically.
+        if isVague(first),
+            let unambiguous = names.indices.first(where: { scores[$0] == scores[first] && !isVague($0) }),
+            !isDetermined(unambiguous, by: first) || !isDetermined(first, by: unambiguous)
+        {
+            first = unambiguous
+        }
+        let email = bestColumn { $0 != first && names[$0].has(.email) ? scores[$0] : 0 }
+        let phones = names.indices.filter { $0 != first && names[$0].has(.phone) && scores[$0] > 0 }
+        let others = [email].compactMap { $0 } + phones.sorted { (scores[$1], $0) < (scores[$0], $1) }
+        return scores[first] < ColumnFinder.lowestIDScore ? [first] : [first] + others
+    }
+
+    /// Finds the columns with the names of guests, in a table that identifies its other customers by an id.
+    func findGuestName(_ columns: inout Columns) {
+        let (scores, people, id) = (customerScores, personColumns, columns.customers[0])
+        let name = bestColumn { column in
+            // A column that varies for one id names something else, such as the product or the cashier.
+            let isName =
+                scores[column] < ColumnFinder.lowestIDScore && profiles[column].isTextWithoutDigits
+                && (people.contains(column) || isFirstOrLastName(column)) && !isGenericAccount(column)
+                && !occursWithSeveralValues(id, of: column)
+            return isName && !columns.customers.contains(column) ? scores[column] : 0
+        }
+        let nameColumns = name.map { name in fullName(name).map { [$0.given, $0.family] } ?? [name] } ?? []
+        let contacts = names.indices.filter { scores[$0] >= ColumnFinder.lowestIDScore && profiles[$0].isEmail }
+        columns.buyerColumns = columns.customers + nameColumns + contacts
+        guard choices.columns[.buyer] == nil, scores[id] >= ColumnFinder.lowestIDScore else { return }
+        columns.guestName = nameColumns
+    }
+
+    /// Returns true for `User` or `Account name`, which may be the cashier or a bookkeeping account.
+    private func isGenericAccount(_ column: Int) -> Bool { names[column].has(.customer) && isGenericParty(column) }
+
+    /// The lowest score of a column with ids, such as numbers, logins, email addresses or phone numbers. Names score less.
+    private static let lowestIDScore = 30
+
+    /// How well each column identifies the customer. The score is 0 if it does not.
+    private var customerScores: [Int] {
         let rowsWithName = names.indices.filter { names[$0].has(.customer) && profiles[$0].isTextWithoutDigits }.map {
             profiles[$0].filledRows
         }.max()
@@ -63,17 +104,7 @@ extension ColumnFinder {
             if profile.isMoney && name.normalised.contains(" ") { return 0 }
             return isCustomerAttribute(column) ? 3 : profile.isMultiWordName || profile.isTextWithoutDigits ? 25 : 50
         }
-        guard var first = bestColumn(score) else { return [] }
-        // Prefer an unambiguous name, unless both columns group the rows identically.
-        if isVague(first), let unambiguous = names.indices.first(where: { score($0) == score(first) && !isVague($0) }),
-            !isDetermined(unambiguous, by: first) || !isDetermined(first, by: unambiguous)
-        {
-            first = unambiguous
-        }
-        let email = bestColumn { $0 != first && names[$0].has(.email) ? score($0) : 0 }
-        let phones = names.indices.filter { $0 != first && names[$0].has(.phone) && score($0) > 0 }
-        let others = [email].compactMap { $0 } + phones.sorted { (score($1), $0) < (score($0), $1) }
-        return score(first) < 30 ? [first] : [first] + others
+        return names.indices.map(score)
     }
 
     /// Returns true if the name may refer to something other than the buyer. An account may be a bank account, a user

@@ -124,7 +124,7 @@ extension ColumnFinder {
     }
 
     /// Returns true if most of the repeated values of `column` occur with several different values of `other`.
-    private func occursWithSeveralValues(_ column: Int, of other: Int) -> Bool {
+    func occursWithSeveralValues(_ column: Int, of other: Int) -> Bool {
         let rows = table.sample.filter { row in [column, other].allSatisfy { CustomerText.identifier(row[$0]) != nil } }
         let groups = Dictionary(grouping: rows) { $0[column] }.values.filter { $0.count > 1 }
         let extraValues = groups.map { Set($0.map { $0[other].lowercased() }).count - 1 }
@@ -139,7 +139,7 @@ extension ColumnFinder {
     }
 
     /// The columns that identify a person who may be the buyer, including the recipient of the shipment.
-    private var personColumns: [Int] {
+    var personColumns: [Int] {
         names.indices.filter { column in
             let (name, profile) = (names[column], profiles[column])
             let isRecipient = ColumnFinder.recipientWords.contains(where: name.normalised.contains)

@@ -85,13 +85,16 @@ extension ColumnFinder {
     }
 
     /// A hint for the error message when no amount column was found.
-    var amountHint: String {
+    var amountHint: String { suggestions(possibleAmounts) }
+
+    /// The numeric columns that could be the amount, the likely ones first.
+    var possibleAmounts: [Int] {
         let numbers = names.indices.filter {
             profiles[$0].isAmount && profiles[$0].nonzeroRows * 2 > profiles[$0].rows
                 && !names[$0].hasAny([.number, .quantity, .phone, .time, .incidental, .tax, .discount, .name, .status])
         }
         let isLikely = { (column: Int) in profiles[column].isMoney || names[column].hasAny([.amount, .total, .price]) }
-        return suggestions(numbers.filter(isLikely) + numbers.filter { !isLikely($0) })
+        return numbers.filter(isLikely) + numbers.filter { !isLikely($0) }
     }
 
     /// Refuses the table if the given columns have different values. Judging by name, each of them is equally likely to
@@ -208,9 +211,11 @@ extension ColumnFinder {
 
     /// True if prices already include tax, which is the convention outside North America.
     private var pricesIncludeTax: Bool {
-        let currencies = names.indices.first { names[$0].has(.currency) && profiles[$0].isCurrency }
-        return currencies.map { !profiles[$0].valueCounts.keys.contains { ["USD", "CAD"].contains($0.uppercased()) } }
-            ?? false
+        guard let column = names.indices.first(where: { names[$0].has(.currency) && profiles[$0].currencyWords > 0 })
+        else { return false }
+        return !profiles[column].valueCounts.keys.flatMap { CellCurrency.codes($0) ?? [] }.contains {
+            $0 == "USD" || $0 == "CAD"
+        }
     }
 
     var quantity: Int? {
@@ -298,16 +303,27 @@ extension ColumnFinder {
         let amounts = columns.amounts
         columns.currency = bestColumn { column in
             if names[column].has(.currency) {
-                if names[column].has(.converted) || profiles[column].currencyWords == 0 { return 0 }
+                if names[column].has(.converted) { return 0 }
+                // A column whose values are not understood is chosen last. Reading it then refuses them.
+                if profiles[column].currencyWords == 0 { return isNamedAsCurrency(column) ? 1 : 0 }
                 // A home or payout currency is preferred only if the amount column's name has the same word.
                 let qualifier = ["home", "payout"].first(where: names[column].normalised.contains)
-                return qualifier.map { word in amounts.contains { names[$0].normalised.contains(word) } ? 4 : 2 } ?? 3
+                return qualifier.map { word in amounts.contains { names[$0].normalised.contains(word) } ? 5 : 3 } ?? 4
             }
             guard profiles[column].isCurrency else { return 0 }
             // Words such as "cup" and "top" are currency codes too.
             let isOther = names[column].hasAny([.item, .name, .customer, .incidental, .status, .company, .otherParty])
-            return isOther || profiles[column].currencies < profiles[column].filledRows ? 0 : 1
+            return isOther || profiles[column].currencies < profiles[column].filledRows ? 0 : 2
         }
+    }
+
+    /// Returns true for `Currency` and `Currency ID`, but not for `Currency rate`, `Amount in currency`, a flag, or the
+    /// value date that German banks call `Valuta`.
+    private func isNamedAsCurrency(_ column: Int) -> Bool {
+        let (name, profile) = (names[column], profiles[column])
+        guard profile.filledRows > 0, !profile.isTime else { return false }
+        guard profile.isAmount || profile.isYesOrNo else { return true }
+        return name.concepts.isSubset(of: [.currency, .number, .order]) && !name.hasUnknownWord && !profile.isMoney
     }
 }
 

@@ -4,6 +4,7 @@
 struct ColumnFinder {
     let table: Table
     let choices: ImportChoices
+    let refusals: Refusals
 
     var names: [ColumnName] { table.columns }
     var profiles: [ColumnProfile] { table.profiles }
@@ -63,15 +64,33 @@ struct ColumnFinder {
         // become two customers.
         if choices.columns[.buyer] != nil { try choices.check(.buyer, against: [table]) }
         var columns = Columns(customers: customers, times: times, amount: amount)
-        try findOrder(&columns)
-        try findSecondaryColumns(&columns)
-        try checkCustomer(columns)
-        try checkTime(columns)
+        refusals.attempt { () throws(Refusal) in try findOrder(&columns) }
+        findCustomerAndTimeParts(&columns)
+        refusals.attempt { () throws(Refusal) in try checkAmount(&columns) }
+        findSecondaryColumns(&columns)
+        refusals.attempt { () throws(Refusal) in try findUnnamedRefunds(&columns) }
+        refusals.attempt { () throws(Refusal) in try checkCustomer(columns) }
+        refusals.attempt { () throws(Refusal) in try checkTime(columns) }
+        findGuestName(&columns)
         return .orders(columns)
     }
 
-    /// Finds the columns other than customer, time, amount and order number.
-    private func findSecondaryColumns(_ columns: inout Columns) throws(Refusal) {
+    /// Returns columns with which a refused table can be read, only to find the other options that it needs. It assumes
+    /// a customer and an amount column if they are unclear. Returns nil for a table without times or numbers.
+    func assumedColumns() -> Columns? {
+        guard let times = try? orderTimes(), !times.isEmpty,
+            let amount = (try? amount()) ?? possibleAmounts.first.map(Columns.Amount.column)
+        else { return nil }
+        let customers = customers()
+        var columns = Columns(customers: customers.isEmpty ? times : customers, times: times, amount: amount)
+        columns.orderKey = orderNumbers(time: times.first).key
+        findCustomerAndTimeParts(&columns)
+        findSecondaryColumns(&columns)
+        return columns
+    }
+
+    /// Finds the columns that complete the customer's name and the order time.
+    private func findCustomerAndTimeParts(_ columns: inout Columns) {
         let times = columns.times
         columns.fullName =
             choices.columns[.buyer] == nil ? fullName(columns.customers[0]) : choices.fullNameColumns(in: table)
@@ -85,12 +104,16 @@ struct ColumnFinder {
             profiles[$0].isTime && !times.contains($0) && !names[$0].hasAny([.dueOrBirthDate, .incidental])
                 && names[$0].hasAny([.time, .laterEvent])
         }
-        try checkAmount(&columns)
+    }
+
+    /// Finds the columns other than customer, time, amount and order number.
+    private func findSecondaryColumns(_ columns: inout Columns) {
         findMoney(&columns)
-        columns.discounts = try discounts(applyingTo: columns.amount, columns.orderKey)
+        refusals.attempt { () throws(Refusal) in
+            columns.discounts = try discounts(applyingTo: columns.amount, columns.orderKey)
+        }
         columns.test = testMarker()
-        try findStatus(&columns)
-        try findUnnamedRefunds(&columns)
+        refusals.attempt { () throws(Refusal) in try findStatus(&columns) }
         columns.product = names.indices.first { column in
             names[column].has(.item) && profiles[column].filledRows > 0 && !profiles[column].isAmount
                 && !names[column].hasAny([.quantity, .price, .amount, .status, .time])

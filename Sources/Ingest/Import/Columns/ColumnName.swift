@@ -155,7 +155,7 @@ struct ColumnName {
     static func normalised(_ text: String) -> String {
         var normalised = ""
         var previous: Character = " "
-        for character in text.lazy.map(halfWidth) {
+        for character in text.lazy.map(\.halfWidth) {
             if character.isLetter || character.isNumber || character == "#" {
                 let isNewWord =
                     character.isUppercase && previous.isLowercase
@@ -170,14 +170,6 @@ struct ColumnName {
         }
         while normalised.last == " " { normalised.removeLast() }
         return normalised
-    }
-
-    /// Converts a full-width character to ASCII. In China and Japan, ID is often typed as ＩＤ.
-    private static func halfWidth(_ character: Character) -> Character {
-        guard let codePoint = character.unicodeScalars.first?.value, (0xFF01...0xFF5E).contains(codePoint) else {
-            return character
-        }
-        return Character(Unicode.Scalar(UInt8(codePoint - 0xFEE0)))
     }
 
     private static let accents: [Character: String] = {

@@ -1,5 +1,4 @@
 // Classifies the values of a column, independently of its name.
-import Intake
 import Model
 
 /// Counts how many values of each kind a column has in the sample.
@@ -66,7 +65,7 @@ struct ColumnProfile {
         }
         if let atSign = bytes.firstIndex(of: 0x40), atSign > 0, bytes[atSign...].contains(0x2E) { emails += 1 }
         if bytes.count == 3, Currencies.exponent(text.uppercased()) != nil { currencies += 1 }
-        if bytes.count <= 16, CurrencySymbols.currencies(text) != nil { currencyWords += 1 }
+        if bytes.count <= 48, CellCurrency.codes(text) != nil { currencyWords += 1 }
         if text.contains("**") { masked += 1 }
         if text.contains(" "), !text.contains(where: \.isNumber) { multiWordNames += 1 }
         if bytes.contains(0x20), bytes.count(where: { $0 >= 0x61 && $0 <= 0x7A || $0 >= 0x80 }) > 2 {

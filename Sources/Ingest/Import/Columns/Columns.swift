@@ -26,6 +26,10 @@ struct Columns {
     var customers: [Int] = []
     /// The first-name and last-name columns, if the first customer column is one of them.
     var fullName: (given: Int, family: Int)?
+    /// The column with the name of a guest, whom `customers` does not identify. A first and a last name are two columns.
+    var guestName: [Int] = []
+    /// The columns that say something about who bought. `--named-once` applies to a row only if all of them are empty.
+    var buyerColumns: [Int] = []
     /// The order time columns in order of preference. The first one that holds a time is used.
     var times: [Int] = []
     /// The time of day, if it has a separate column.
@@ -111,6 +115,6 @@ struct Columns {
             quantity,
             fullName?.given, fullName?.family,
         ].compactMap { $0 }
-        return Set(singleColumns + customers + times + amounts + statuses).sorted()
+        return Set(singleColumns + customers + guestName + times + amounts + statuses).sorted()
     }
 }

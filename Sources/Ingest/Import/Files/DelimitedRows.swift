@@ -20,6 +20,8 @@ struct Dialect: Equatable {
 final class DelimitedRows: RowSource {
     private let text: TextStream
     private let dialect: Dialect
+    /// The name of the file in messages.
+    private let name: String
     private let row = Row()
     private var chunk = UnsafeRawBufferPointer(start: nil, count: 0)
     private var cursor = 0
@@ -28,8 +30,8 @@ final class DelimitedRows: RowSource {
     /// A lookup table of the bytes that end an unquoted cell.
     private let isTerminator: [Bool]
 
-    init(_ text: TextStream, _ dialect: Dialect) {
-        (self.text, self.dialect) = (text, dialect)
+    init(_ text: TextStream, _ dialect: Dialect, name: String = "") {
+        (self.text, self.dialect, self.name) = (text, dialect, name)
         isTerminator = (0..<256).map { $0 == 0x0A || $0 == 0x0D || $0 == Int(dialect.separator) }
     }
 
@@ -47,7 +49,8 @@ final class DelimitedRows: RowSource {
             try readUnquoted()
             row.endCell()
             if row.count > Limits.importColumns {
-                throw Refusal("line \(row.number) has more than \(Limits.importColumns) cells: this is not a table")
+                throw Refusal(
+                    "\(name): line \(row.number) has more than \(Limits.importColumns) cells: this is not a table")
             }
             guard let terminator = try peek() else { return row }
             cursor += 1
@@ -85,7 +88,8 @@ final class DelimitedRows: RowSource {
             if cursor < chunk.count { return }
             if row.pendingByteCount > Limits.importCellBytes {
                 throw Refusal(
-                    "line \(row.number): a cell is longer than \(Limits.importCellBytes) bytes: this is not a table")
+                    "\(name): line \(row.number): a cell is longer than \(Limits.importCellBytes) bytes: this is not a table"
+                )
             }
         }
     }
@@ -104,9 +108,7 @@ final class DelimitedRows: RowSource {
                 }
                 row.append(UnsafeRawBufferPointer(rebasing: chunk[start..<cursor]))
                 if row.pendingByteCount > Limits.importCellBytes {
-                    throw Refusal(
-                        "line \(startLine): a quote (\") is opened and not closed for \(Limits.importCellBytes) bytes: "
-                            + "close it, or write it twice if it belongs to the text")
+                    throw unclosedQuote(in: startLine, "for \(Limits.importCellBytes) bytes")
                 }
                 continue
             }
@@ -123,5 +125,13 @@ final class DelimitedRows: RowSource {
                 row.append(0x22)
             }
         }
+        // The cell has swallowed the rows below it.
+        if line > startLine + 1 { throw unclosedQuote(in: startLine, "before the file ends") }
+    }
+
+    private func unclosedQuote(in line: Int, _ extent: String) -> Refusal {
+        Refusal(
+            "\(name): line \(line): a quote (\") is opened and not closed \(extent): close it, or write it twice if it belongs to the text"
+        )
     }
 }

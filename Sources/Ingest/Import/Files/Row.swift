@@ -1,4 +1,5 @@
-// One row of a table. Its cells are UTF-8, with the padding and escapes that spreadsheets add removed.
+// One row of a table. Its cells are UTF-8, without the padding and escapes that spreadsheets add. Numbers and
+// times that were typed in full-width characters are converted to ASCII.
 import Model
 
 /// A row whose storage is reused for the next row.
@@ -66,9 +67,28 @@ final class Row {
             // Trim a trailing byte order mark, which some programs write into the text.
             while end - first >= 3, all[end - 3] == 0xEF, all[end - 2] == 0xBB, all[end - 1] == 0xBF { end -= 3 }
             if end - first <= 3, Row.isDash(UnsafeRawBufferPointer(rebasing: all[first..<end])) { first = end }
+            if let text = Row.halfWidthValue(UnsafeRawBufferPointer(rebasing: all[first..<end])) {
+                first = bytes.count
+                bytes.append(contentsOf: text)
+                end = bytes.count
+            }
         }
         cells.append(Cell(start: Int32(first), end: Int32(end), isNumber: isNumber, isMergedCopy: isMergedCopy))
         start = bytes.count
+    }
+
+    /// Returns a number or a time with full-width characters, such as ５９．９０, in ASCII. Returns nil for any other text,
+    /// because a name must stay as the live records have it.
+    private static func halfWidthValue(_ text: UnsafeRawBufferPointer) -> [UInt8]? {
+        // In UTF-8, every full-width character begins with this byte.
+        guard text.count <= 120, text.contains(0xEF) else { return nil }
+        let converted = String(decoding: text, as: UTF8.self).map(\.halfWidth)
+        let bytes = Array(String(converted.drop { $0 == " " }).utf8.reversed().drop { $0 == 0x20 }.reversed())
+        let isValue = bytes.withUnsafeBytes { value in
+            let number = value.last == 0x25 ? UnsafeRawBufferPointer(rebasing: value.dropLast()) : value
+            return CellAmount.shape(number) != nil || CellTime(value) != nil || CellTime.timeOfDay(value) != nil
+        }
+        return isValue ? bytes : nil
     }
 
     /// Returns whether the text is a placeholder for an empty cell: hyphens, an en dash or an em dash.
@@ -109,6 +129,15 @@ final class Row {
     func text(_ column: Int) -> String { String(decoding: self[column], as: UTF8.self) }
 
     var texts: [String] { cells.indices.map(text) }
+}
+
+extension Character {
+    /// The ASCII form of a full-width character, as Chinese and Japanese keyboards type it, or else the character itself.
+    var halfWidth: Character {
+        if self == "\u{3000}" { return " " }
+        guard let codePoint = unicodeScalars.first?.value, (0xFF01...0xFF5E).contains(codePoint) else { return self }
+        return Character(Unicode.Scalar(UInt8(codePoint - 0xFEE0)))
+    }
 }
 
 /// A sequence of rows that can be read repeatedly.

@@ -64,6 +64,14 @@ final class Table {
         while let row = try rows.next(), row.number < headerRow {}
     }
 
+    /// Returns the number of rows below the header that are not blank.
+    func countRows() throws(Refusal) -> Int {
+        try rewind()
+        var count = 0
+        while let row = try rows.next() { count += row.isBlank ? 0 : 1 }
+        return count
+    }
+
     /// The table's name in messages: the file name, such as `orders.csv`, and the sheet if there is one.
     var name: String {
         (sheet.map { "\(file), sheet '\($0)'" } ?? file) + (isContinuation ? ", from row \(headerRow)" : "")

@@ -45,7 +45,7 @@ enum TableFinder {
             )
         }
         let format = "\(encoding.name), \(dialect.name) between columns"
-        return try tables(file: name, sheet: nil, rows: DelimitedRows(text, dialect), format: format)
+        return try tables(file: name, sheet: nil, rows: DelimitedRows(text, dialect, name: name), format: format)
     }
 
     private static func tables(

@@ -4,13 +4,15 @@ import Model
 
 final class ZipArchive {
     fileprivate let archive: OpaquePointer
+    /// The name of the archive in messages.
+    fileprivate let fileName: String
     /// The source that libzip reads from. It must live as long as the archive.
     private let bytes: ZipSource
 
     static let signature: [UInt8] = [0x50, 0x4B, 0x03, 0x04]
 
     init(_ file: any ImportFile) throws(Refusal) {
-        bytes = ZipSource(file)
+        (bytes, fileName) = (ZipSource(file), file.shortName)
         var zipError = zip_error_t()
         zip_error_init(&zipError)
         defer { zip_error_fini(&zipError) }
@@ -67,7 +69,7 @@ final class ZipEntry: ImportFile {
         file = zip_fopen(archive.archive, name, zip_flags_t(ZIP_FL_NOCASE))
         if file == nil {
             throw Refusal(
-                "'\(name)' in the archive cannot be unpacked: \(String(cString: zip_strerror(archive.archive))). Save it without a password"
+                "\(archive.fileName): '\(name)' in the archive cannot be unpacked: \(String(cString: zip_strerror(archive.archive))). Save it without a password"
             )
         }
     }
@@ -86,7 +88,9 @@ final class ZipEntry: ImportFile {
 
     private func readNext(_ buffer: UnsafeMutableRawBufferPointer) throws(Refusal) -> Int {
         let count = zip_fread(file, buffer.baseAddress, zip_uint64_t(buffer.count))
-        guard count >= 0 else { throw Refusal("'\(name)' in the archive is damaged: download or save the file again") }
+        guard count >= 0 else {
+            throw Refusal("\(archive.fileName): '\(name)' in the archive is damaged: download or save the file again")
+        }
         offset += Int(count)
         return Int(count)
     }

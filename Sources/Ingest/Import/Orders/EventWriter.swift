@@ -124,7 +124,6 @@ extension Importer {
         buffer.append(contentsOf: ",\"occurred_at\":")
         buffer.appendTimestamp(time)
         buffer.append(contentsOf: ",\"amount\":")
-        buffer.appendMoney(
-            minorUnits, exponent: order.currency < 0 ? 2 : ledger.currencies[Int(order.currency)].exponent)
+        buffer.appendMoney(minorUnits, exponent: ledger.exponent(of: order.currency))
     }
 }

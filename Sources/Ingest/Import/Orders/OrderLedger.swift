@@ -12,9 +12,14 @@ struct Order {
     var offsetQuarterHours: Int8 = 0
     /// An index into the ledger's currencies, or -1 if the currency is unknown.
     var currency: Int16 = -1
+    /// Whether a row names the currency, so that it is not merely the table's default.
+    var statesCurrency = false
     var table: Int32
     /// The number of the order's first row in the file.
     var row: Int32
+    /// The number of the order's rows that are not returns, and the number of those that are.
+    var rows: Int32 = 0
+    var returnRows: Int32 = 0
     var status: OrderStatus?
     var isPaid = false
     /// Whether this is a payment. If the customer has invoices, it settles one of them and is not a new order.
@@ -48,6 +53,9 @@ struct Order {
     var duplicateOf: Int32 = -1
     /// Whether rfmd has received this order before, or may have.
     var isAlreadyKnown = false
+
+    /// The sum of the amounts in the order's rows, in which returns are negative.
+    var sumOfRows: Int64 { amount.sum &+ reversedRefunds &- deducted }
 
     static let quarterHour: Int64 = 900_000
 
@@ -116,6 +124,7 @@ struct SoldLine {
 }
 
 final class OrderLedger {
+    let reconciliation = Reconciliation()
     var orders: [Order] = []
     var returns: [Return] = []
     var datedRefunds: [DatedRefund] = []
@@ -186,6 +195,9 @@ final class OrderLedger {
         currencies.append((code, Currencies.exponent(code) ?? 2))
         return Int16(currencies.count - 1)
     }
+
+    /// Returns the number of decimal places of a currency. An unknown currency has two.
+    func exponent(of currency: Int16) -> Int { currency < 0 ? 2 : currencies[Int(currency)].exponent }
 
     /// Returns the index of the order with this number in this table, and creates the order if necessary.
     func order(_ key: String, table: Int32, row: Int) -> Int {

@@ -1,10 +1,80 @@
 // Parses the cells of one row: the customer, the time, the amount and the status.
 import Model
 
+/// The values of one row.
+struct RowValues {
+    var customer: String?
+    /// The name of a guest, if the row has no other customer.
+    var guest: String?
+    var time: ParsedTime?
+    /// The amount in minor units before discounts, with the sign that the file gives it.
+    var amount: Int64?
+    var currency: Int16
+    var statesCurrency: Bool
+    var status: OrderStatus?
+    var isPartlyRefunded: Bool
+    var isReturn: Bool
+
+    /// Returns an amount of this row with the sign that it has in the reconciliation.
+    func signed(_ amount: Int64) -> Int64 { status == .refundReversed ? abs(amount) : isReturn ? -abs(amount) : amount }
+}
+
+/// Counts the rows with a time or an amount that is present but cannot be read.
+struct UnreadableRows {
+    var rows = 0
+    /// The number of rows that have such a cell or a readable amount.
+    var checkedRows = 0
+    var first: (text: String, row: Int, column: Int)?
+}
+
 extension OrderReader {
-    func customer(_ row: Row) -> String? {
+    func values(_ row: Row) -> RowValues {
+        let (customer, time) = (customer(row), time(row))
+        var currency = moneyParser.currency(row)
+        let amount = minorUnits(row, &currency)
+        // A footer may have arbitrary text in the status column. Do not refuse that text as an unknown status.
+        var status = status(row, isFooter: time == nil && amount == nil)
+        // In a table of returns, some were only requested, and do not count.
+        if isReturnsTable && status != .open && status != .gone { status = .refund }
+        return RowValues(
+            customer: customer, guest: customer == nil ? guest(row) : nil, time: time, amount: amount,
+            currency: currency, statesCurrency: currency >= 0 && !moneyParser.usesFallback,
+            status: status == .partlyReturned ? .sale : status, isPartlyRefunded: status == .partlyReturned,
+            isReturn: isReturn(row, status, amount))
+    }
+
+    private func isReturn(_ row: Row, _ status: OrderStatus?, _ amount: Int64?) -> Bool {
+        var isNegative = amount.map { $0 < 0 } ?? false
+        if case .parts(let plus, let minus) = columns.amount, !minus.isEmpty, !row.hasMinus(plus[0]),
+            CellAmount.shape(row[plus[0]])?.isNonzero == true
+        {
+            isNegative = false
+        }
+        return status == .refund || isNegative || columns.quantity.map(row.hasMinus) ?? false
+    }
+
+    /// Returns whether the row has text in the amount column, but no amount that can be read.
+    func hasUnreadableAmount(_ row: Row, _ values: RowValues) -> Bool {
+        guard values.amount == nil else { return false }
+        return !row[amountColumns[0]].isEmpty && !row.isMergedCopy(amountColumns[0])
+    }
+
+    /// Returns the first column of the row whose time or amount cannot be read.
+    func unreadableColumn(_ row: Row, _ values: RowValues) -> Int? {
+        if values.time == nil, let column = columns.times.first(where: { !row[$0].isEmpty }) { return column }
+        if hasUnreadableAmount(row, values) {
+            guard case .product(let price, let quantity) = columns.amount else { return amountColumns[0] }
+            return CellAmount.shape(row[price]) == nil ? price : quantity
+        }
+        // The discounts come last. They may be percentages or voucher codes.
+        return amountColumns.dropFirst().dropLast(columns.discounts.count).first {
+            !row[$0].isEmpty && CellAmount.shape(row[$0]) == nil && !StatusWords.isPlaceholder(row.text($0))
+        }
+    }
+
+    private func customer(_ row: Row) -> String? {
         if let (given, family) = columns.fullName, !row[given].isEmpty, !row[family].isEmpty,
-            let name = CustomerText.identifier("\(row.text(given)) \(row.text(family))")
+            let name = name(row, [given, family])
         {
             return name
         }
@@ -12,7 +82,25 @@ extension OrderReader {
             if CustomerText.isDitto(row[column], isLogin: table.columns[column].has(.login)) { return lastCustomer }
             if let name = identifier(row, column) { return knownCustomers.number(of: name) ?? name }
         }
-        return inheritsCustomerFromAbove ? lastCustomer : nil
+        return inheritsCustomerFromAbove && !namesAnotherBuyer(row) ? lastCustomer : nil
+    }
+
+    /// Returns whether the row says anything about its buyer that the previous customer's row did not, even if it is only
+    /// `guest`.
+    private func namesAnotherBuyer(_ row: Row) -> Bool {
+        zip(columns.buyerColumns, lastBuyerCells).contains { !row[$0].isEmpty && row.text($0) != $1 }
+    }
+
+    /// Returns the name of the row's guest. The name next to a placeholder address is a placeholder too.
+    private func guest(_ row: Row) -> String? {
+        guard let name = name(row, columns.guestName) else { return nil }
+        return columns.customers.contains { CustomerText.isPlaceholderAddress(row.text($0)) } ? nil : name
+    }
+
+    /// Returns the name that the cells form together, or nil if none of them names anybody.
+    private func name(_ row: Row, _ parts: [Int]) -> String? {
+        guard parts.contains(where: { CustomerText.identifier(row[$0]) != nil }) else { return nil }
+        return CustomerText.identifier(parts.map(row.text).joined(separator: " "))
     }
 
     private func identifier(_ row: Row, _ column: Int) -> String? {
@@ -27,15 +115,15 @@ extension OrderReader {
         }
     }
 
-    func time(_ row: Row) throws(Refusal) -> ParsedTime? {
+    private func time(_ row: Row) -> ParsedTime? {
         var found: ParsedTime?
         for column in columns.times {
-            guard let time = try timeParser.parse(row, column, columns) else { continue }
+            guard let time = timeParser.parse(row, column, columns) else { continue }
             found = found ?? time
             advanceLatestTime(to: time)
         }
         for column in columns.pastTimes {
-            if let time = try timeParser.parse(row, column, nil) { advanceLatestTime(to: time) }
+            if let time = timeParser.parse(row, column, nil) { advanceLatestTime(to: time) }
         }
         return found
     }
@@ -44,7 +132,7 @@ extension OrderReader {
         if time.latest > latestTime { (latestTime, utcOffset) = (time.latest, time.utcOffset) }
     }
 
-    func status(_ row: Row) throws(Refusal) -> OrderStatus? {
+    private func status(_ row: Row, isFooter: Bool) -> OrderStatus? {
         if let column = columns.balanceImpact, row.text(column).lowercased() == "memo" { return .open }
         var prevailingStatus: OrderStatus?
         var (isPaid, isPartlyRefunded) = (false, false)
@@ -57,7 +145,10 @@ extension OrderReader {
                 resolved = StatusWords.isPlaceholder(text) ? nil : meaning(text, column)
                 let isIgnorable = columns.deliveryStatuses.contains(column) || StatusWords.isPlaceholder(text)
                 if resolved == nil && !isIgnorable && column != columns.salesOptionColumn && saleStatuses.isEmpty {
-                    throw ColumnFinder.unknownStatus(table, column, [text])
+                    if !isFooter, unknownStatuses[column, default: []].count < OrderReader.maxUnknownStatuses {
+                        unknownStatuses[column, default: []].insert(text)
+                    }
+                    continue
                 }
                 statusCache[column, default: [:]][text] = .some(resolved)
             }
@@ -137,29 +228,27 @@ extension OrderReader {
         return itemCount.flatMap { Int32(exactly: $0) }
     }
 
-    func hasNegativeQuantity(_ row: Row) -> Bool { columns.quantity.map(row.hasMinus) ?? false }
-
     /// Returns the row's amount in minor units, or nil if it has none.
-    func minorUnits(_ row: Row, _ currency: inout Int16) throws(Refusal) -> Int64? {
+    private func minorUnits(_ row: Row, _ currency: inout Int16) -> Int64? {
         switch columns.amount {
         case .column(let column):
             // A credit note has no paid amount, so use its negative total.
             if let credit = columns.creditNoteTotal, row.hasMinus(credit) {
-                return try moneyParser.minorUnits(
+                return moneyParser.minorUnits(
                     row, credit, decimalSeparators[credit] ?? decimalSeparators[column], &currency)
             }
-            return try moneyParser.minorUnits(row, column, decimalSeparators[column], &currency)
+            return moneyParser.minorUnits(row, column, decimalSeparators[column], &currency)
         case .product(let price, let quantity):
-            return try moneyParser.product(row, price, decimalSeparators[price], quantity, &currency)
+            return moneyParser.product(row, price, decimalSeparators[price], quantity, &currency)
         case .parts(let plus, let minus):
-            guard var sum = try moneyParser.minorUnits(row, plus[0], decimalSeparators[plus[0]], &currency) else {
+            guard var sum = moneyParser.minorUnits(row, plus[0], decimalSeparators[plus[0]], &currency) else {
                 return nil
             }
             for column in plus.dropFirst() {
-                sum += try moneyParser.minorUnits(row, column, decimalSeparators[column], &currency) ?? 0
+                sum += moneyParser.minorUnits(row, column, decimalSeparators[column], &currency) ?? 0
             }
             for column in minus {
-                sum -= abs(try moneyParser.minorUnits(row, column, decimalSeparators[column], &currency) ?? 0)
+                sum -= abs(moneyParser.minorUnits(row, column, decimalSeparators[column], &currency) ?? 0)
             }
             return sum
         }
@@ -169,7 +258,7 @@ extension OrderReader {
     /// is true for the order's first row.
     func discounted(
         _ amount: Int64, _ row: Row, isFirst: Bool, _ currency: inout Int16
-    ) throws(Refusal) -> Int64 {
+    ) -> Int64 {
         var rest = abs(amount)
         for discount in columns.discounts where !row[discount.column].isEmpty {
             let separator = decimalSeparators[discount.column]
@@ -178,14 +267,14 @@ extension OrderReader {
                 rest = Discount.remainder(of: rest, less: row.text(discount.column), of: denominator, separator) ?? rest
             case .money, .moneyPerOrder:
                 if discount.form == .moneyPerOrder && !isFirst { continue }
-                rest -= abs(try moneyParser.minorUnits(row, discount.column, separator, &currency) ?? 0)
+                rest -= abs(moneyParser.minorUnits(row, discount.column, separator, &currency) ?? 0)
             }
         }
         return amount < 0 ? -rest : rest
     }
 
     /// Reads a list of refunds in one cell, such as `amount:10.00|reason:dented|date:2025-09-16 11:00:00;amount:…`.
-    func readRefundList(_ row: Row, _ column: Int, _ index: Int, _ currency: inout Int16) throws(Refusal) {
+    func readRefundList(_ row: Row, _ column: Int, _ index: Int, _ currency: inout Int16) {
         var sum: Int64 = 0
         var last: Int64 = 0
         for part in row.text(column).split(whereSeparator: { $0 == ";" || $0 == "|" }) {
@@ -196,7 +285,7 @@ extension OrderReader {
                         ?? 0)
                 sum += last
             } else if part.hasPrefix("date:") {
-                guard let time = try timeParser.parse(String(part.dropFirst("date:".count)), row, column) else {
+                guard let time = timeParser.parse(String(part.dropFirst("date:".count)), row, column) else {
                     continue
                 }
                 advanceLatestTime(to: time)

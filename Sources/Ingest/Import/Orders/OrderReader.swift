@@ -1,38 +1,30 @@
 // Reads the rows of one table into the order ledger.
 import Model
 
-/// The reason why a row produces no event. The raw value appears in the report.
-package enum ExclusionReason: String, CaseIterable, Sendable {
-    case open = "not paid yet"
-    case gone = "canceled, failed or lost"
-    case refundedWithoutSale = "refunded, and no other row has the sale"
-    case noCustomer = "no customer"
-    case total = "a total or a remark, not an order"
-    case noNumber = "no order number"
-    case noTime = "no time that can be read"
-    case noAmount = "no amount that can be read"
-    case orphanRefund = "refund of an order that is not in the files"
-    case future = "lies in the future"
-    case test = "a test"
-}
-
 final class OrderReader {
     let table: Table
-    private let tableIndex: Int32
+    let tableIndex: Int32
     let columns: Columns
     let ledger: OrderLedger
     let decimalSeparators: [Int: UInt8]
     let timeParser: TimeParser
     let moneyParser: MoneyParser
     private let recordsSoldLines: Bool
-    private(set) var excludedRows: [(reason: ExclusionReason, row: Int)] = []
+    private let refusals: Refusals
+    /// The columns that hold amounts. The first has the row's own amount.
+    let amountColumns: [Int]
+    private(set) var unreadable = UnreadableRows()
+    /// The statuses whose meaning is not known, by column.
+    var unknownStatuses: [Int: Set<String>] = [:]
+    /// The names of guests by order index. A name applies only if no row of the order has a customer id.
+    private var guests: [Int: String] = [:]
     private(set) var rowCount = 0
     /// The count and sum of the amounts since the last subtotal. `runningTotal` covers the whole table so far.
     private var rowsAbove: (count: Int, sum: Int64) = (0, 0)
     private var runningTotal: Int64 = 0
     /// The index of the previous row's order.
-    private var lastOrder: Int?
-    private var lastKey = ""
+    var lastOrder: Int?
+    var lastKey = ""
     /// The latest time in the table. The table shows its orders' state as of at least that time.
     var latestTime = Int64.min
     /// The UTC offset in which `latestTime` was written, in ms.
@@ -47,11 +39,13 @@ final class OrderReader {
     /// Whether the statuses are order states rather than document types such as `Sale` and `Refund`.
     private let statusesAreStates: Bool
     /// Whether every row is a return, so that its order number refers to the original sale.
-    private let isReturnsTable: Bool
+    let isReturnsTable: Bool
     /// Whether the table lists invoices. An invoice and its payment row then count as one sale.
     let hasInvoices: Bool
     /// The previous row's customer, which a ditto mark (`"`) refers to.
-    var lastCustomer: String?
+    private(set) var lastCustomer: String?
+    /// With `--named-once`, the text of `Columns.buyerColumns` in the row that named `lastCustomer`.
+    private(set) var lastBuyerCells: [String]
     /// Whether an empty customer cell means the customer above.
     let inheritsCustomerFromAbove: Bool
     /// The first named column, which is used to detect a repeated header.
@@ -63,13 +57,17 @@ final class OrderReader {
     let nonSaleStatuses: Set<String>
     let knownCustomers: KnownCustomers
 
+    /// The maximum number of a column's unknown statuses that a refusal lists.
+    static let maxUnknownStatuses = 20
+
     init(
         _ table: Table, tableIndex: Int, _ columns: Columns, _ ledger: OrderLedger, _ evidence: TableEvidence,
         _ timeParser: TimeParser,
         _ moneyParser: MoneyParser, decimalSeparators: [Int: UInt8], _ choices: ImportChoices,
-        knownCustomers: KnownCustomers
+        knownCustomers: KnownCustomers, _ refusals: Refusals
     ) {
-        self.knownCustomers = knownCustomers
+        (self.knownCustomers, self.refusals, amountColumns) = (knownCustomers, refusals, columns.amounts)
+        lastBuyerCells = columns.buyerColumns.map { _ in "" }
         (self.table, self.tableIndex, self.columns, self.ledger) = (table, Int32(tableIndex), columns, ledger)
         (self.decimalSeparators, self.timeParser, self.moneyParser) = (decimalSeparators, timeParser, moneyParser)
         recordsSoldLines =
@@ -97,60 +95,122 @@ final class OrderReader {
             if row.isBlank { continue }
             rowCount += 1
             if rowCount % 10_000 == 0 { progress(rowCount) }
-            try read(row)
+            read(row)
+        }
+        for (index, name) in guests.sorted(by: { $0.key < $1.key }) where ledger.orders[index].customer < 0 {
+            ledger.orders[index].customer = ledger.customer(name)
+        }
+        for (column, words) in unknownStatuses.sorted(by: { $0.key < $1.key }) {
+            refusals.add(ColumnFinder.unknownStatus(table, column, Array(words)))
         }
     }
 
-    private func read(_ row: Row) throws(Refusal) {
-        if isHeader(row) { return skip(row, .total) }
-        let customer = customer(row)
-        let parsedTime = try time(row)
-        let time = parsedTime?.timestamp
-        var currency = moneyParser.currency(row)
-        var amount = try minorUnits(row, &currency)
-        // A footer may have arbitrary text in the status column. Do not refuse that text as an unknown status.
-        let isFooter = time == nil && amount == nil
-        let reportedStatus = try isReturnsTable ? returnStatus(row) : isFooter ? try? status(row) : status(row)
-        let status = reportedStatus == .partlyReturned ? .sale : reportedStatus
-        if isSubtotal(row, amount) { return skip(row, .total) }
-        lastCustomer = customer
-        guard let index = orderIndex(row, customer, time, amount, status) else { return }
-        if amount != nil && status != .gone && status != .open { try moneyParser.checkCurrency(row) }
+    /// Adds the row to the reconciliation, and then either to an order or to what is left out.
+    private func read(_ row: Row) {
+        let account = ledger.reconciliation
+        if isHeader(row) {
+            account.read.rows += 1
+            return account.leaveOut(Tally(rows: 1, 0, in: -1), as: .total, table: tableIndex, row: row.number)
+        }
+        var values = values(row)
+        let reason = record(row, &values)
+        let amount = values.signed(values.amount ?? 0)
+        account.read.add(rows: 1, amount, in: values.currency)
+        if let reason {
+            account.leaveOut(
+                Tally(rows: 1, amount, in: values.currency), as: reason, table: tableIndex, row: row.number)
+        }
+        if reason == .total || values.status == .gone || values.status == .open { return }
+        let column = unreadableColumn(row, values)
+        if column != nil || values.amount != nil { unreadable.checkedRows += 1 }
+        guard let column else { return }
+        unreadable.rows += 1
+        unreadable.first = unreadable.first ?? (row.text(column), row.number, column)
+    }
+
+    /// Adds the row to its order and returns nil, or returns the reason for leaving it out. A row that names no currency
+    /// gets that of its order.
+    private func record(_ row: Row, _ values: inout RowValues) -> ExclusionReason? {
+        if isSubtotal(row, values.amount) { return .total }
+        remember(customerOf: row, values)
+        let index: Int
+        switch orderIndex(row, &values) {
+        case .success(let found): index = found
+        case .failure(let reason): return reason
+        }
+        let (status, isReturn) = (values.status, values.isReturn)
+        let unpaid: ExclusionReason? = status == .open ? .open : status == .gone ? .gone : nil
+        if values.amount != nil && unpaid == nil {
+            refusals.attempt(about: .currency) { () throws(Refusal) in
+                try moneyParser.checkCurrency(row, amountColumns[0])
+            }
+        }
+        // This negative row is not a refund. It may be a fee that the shop pays, a failed refund or a temporary hold.
+        if isReturn, let unpaid {
+            if ledger.orders[index].amount.rows == 0 { ledger.orders[index].isReturn = true }
+            return unpaid
+        }
+        guard shareCurrency(&values, with: index) else { return .otherCurrency }
         if hasInvoices, columns.statuses.contains(where: { StatusWords.isPayment(row.text($0)) }) {
             ledger.orders[index].isPayment = true
         }
-        if reportedStatus == .partlyReturned { ledger.orders[index].isPartlyRefunded = true }
-        // Decide this before applying discounts, because an order's discount may exceed the amount of its first row.
-        let isReturn = isReturn(row, status, amount)
-        if let undiscounted = amount, !columns.discounts.isEmpty {
-            amount = try discounted(undiscounted, row, isFirst: ledger.orders[index].amount.rows == 0, &currency)
+        if values.isPartlyRefunded { ledger.orders[index].isPartlyRefunded = true }
+        var currency = values.currency
+        let amount = values.amount.map {
+            discounted($0, row, isFirst: ledger.orders[index].amount.rows == 0, &currency)
         }
+        let discount = values.signed(amount ?? 0) - values.signed(values.amount ?? 0)
         if status == .refundReversed, let amount {
-            merge(row, into: index, customer, parsedTime, .sale, currency)
+            merge(row, into: index, values, .sale)
+            ledger.reconciliation.adjust(.discounts, by: discount, in: currency)
+            ledger.orders[index].rows += 1
             // Only record the reversal here. If the newest rows come first, the refund has not been read yet.
-            return ledger.reverseRefund(index, minorUnits: abs(amount))
-        }
-        // This negative row is not a refund. It may be a fee that the shop pays, a failed refund or a temporary hold.
-        if isReturn && (status == .gone || status == .open) {
-            if ledger.orders[index].amount.rows == 0 { ledger.orders[index].isReturn = true }
-            return skip(row, status == .open ? .open : .gone)
+            ledger.reverseRefund(index, minorUnits: abs(amount))
+            return nil
         }
         if !isReturn && amount != nil && ledger.orders[index].isReturn { beginSale(index, row) }
-        let isExcluded = !isReturn && isLineExcluded(status, index)
-        merge(row, into: index, customer, parsedTime, status, currency)
-        // Report an unreadable amount. If the order has other rows, it still counts, but with too small a total.
-        if amount == nil, let column = columns.amounts.first, !row[column].isEmpty, !row.isMergedCopy(column) {
-            skip(row, .noAmount)
+        let exclusion = isReturn ? nil : excludeLine(status, index)
+        merge(row, into: index, values, status)
+        defer { readOtherAmounts(row, into: index, amount, isReturn: isReturn, currency) }
+        if let exclusion { return exclusion }
+        // If the order has other rows, it still counts, but with too small a total.
+        if hasUnreadableAmount(row, values) { return unpaid ?? .noAmount }
+        ledger.reconciliation.adjust(.discounts, by: discount, in: currency)
+        if let amount, isReturn {
+            addReturn(row, index, values.time?.timestamp, amount, hasRefundStatus: status == .refund)
+        } else {
+            ledger.orders[index].rows += 1
+            if let amount { add(row, amount, to: index) }
         }
-        if let amount, !isExcluded {
-            if isReturn {
-                addReturn(row, index, time, amount, hasRefundStatus: status == .refund)
-            } else {
-                add(row, amount, to: index)
-            }
+        return nil
+    }
+
+    /// Keeps the row's customer, to whom the next row may refer with a ditto mark or an empty cell.
+    private func remember(customerOf row: Row, _ values: RowValues) {
+        let customer = values.customer ?? values.guest
+        if inheritsCustomerFromAbove && customer != lastCustomer { lastBuyerCells = columns.buyerColumns.map(row.text) }
+        lastCustomer = customer
+    }
+
+    /// Gives the row and its order the same currency. Returns false if the row names another one than the order has.
+    private func shareCurrency(_ values: inout RowValues, with index: Int) -> Bool {
+        let order = ledger.orders[index]
+        if order.currency < 0 && values.currency >= 0 {
+            ledger.reconciliation.restate(order.sumOfRows, from: order.currency, to: values.currency)
+            ledger.orders[index].currency = values.currency
+        } else if order.currency != values.currency {
+            if values.statesCurrency && values.amount ?? 0 != 0 { return false }
+            values.currency = order.currency
         }
+        if values.statesCurrency { ledger.orders[index].statesCurrency = true }
+        return true
+    }
+
+    /// Reads the row's shipping costs and refunds.
+    private func readOtherAmounts(_ row: Row, into index: Int, _ amount: Int64?, isReturn: Bool, _ currency: Int16) {
+        var currency = currency
         if let column = columns.shipping, !isReturn,
-            let minorUnits = try moneyParser.minorUnits(row, column, decimalSeparators[column], &currency)
+            let minorUnits = moneyParser.minorUnits(row, column, decimalSeparators[column], &currency)
         {
             ledger.orders[index].shipping.add(abs(minorUnits))
         }
@@ -167,19 +227,19 @@ final class OrderReader {
             ledger.orders[index].status = .returned
         }
         if let column = columns.refunded,
-            let minorUnits = try? moneyParser.minorUnits(row, column, decimalSeparators[column], &currency)
+            let minorUnits = moneyParser.minorUnits(row, column, decimalSeparators[column], &currency)
         {
             ledger.orders[index].returned.add(abs(minorUnits))
             if minorUnits != 0, let timeColumn = columns.refundedAt,
-                let time = try timeParser.parse(row, timeColumn, nil)
+                let time = timeParser.parse(row, timeColumn, nil)
             {
                 ledger.datedRefunds.append(
                     DatedRefund(order: Int32(index), time: time.timestamp, minorUnits: abs(minorUnits)))
             }
         } else if let column = columns.refundList, !row[column].isEmpty {
-            try readRefundList(row, column, index, &currency)
+            readRefundList(row, column, index, &currency)
         } else if let column = columns.remaining,
-            let minorUnits = try moneyParser.minorUnits(row, column, decimalSeparators[column], &currency)
+            let minorUnits = moneyParser.minorUnits(row, column, decimalSeparators[column], &currency)
         {
             ledger.orders[index].remaining.add(minorUnits)
         }
@@ -189,22 +249,6 @@ final class OrderReader {
     private func isHeader(_ row: Row) -> Bool {
         guard let header, row[header.column].elementsEqual(header.name) else { return false }
         return table.columns.indices.count { !row[$0].isEmpty && row.text($0) == table.columns[$0].text } > 1
-    }
-
-    /// Returns the status of a row in a table of returns. Some of these returns were only requested, and do not count.
-    private func returnStatus(_ row: Row) throws(Refusal) -> OrderStatus {
-        let reportedStatus = try status(row)
-        return reportedStatus == .open || reportedStatus == .gone ? reportedStatus ?? .gone : .refund
-    }
-
-    private func isReturn(_ row: Row, _ status: OrderStatus?, _ amount: Int64?) -> Bool {
-        var isNegative = amount.map { $0 < 0 } ?? false
-        if case .parts(let plus, let minus) = columns.amount, !minus.isEmpty, !row.hasMinus(plus[0]),
-            CellAmount.shape(row[plus[0]])?.isNonzero == true
-        {
-            isNegative = false
-        }
-        return status == .refund || isNegative || hasNegativeQuantity(row)
     }
 
     /// Returns whether the row is a total, such as `2025-09-30, Total September, 70.00`. The customer cell must be a
@@ -224,166 +268,17 @@ final class OrderReader {
         return false
     }
 
-    // MARK: Finding a row's order
-
-    /// The maximum length of an order number, in bytes. An event id consists of the order number and a time.
-    private static let maxNumberBytes = Limits.eventIDBytes - 32
-
-    private func orderIndex(
-        _ row: Row, _ customer: String?, _ time: Int64?, _ amount: Int64?, _ status: OrderStatus?
-    ) -> Int? {
-        if let lastOrder, continues(lastOrder, row, customer, time) { return lastOrder }
-        guard let key = columns.orderKey, !lacksOptionalNumber(row, key, customer, time) else {
-            // In a group of rows, often only the first has the date and the customer.
-            if customer == nil || inheritsCustomerFromAbove, time == nil, amount != nil, let lastOrder,
-                isContinuationLine(row)
-            {
-                return lastOrder
-            }
-            guard let customer, let time, let amount else {
-                skip(
-                    row,
-                    customer == nil && amount != nil && time != nil ? .noCustomer : time == nil ? .total : .noAmount)
-                return nil
-            }
-            // Derive the id from the row's content, so that another file with the same rows yields the same ids.
-            // Identical orders are numbered in the order in which they appear.
-            let content = "\(customer)/\(CivilTime.text(time))/\(amount)"
-            var id = content
-            var copy = 1
-            while ledger.isKnown(id, in: tableIndex) {
-                copy += 1
-                id = "\(content)/\(copy)"
-            }
-            let index = ledger.order(id, table: tableIndex, row: row.number)
-            lastOrder = index
-            return index
-        }
-        let text = row.text(key)
-        if row[key].isSpreadsheetError {
-            skip(row, .noNumber)
-            return nil
-        }
-        // The cells of the order's rows were merged in a spreadsheet, so only the first row has the values.
-        if text.isEmpty, customer == nil, time == nil, let lastOrder, let product = columns.product,
-            !row[product].isEmpty,
-            !row.isTotalRow
-        {
-            return lastOrder
-        }
-        if text.isEmpty || text.utf8.count > OrderReader.maxNumberBytes || isTotal(row, text, time) {
-            // An order that was started but never paid may not have a number.
-            skip(
-                row,
-                status == .open ? .open : status == .gone ? .gone : time == nil || customer == nil ? .total : .noNumber)
-            return nil
-        }
-        if isReturnsTable {
-            let index = ledger.order("\(text)\nreturned", table: tableIndex, row: row.number)
-            ledger.orders[index].id = CustomerText.number(text)
-            return index
-        }
-        let isSale = amount != nil && !isReturn(row, status, amount)
-        let index = order(CustomerText.number(text), customer, isSale ? time : nil, row)
-        lastOrder = index
-        return index
-    }
-
-    /// Returns whether the row continues an order in a table where only the first item has the order number, but every
-    /// item has the customer and the time.
-    private func continues(_ index: Int, _ row: Row, _ customer: String?, _ time: Int64?) -> Bool {
-        guard let key = columns.orderKey, row[key].isEmpty, let product = columns.product, !row[product].isEmpty else {
-            return false
-        }
-        return customer != nil && matches(customer, index) && time != nil && time == ledger.orders[index].time
-    }
-
-    private func lacksOptionalNumber(_ row: Row, _ key: Int, _ customer: String?, _ time: Int64?) -> Bool {
-        columns.isNumberOptional && row[key].isEmpty && customer != nil && time != nil && !isReturnsTable
-    }
-
-    /// Returns whether the row describes a purchased item rather than a total.
-    private func isContinuationLine(_ row: Row) -> Bool {
-        guard !row.isTotalRow, row.filledCount > 1 else { return false }
-        return table.columns.indices.contains { column in
-            !row[column].isEmpty && !columns.amounts.contains(column) && column != columns.quantity
-                && !Vocabulary.mentionsTotal(row.text(column))
-        }
-    }
-
-    /// Finds or creates the order for a number. Tills restart at 1 every day, so the same number is a different order
-    /// if the customer differs or the dates are months apart. `time` is only set for a sale.
-    private func order(_ key: String, _ customer: String?, _ time: Int64?, _ row: Row) -> Int {
-        if let lastOrder, key == lastKey, matches(customer, lastOrder), matches(time, lastOrder),
-            matchesDay(time, lastOrder)
-        {
-            return lastOrder
-        }
-        lastKey = key
-        var key = key
-        var index = ledger.order(key, table: tableIndex, row: row.number)
-        if let time, !matches(time, index) {
-            key += "/\(CivilTime.text(time).prefix(10))"
-            index = ledger.order(key, table: tableIndex, row: row.number)
-        }
-        if let customer, !matches(customer, index) { index = order(key, of: customer, sharingNumberWith: index, row) }
-        guard let time, let customer, !matchesDay(time, index) else { return index }
-        return order("\(key)/\(CivilTime.text(time).prefix(10))", of: customer, sharingNumberWith: index, row)
-    }
-
-    /// Finds or creates this customer's order with a number that the order at index `other` also uses.
-    private func order(_ id: String, of customer: String, sharingNumberWith other: Int, _ row: Row) -> Int {
-        let count = ledger.orders.count
-        let customerOrder = ledger.order("\(id)\n\(customer)", table: tableIndex, row: row.number)
-        if customerOrder == count {
-            ledger.orders[customerOrder].id = id
-            // Another table may have this order under the number alone.
-            if ledger.orders[customerOrder].duplicateOf < 0 {
-                ledger.orders[customerOrder].duplicateOf = ledger.orders[other].duplicateOf
-            }
-        }
-        return customerOrder
-    }
-
-    /// Returns whether `time` is on the order's day. This is only checked in tables that reuse order numbers regularly.
-    private func matchesDay(_ time: Int64?, _ index: Int) -> Bool {
-        guard columns.areNumbersReused, let time, let orderTime = ledger.orders[index].time else { return true }
-        return ledger.orders[index].day(of: time) == ledger.orders[index].day(of: orderTime)
-    }
-
-    /// Returns whether the order belongs to the customer. It also returns true if either customer is unknown.
-    private func matches(_ customer: String?, _ index: Int) -> Bool {
-        let existing = ledger.orders[index].customer
-        guard let customer, existing >= 0 else { return true }
-        return ledger.index(ofCustomer: customer) == existing
-    }
-
-    private func matches(_ time: Int64?, _ index: Int) -> Bool {
-        guard let time, let existing = ledger.orders[index].time else { return true }
-        return abs(time - existing) <= OrderLedger.maxDateDifference
-    }
-
-    private func isTotal(_ row: Row, _ key: String, _ time: Int64?) -> Bool {
-        if time != nil { return false }
-        // The header is repeated where files were concatenated.
-        if key == columns.orderKey.map({ table.columns[$0].text }) { return true }
-        if row.filledCount <= 2 { return true }
-        return ColumnName(key).has(.total)
-    }
-
-    private func merge(
-        _ row: Row, into index: Int, _ customer: String?, _ time: ParsedTime?, _ status: OrderStatus?, _ currency: Int16
-    ) {
-        if let customer, ledger.orders[index].customer < 0 {
+    private func merge(_ row: Row, into index: Int, _ values: RowValues, _ status: OrderStatus?) {
+        if let guest = values.guest, guests[index] == nil { guests[index] = guest }
+        if let customer = values.customer, ledger.orders[index].customer < 0 {
             ledger.orders[index].customer = ledger.customer(customer)
             addAliases(row, of: ledger.orders[index].customer)
         }
-        if let time, ledger.orders[index].time == nil {
+        if let time = values.time, ledger.orders[index].time == nil {
             ledger.orders[index].time = time.timestamp
             ledger.orders[index].offsetQuarterHours = Int8(clamping: time.utcOffset / Order.quarterHour)
         }
         if let status, ledger.orders[index].status == nil { ledger.orders[index].status = status }
-        if currency >= 0, ledger.orders[index].currency < 0 { ledger.orders[index].currency = currency }
         if let id = columns.firstRowOrderID, !row[id].isEmpty, !row[id].isSpreadsheetError {
             ledger.orders[index].id = CustomerText.number(row.text(id))
         }
@@ -410,14 +305,18 @@ final class OrderReader {
         ledger.orders[index].row = Int32(row.number)
     }
 
-    /// Returns whether this line is excluded from an order that counts. Some shops cancel single items, and the order
-    /// then consists of the remaining ones.
-    private func isLineExcluded(_ status: OrderStatus?, _ index: Int) -> Bool {
-        let orderStatus = ledger.orders[index].status
-        if status == .sale, orderStatus == .gone || orderStatus == .open || orderStatus == .returned {
-            (ledger.orders[index].status, ledger.orders[index].amount) = (.sale, RowSum())
+    /// Returns the reason for excluding this line from an order that counts, if there is one. Some shops cancel single
+    /// items, and the order then consists of the remaining ones. The first line that counts excludes those above it.
+    private func excludeLine(_ status: OrderStatus?, _ index: Int) -> ExclusionReason? {
+        func reason(_ status: OrderStatus?) -> ExclusionReason? {
+            status == .gone ? .gone : status == .open ? .open : status == .returned ? .returnedItem : nil
         }
-        return orderStatus == .sale && (status == .gone || status == .open || status == .returned)
+        let order = ledger.orders[index]
+        if status == .sale, let reason = reason(order.status) {
+            ledger.reconciliation.leaveOut(rows: order.rows, order.amount.sum, of: order, as: reason)
+            (ledger.orders[index].status, ledger.orders[index].amount, ledger.orders[index].rows) = (.sale, RowSum(), 0)
+        }
+        return order.status == .sale ? reason(status) : nil
     }
 
     private func add(_ row: Row, _ amount: Int64, to index: Int) {
@@ -425,7 +324,7 @@ final class OrderReader {
         if ledger.orders[index].amount.rows > 1, let price = columns.price, let quantity = columns.quantity {
             var currency = ledger.orders[index].currency
             continuationRows += 1
-            if (try? moneyParser.product(row, price, decimalSeparators[price], quantity, &currency)) == amount {
+            if moneyParser.product(row, price, decimalSeparators[price], quantity, &currency) == amount {
                 lineTotalRows += 1
             }
         }
@@ -444,6 +343,7 @@ final class OrderReader {
         if ledger.orders[index].amount.rows == 0 { ledger.orders[index].isReturn = true }
         if hasRefundStatus || time != ledger.orders[index].time { ledger.orders[index].deductionIsRefund = true }
         ledger.orders[index].deducted &+= abs(amount)
+        ledger.orders[index].returnRows += 1
         let product = recordsSoldLines ? columns.product.map { ledger.product(row.text($0)) } : nil
         ledger.returns.append(
             Return(
@@ -458,6 +358,4 @@ final class OrderReader {
                 itemCount: Int32(clamping: abs(Int64(itemCount(row) ?? 0))),
                 row: Int32(row.number)))
     }
-
-    private func skip(_ row: Row, _ reason: ExclusionReason) { excludedRows.append((reason, row.number)) }
 }

@@ -9,6 +9,8 @@ struct SettledOrder {
     var returned: Int64
     /// The time as of which this state holds. `returned` includes all refunds up to that time.
     var updatedAt: Int64
+
+    var remaining: Int64 { amount - returned }
 }
 
 /// A refund with a known date. Its amount is already included in its order's `returned`.
@@ -32,33 +34,32 @@ struct Settlement {
     private(set) var returns: [SettledReturn] = []
     /// Indexes into `returns`, keyed by the refunded order and the source of the refund.
     private var returnIndexes: [Int64: Int] = [:]
-    /// For each table, the rows that produce no event, and the reasons.
-    private(set) var excludedRows: [[(reason: ExclusionReason, row: Int)]]
     private let ledger: OrderLedger
     private let now: Int64
     /// Maps a ledger index to an index into `orders`, or to -1 if the order does not count.
     private var settledIndexes: [Int32] = []
+    private var account: Reconciliation { ledger.reconciliation }
 
+    /// Settles the orders, and books all their rows and amounts in the ledger's reconciliation.
     init(_ ledger: OrderLedger, _ tables: [ParsedTable], now: Int64) {
         (self.ledger, self.now) = (ledger, now)
-        excludedRows = tables.map(\.excludedRows)
         settledIndexes = Array(repeating: -1, count: ledger.orders.count)
         settlePayments()
-        let indexes = ledger.orders.indices.filter { !ledger.orders[$0].isReplaced && !ledger.orders[$0].isReturn }
-        for index in indexes {
-            let order = ledger.orders[index]
+        for (index, order) in ledger.orders.enumerated() {
+            if order.isReplaced { account.leaveOut(order, as: .duplicate) }
+            if order.isReplaced || order.isReturn { continue }
             switch settle(order, index, tables[Int(order.table)]) {
             case .success(let order): orders.append(order)
-            case .failure(let exclusion):
-                excludedRows[Int(order.table)].append((exclusion.reason, Int(order.row)))
-                if exclusion.reason == .gone, let order = cancellation(order, index, tables[Int(order.table)]) {
+            case .failure(let reason):
+                account.leaveOut(order, as: reason == .gone && order.isPayment ? .payment : reason)
+                if reason == .gone, let order = cancellation(order, index, tables[Int(order.table)]) {
                     cancellations.append(order)
                 }
             }
         }
         orders.sort { ($0.time, $0.ledgerIndex) < ($1.time, $1.ledgerIndex) }
         for (index, order) in orders.enumerated() { settledIndexes[Int(order.ledgerIndex)] = Int32(index) }
-        if !ledger.returns.isEmpty { applyReturns(tables) }
+        if ledger.orders.contains(where: { $0.isReturn || $0.returnRows > 0 }) { applyReturns(tables) }
         cancellations.sort { ($0.time, $0.ledgerIndex) < ($1.time, $1.ledgerIndex) }
         for (index, refund) in ledger.datedRefunds.enumerated() where settledIndexes[Int(refund.order)] >= 0 {
             add(
@@ -69,9 +70,10 @@ struct Settlement {
         returnIndexes = [:]
         partlyReturned = orders.filter { ledger.orders[Int($0.ledgerIndex)].isPartlyRefunded && $0.returned == 0 }
         returns.sort { ($0.time, $0.order) < ($1.time, $1.order) }
-        for table in excludedRows.indices {
-            let sorted = excludedRows[table].sorted { $0.row < $1.row }
-            excludedRows[table] = sorted.indices.filter { $0 == 0 || sorted[$0] != sorted[$0 - 1] }.map { sorted[$0] }
+        for order in orders {
+            let currency = ledger.orders[Int(order.ledgerIndex)].currency
+            account.orders.add(order.amount, in: currency)
+            account.refunds.add(-order.returned, in: currency)
         }
     }
 
@@ -83,8 +85,6 @@ struct Settlement {
             if invoiced.contains(ledger.orders[index].customer) { ledger.orders[index].status = .gone }
         }
     }
-
-    private struct Exclusion: Error { var reason: ExclusionReason }
 
     /// Returns, for each table, whether an order's rows have their own amounts and must be added up. A table that
     /// repeats the order total instead has the same amount on all of an order's rows.
@@ -148,40 +148,44 @@ struct Settlement {
         }
     }
 
-    private func settle(_ entry: Order, _ index: Int, _ parsed: ParsedTable) -> Result<SettledOrder, Exclusion> {
+    private func settle(_ entry: Order, _ index: Int, _ parsed: ParsedTable) -> Result<SettledOrder, ExclusionReason> {
         var order = entry
         // No other row has the sale, so the row that reverses the refund represents the order itself.
         if order.amount.rows == 0 && order.reversedRefunds > 0 { order.amount.add(order.reversedRefunds) }
         order.deducted = max(0, order.deducted - order.reversedRefunds)
         let (columns, isSummed) = (parsed.columns, parsed.isSummed)
         let isUnpaid = columns.paidAt != nil && !order.isPaid
-        if order.isTest { return .failure(Exclusion(reason: .test)) }
-        if order.status == .open || isUnpaid { return .failure(Exclusion(reason: .open)) }
+        if order.isTest { return .failure(.test) }
+        if order.status == .open || isUnpaid { return .failure(.open) }
         if !order.hasSalesFilterValue && columns.salesOptionColumn != nil {
-            return .failure(Exclusion(reason: .gone))
+            return .failure(.gone)
         }
         var returned =
             isSummed && order.returned.rows > 1 || !order.returned.isUniform ? order.returned.sum : order.returned.first
         if order.status == .gone || order.isCancelled, returned + order.deducted == 0 {
-            return .failure(Exclusion(reason: .gone))
+            return .failure(.gone)
         }
-        guard order.customer >= 0 else { return .failure(Exclusion(reason: .noCustomer)) }
-        guard let time = order.time, time > Limits.earliestTime else { return .failure(Exclusion(reason: .noTime)) }
-        guard time <= now + CivilTime.millisecondsPerDay else { return .failure(Exclusion(reason: .future)) }
-        guard order.amount.rows > 0 else { return .failure(Exclusion(reason: .noAmount)) }
+        guard order.customer >= 0 else { return .failure(.noCustomer) }
+        guard let time = order.time, time > Limits.earliestTime else { return .failure(.noTime) }
+        guard time <= now + CivilTime.millisecondsPerDay else { return .failure(.future) }
+        guard order.amount.rows > 0 else { return .failure(.noAmount) }
         let isAddedUp = !parsed.startsWithTotal && (isSummed || !order.amount.isUniform)
-        var amount = isAddedUp ? order.amount.sum : order.amount.first
-        amount += order.shipping.isUniform ? order.shipping.first : order.shipping.sum
-        if order.deducted > 0 {
-            if order.deductionIsRefund || order.deducted >= amount {
-                returned = max(returned, order.deducted)
-            } else {
-                amount -= order.deducted
-            }
-        }
+        let amountOfRows = isAddedUp ? order.amount.sum : order.amount.first
+        let shipping = order.shipping.isUniform ? order.shipping.first : order.shipping.sum
+        let isRefund = order.deductionIsRefund || order.deducted >= amountOfRows + shipping
+        let refundedInRows = isRefund ? order.deducted : 0
+        let amount = amountOfRows + shipping - (order.deducted - refundedInRows)
+        returned = max(returned, refundedInRows)
         if order.status == .returned && returned == 0 { returned = amount }
         if let left = remaining(order, parsed), left < amount { returned = max(returned, amount - left) }
-        guard amount >= 0, amount <= Limits.amountMinorUnits else { return .failure(Exclusion(reason: .noAmount)) }
+        guard amount >= 0, amount <= Limits.amountMinorUnits else { return .failure(.noAmount) }
+        account.orders.rows += Int(order.rows + (isRefund ? 0 : order.returnRows))
+        account.refunds.rows += Int(isRefund ? order.returnRows : 0)
+        account.adjust(.shipping, by: shipping, in: order.currency)
+        account.adjust(.refunds, by: refundedInRows - returned, in: order.currency)
+        account.leaveOut(order.amount.sum - amountOfRows, of: order, as: .repeated)
+        account.leaveOut(entry.sumOfRows - (order.amount.sum - order.deducted), of: order, as: .reversed)
+        account.leaveOut(min(0, amount - returned), of: order, as: .excessRefund)
         return .success(
             SettledOrder(
                 ledgerIndex: Int32(index), time: time, amount: amount, returned: min(returned, amount),
@@ -205,10 +209,6 @@ struct Settlement {
 
     // MARK: Returns on separate rows
 
-    private func isSold(_ number: String) -> Bool {
-        ledger.order(named: number).map { settledIndexes[$0] >= 0 } ?? false
-    }
-
     /// Returns the indexes of the return rows that only repeat the first row of their credit note. A table that repeats
     /// an invoice's total on every row may do the same for credit notes.
     private func repeatedReturns(_ tables: [ParsedTable]) -> Set<Int> {
@@ -222,16 +222,8 @@ struct Settlement {
         return Set(creditNotes.values.flatMap { $0.dropFirst() })
     }
 
-    private mutating func applyReturns(_ tables: [ParsedTable]) {
-        let sales = SaleMatcher(ledger, orders, settledIndexes)
-        let repeated = repeatedReturns(tables)
-        let indexes = ledger.returns.indices.filter {
-            let order = ledger.orders[Int(ledger.returns[$0].order)]
-            return order.isReturn && !order.isReplaced && !repeated.contains($0)
-        }
-        let sorted = indexes.sorted {
-            (ledger.returns[$0].time ?? 0, $0) < (ledger.returns[$1].time ?? 0, $1)
-        }
+    /// Records the dates of the refunds that have the number of their sale, and are therefore already subtracted.
+    private mutating func dateRefundsInOrders() {
         var reversals = ledger.reversals
         for refund in ledger.returns {
             let key = RefundReversal(order: refund.order, minorUnits: refund.minorUnits)
@@ -244,105 +236,80 @@ struct Settlement {
                 add(refund.minorUnits, at: refund.time, to: Int(sale), source: refund.order, id: "")
             }
         }
+    }
+
+    private mutating func applyReturns(_ tables: [ParsedTable]) {
+        dateRefundsInOrders()
+        // The rows of a credit note that are not returns have no amount, or reverse the refund.
+        for note in ledger.orders where note.isReturn && !note.isReplaced {
+            let reason: ExclusionReason = note.reversedRefunds > 0 ? .reversed : note.returnRows > 0 ? .repeated : .gone
+            account.leaveOut(rows: note.rows, note.reversedRefunds, of: note, as: reason)
+        }
+        let sales = SaleMatcher(ledger, orders, settledIndexes)
+        let repeated = repeatedReturns(tables)
         // If some return rows carry the number of their original sale, assume that the others do too.
         let haveOriginalNumbers = ledger.returns.contains {
-            !$0.original.isEmpty && !$0.isOriginalCertain && isSold($0.original)
+            !$0.isOriginalCertain && sales.sale(named: $0.original) != nil
         }
-        for index in sorted {
-            var refund = ledger.returns[index]
-            if haveOriginalNumbers && !refund.original.isEmpty { refund.isOriginalCertain = true }
-            let order = ledger.orders[Int(refund.order)]
-            let reason: ExclusionReason
-            if refund.statusDescribesOrder {
+        // The returns that name their sale come first, so that no other return uses it up.
+        let queue = ledger.returns.enumerated().filter { _, refund in
+            ledger.orders[Int(refund.order)].isReturn && !ledger.orders[Int(refund.order)].isReplaced
+        }.map { index, refund in
+            (
+                index: index, time: refund.time ?? .max,
+                namesSale: !refund.original.isEmpty && (refund.isOriginalCertain || haveOriginalNumbers)
+            )
+        }.sorted { $0.namesSale == $1.namesSale ? ($0.time, $0.index) < ($1.time, $1.index) : $0.namesSale }
+        for (index, _, namesSale) in queue {
+            let refund = ledger.returns[index]
+            let note = ledger.orders[Int(refund.order)]
+            if refund.statusDescribesOrder && !repeated.contains(index) {
                 // The order may have counted as a sale in an earlier export.
-                if let order = cancellation(order, Int(refund.order), tables[Int(order.table)]) {
+                if let order = cancellation(note, Int(refund.order), tables[Int(note.table)]) {
                     cancellations.append(order)
                 }
-                reason = .refundedWithoutSale
-            } else if order.status == .open || order.status == .gone {
-                reason = order.status == .open ? .open : .gone
-            } else if let sale = sales.sale(of: refund, by: order.customer, orders) {
-                orders[sale].returned = min(orders[sale].amount, orders[sale].returned + refund.minorUnits)
-                add(refund.minorUnits, at: refund.time, to: sale, source: refund.order, id: order.id)
-                continue
+            }
+            var rest = refund.minorUnits
+            if let reason = repeated.contains(index) ? .repeated : apply(refund, &rest, namesSale: namesSale, sales) {
+                account.leaveOut(
+                    Tally(rows: 1, -rest, in: note.currency), as: reason, table: note.table, row: Int(refund.row))
             } else {
-                reason = order.customer < 0 && refund.original.isEmpty ? .noCustomer : .orphanRefund
+                account.refunds.rows += 1
             }
-            excludedRows[Int(order.table)].append((reason, Int(refund.row)))
-        }
-    }
-}
-
-/// Matches a return to its sale by order number, by product or by amount.
-private struct SaleMatcher {
-    private let ledger: OrderLedger
-    /// Maps a ledger index to an index into the settled orders.
-    private let settledIndexes: [Int32]
-    /// The sold line items, sorted by customer, product and time.
-    private var lines: [SoldLine]
-    /// Indexes into the settled orders, sorted by customer and time.
-    private var orders: [Int32]
-
-    init(_ ledger: OrderLedger, _ settledOrders: [SettledOrder], _ settledIndexes: [Int32]) {
-        (self.ledger, self.settledIndexes) = (ledger, settledIndexes)
-        lines = ledger.soldLines.filter { settledIndexes[Int($0.order)] >= 0 }
-        // The settled orders are sorted by time, so comparing their indexes compares their times.
-        lines.sort {
-            ($0.customer, $0.product, settledIndexes[Int($0.order)]) < (
-                $1.customer, $1.product, settledIndexes[Int($1.order)]
-            )
-        }
-        orders = Array(0..<Int32(settledOrders.count))
-        orders.sort {
-            (SaleMatcher.customer(ledger, settledOrders, $0), $0) < (
-                SaleMatcher.customer(ledger, settledOrders, $1), $1
-            )
         }
     }
 
-    private static func customer(_ ledger: OrderLedger, _ orders: [SettledOrder], _ index: Int32) -> Int32 {
-        ledger.orders[Int(orders[Int(index)].ledgerIndex)].customer
-    }
-
-    /// Returns the index of the matching sale in the settled orders, or nil if there is none.
-    func sale(of refund: Return, by customer: Int32, _ settledOrders: [SettledOrder]) -> Int? {
-        if !refund.original.isEmpty {
-            if let index = ledger.order(named: refund.original), settledIndexes[index] >= 0 {
-                return Int(settledIndexes[index])
+    /// Subtracts a return from the sale that it names, or else from the customer's earlier orders. Returns nil if all of
+    /// it was subtracted, or else the reason for leaving out the `rest`.
+    private mutating func apply(_ refund: Return, _ rest: inout Int64, namesSale: Bool, _ sales: SaleMatcher)
+        -> ExclusionReason?
+    {
+        let note = ledger.orders[Int(refund.order)]
+        if refund.statusDescribesOrder { return .refundedWithoutSale }
+        if note.isTest { return .test }
+        if note.status == .open || note.status == .gone { return note.status == .open ? .open : .gone }
+        if note.reversedRefunds >= note.deducted && note.reversedRefunds > 0 { return .reversed }
+        if namesSale {
+            // A sale that is not in the files was not counted, so its refund must not reduce the customer's other orders.
+            guard let sale = sales.sale(named: refund.original) else { return .orphanRefund }
+            guard sales.haveSameCurrency(refund, orders[sale]) else { return .otherCurrency }
+            subtract(&rest, of: refund, from: sale)
+        } else {
+            guard note.customer >= 0 else { return .noCustomer }
+            guard sales.hasOrder(before: refund, orders) else { return .orphanRefund }
+            while rest > 0, let sale = sales.earlierSale(for: rest, of: refund, orders) {
+                subtract(&rest, of: refund, from: sale)
             }
-            if refund.isOriginalCertain { return nil }
         }
-        guard customer >= 0 else { return nil }
-        let until = refund.time ?? .max
-        if refund.product >= 0 && refund.itemCount > 0 {
-            var index = SaleMatcher.partitionPoint(lines) { ($0.customer, $0.product) <= (customer, refund.product) }
-            while index > 0, lines[index - 1].customer == customer, lines[index - 1].product == refund.product {
-                index -= 1
-                let order = Int(settledIndexes[Int(lines[index].order)])
-                if lines[index].itemCount >= refund.itemCount && settledOrders[order].time <= until { return order }
-            }
-            return nil
-        }
-        var index = SaleMatcher.partitionPoint(orders) { SaleMatcher.customer(ledger, settledOrders, $0) <= customer }
-        var fallback: Int?
-        while index > 0, SaleMatcher.customer(ledger, settledOrders, orders[index - 1]) == customer {
-            index -= 1
-            let order = Int(orders[index])
-            let left = settledOrders[order].amount - settledOrders[order].returned
-            if settledOrders[order].time > until || left < refund.minorUnits { continue }
-            if left == refund.minorUnits { return order }
-            fallback = fallback ?? order
-        }
-        return fallback
+        return rest > 0 ? .excessRefund : nil
     }
 
-    /// Returns the number of leading elements that satisfy `isBefore`, using binary search.
-    private static func partitionPoint<Element>(_ sorted: [Element], _ isBefore: (Element) -> Bool) -> Int {
-        var (low, high) = (0, sorted.count)
-        while low < high {
-            let middle = (low + high) / 2
-            if isBefore(sorted[middle]) { low = middle + 1 } else { high = middle }
-        }
-        return low
+    /// Subtracts as much of `rest` from a settled order as remains of that order.
+    private mutating func subtract(_ rest: inout Int64, of refund: Return, from sale: Int) {
+        let (note, part) = (ledger.orders[Int(refund.order)], min(rest, orders[sale].remaining))
+        rest -= part
+        orders[sale].returned += part
+        add(part, at: refund.time, to: sale, source: refund.order, id: note.id)
+        account.restate(-part, from: note.currency, to: ledger.orders[Int(orders[sale].ledgerIndex)].currency)
     }
 }

@@ -3,8 +3,8 @@ import Codec
 import Model
 
 enum CustomerText {
-    /// Returns the normalised customer id, or nil if the cell identifies no customer: it is empty, `0`, `guest`, or too
-    /// long for an id.
+    /// Returns the normalised customer id, or nil if the cell identifies no customer: it is empty, `0`, `guest`, a
+    /// placeholder address, or too long for an id.
     static func identifier(_ bytes: UnsafeRawBufferPointer, isPhone: Bool = false) -> String? {
         if bytes.isEmpty || bytes.isPlaceholderID || bytes.isSpreadsheetError || bytes.count > Limits.customerIDBytes {
             return nil
@@ -12,6 +12,7 @@ enum CustomerText {
         let text = number(normalised(String(decoding: bytes, as: UTF8.self), isPhone))
         // A spreadsheet may have turned a guest's 0 into 0.0.
         if text == "0" { return nil }
+        if isPlaceholderAddress(text) { return nil }
         if bytes.contains(0x40) { return text.lowercased() }
         // Most ids are numbers, which need no lookup in `anonymousNames`.
         let isNumber = bytes[0] &- 0x30 < 10
@@ -21,6 +22,12 @@ enum CustomerText {
     static func identifier(_ text: String) -> String? {
         var text = text
         return text.withUTF8 { identifier(UnsafeRawBufferPointer($0)) }
+    }
+
+    /// Returns whether the text is an address that stands for nobody, such as `deleted@site.invalid`.
+    static func isPlaceholderAddress(_ text: String) -> Bool {
+        var address = normalised(text, false)
+        return address.withUTF8 { UnsafeRawBufferPointer.isPlaceholderAddress(UnsafeRawBufferPointer($0)) }
     }
 
     /// Normalises the text as `ColumnName.normalised` does, with a fast path for ASCII because there may be millions of
@@ -74,6 +81,7 @@ enum CustomerText {
         "cliente contado", "publico general", "consumidor final", "ospite", "cliente generico", "散客", "游客", "匿名",
         "匿名用户", "匿名买家", "现金客户", "零售客户", "非会员",
         "ゲスト", "非会員", "비회원", "гость", "розничный покупатель",
+        "[deleted]", "deleted", "deleted user", "deleted customer", "[redacted]", "redacted",
     ]
 
     /// Removes the fraction that a spreadsheet adds to a numeric id, as in `17850.0` and `17850,0`.

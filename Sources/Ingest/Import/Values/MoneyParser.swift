@@ -17,14 +17,19 @@ final class MoneyParser {
     private var lastCode: [UInt8] = []
     private var lastCurrency: Int16 = -1
     private var currencyBySymbol: [[String]: Int16] = [:]
+    /// The currencies that the current row's symbol may stand for, if nothing says which of them is meant.
+    private var undecidedCodes: [String] = []
+    /// Whether the current row names no currency, so that the default applies.
+    private(set) var usesFallback = false
 
     /// `preferred` lists the currencies to choose when a symbol could mean several.
     init(_ ledger: OrderLedger, _ table: Table, column: Int?, fallback: String?, preferred: [String]) {
         (self.ledger, self.table, self.column, self.preferred) = (ledger, table, column, preferred)
-        let cents = ["cents", "cent", "minor", "pence", "centimes", "分"]
         minorUnitColumns = Set(
             table.columns.indices.filter { column in
-                table.columns[column].normalised.split(separator: " ").contains { cents.contains(String($0)) }
+                table.columns[column].normalised.split(separator: " ").contains {
+                    MoneyParser.minorUnitWords.contains(String($0))
+                }
             })
         var impliedZeros: [Int: Int] = [:]
         for (column, name) in table.columns.enumerated() { impliedZeros[column] = MoneyParser.impliedZeros(of: name) }
@@ -47,6 +52,14 @@ final class MoneyParser {
         return name.text.contains("万元") || name.text.contains("万円") || name.text.contains("萬元") ? 4 : nil
     }
 
+    /// Returns whether the text mentions minor units or thousands.
+    static func mentionsUnit(_ text: String) -> Bool {
+        ColumnName.normalised(text).split(separator: " ").map(String.init).contains {
+            minorUnitWords.contains($0) || wordsForThousand.contains($0)
+        }
+    }
+
+    private static let minorUnitWords: Set<String> = ["cents", "cent", "minor", "pence", "centimes", "分"]
     private static let unitsOfThousands: Set<String> = [
         "teur", "tchf", "tusd", "keur", "kusd", "kgbp", "kchf",
     ]
@@ -54,31 +67,46 @@ final class MoneyParser {
         "tsd", "thousand", "thousands", "tausend", "milliers", "migliaia", "tys", "тыс",
     ]
 
-    /// Returns the currency in the row's currency column, or -1 if there is none. The table's default is applied later,
-    /// with the amount.
+    /// Begins a row. Returns the currency in its currency column, or -1 if there is none. The table's default is applied
+    /// later, with the amount.
     func currency(_ row: Row) -> Int16 {
+        (undecidedCodes, usesFallback) = ([], false)
         guard let column, !row[column].isEmpty else { return -1 }
         let bytes = row[column]
         if bytes.elementsEqual(lastCode) { return lastCurrency }
-        let codes = CurrencySymbols.currencies(row.text(column)) ?? []
         lastCode = Array(bytes)
-        lastCurrency = chooseCurrency(codes).map(ledger.currency) ?? -1
+        lastCurrency = chooseCurrency(CellCurrency.codes(row.text(column)) ?? []).map(ledger.currency) ?? -1
         return lastCurrency
     }
 
-    /// Throws if a sale has an unknown currency, because another currency would otherwise be used in its place.
-    func checkCurrency(_ row: Row) throws(Refusal) {
-        guard let column, lastCurrency < 0, !row[column].isEmpty else { return }
-        let text = row.text(column)
-        if CurrencySymbols.currencies(text) != nil || StatusWords.isPlaceholder(text) { return }
-        throw Refusal(
-            "\(table.name): '\(text)' in '\(table.columns[column].text)', row \(row.number), is not a known currency: "
-                + "write its code there, such as EUR")
+    /// Throws if the current row names a currency that is unknown or ambiguous, because the default would otherwise be
+    /// used in its place. `amountColumn` is the column whose amount was read.
+    func checkCurrency(_ row: Row, _ amountColumn: Int) throws(Refusal) {
+        func cell(_ column: Int) -> String {
+            "\(table.name): '\(row.text(column))' in '\(table.columns[column].text)', row \(row.number),"
+        }
+        func ambiguity(_ column: Int, _ codes: [String]) -> Refusal {
+            Refusal(
+                "\(cell(column)) may be \(codes.joined(separator: " or ")): say which, as in --currency \(codes[0])")
+        }
+        if let column, lastCurrency < 0, !row[column].isEmpty, !StatusWords.isPlaceholder(row.text(column)) {
+            guard let codes = CellCurrency.codes(row.text(column)) else {
+                throw Refusal(
+                    "\(cell(column)) is not a known currency: write its code there, such as EUR. If the column does not give "
+                        + "the currency of the amounts, rename it")
+            }
+            if usesFallback { throw ambiguity(column, codes) }
+        }
+        if !undecidedCodes.isEmpty { throw ambiguity(amountColumn, undecidedCodes) }
     }
 
     private func chooseCurrency(_ codes: [String]) -> String? {
         // An ambiguous dollar sign means US dollars, unless the user or the configuration prefers another dollar.
-        codes.first(where: preferred.contains) ?? (codes.count == 1 || codes.first == "USD" ? codes.first : nil)
+        preferred.first(where: codes.contains) ?? (codes.count == 1 || codes.first == "USD" ? codes.first : nil)
+    }
+
+    private func applyFallback(_ currency: inout Int16) {
+        if currency < 0 { (currency, usesFallback) = (fallback, true) }
     }
 
     private func number(_ row: Row, _ column: Int, _ decimalSeparator: UInt8?, _ currency: inout Int16) -> Decimal? {
@@ -100,22 +128,21 @@ final class MoneyParser {
                 currency = chooseCurrency(amount.currencies).map(ledger.currency) ?? -1
                 currencyBySymbol[amount.currencies] = currency
             }
+            if currency < 0 { undecidedCodes = amount.currencies }
         }
         return amount.number
     }
 
     private func rounded(_ number: Decimal, _ currency: Int16, _ column: Int?) -> Int64? {
         let isMinor = column.map(minorUnitColumns.contains) ?? false
-        let exponent = isMinor ? 0 : currency >= 0 ? ledger.currencies[Int(currency)].exponent : 2
+        let exponent = isMinor ? 0 : ledger.exponent(of: currency)
         let minorUnits = try? number.converted(rate: Decimal(coefficient: 1, scale: 0), exponent: exponent)
         return minorUnits.flatMap { $0.magnitude <= Limits.amountMinorUnits ? $0 : nil }
     }
 
-    func minorUnits(_ row: Row, _ column: Int, _ decimalSeparator: UInt8?, _ currency: inout Int16) throws(Refusal)
-        -> Int64?
-    {
+    func minorUnits(_ row: Row, _ column: Int, _ decimalSeparator: UInt8?, _ currency: inout Int16) -> Int64? {
         guard let number = number(row, column, decimalSeparator, &currency) else { return nil }
-        if currency < 0 { currency = fallback }
+        applyFallback(&currency)
         return rounded(number, currency, column)
     }
 
@@ -124,16 +151,16 @@ final class MoneyParser {
         var found = currency
         let number: Decimal? = copy.withUTF8 { self.number(UnsafeRawBufferPointer($0), decimalSeparator, &found) }
         currency = found
-        if currency < 0 { currency = fallback }
+        applyFallback(&currency)
         return number.flatMap { rounded($0, currency, nil) }
     }
 
     /// Returns price times quantity in minor units. Each line is rounded separately, half to even.
     func product(
         _ row: Row, _ price: Int, _ decimalSeparator: UInt8?, _ quantity: Int, _ currency: inout Int16
-    ) throws(Refusal) -> Int64? {
+    ) -> Int64? {
         guard let unitPrice = number(row, price, decimalSeparator, &currency) else { return nil }
-        if currency < 0 { currency = fallback }
+        applyFallback(&currency)
         guard let itemCount = try? AmountText(row[quantity], decimalSeparator: decimalSeparator ?? 0x2E).number else {
             return nil
         }

@@ -19,13 +19,17 @@ final class TimeParser {
     /// The zone for times that specify none, or nil if there is no default.
     private let zone: ZoneTable?
     private let now: Int64
+    private let refusals: Refusals
     private var zoneCache: [String: ZoneTable?] = [:]
     /// For each column, whether its name says that its times are in UTC.
     private let isUTC: [Bool]
 
-    init(_ table: Table, _ dateOrder: DateOrder?, zone: ZoneTable?, now: Int64, zones: @escaping (String) -> ZoneTable?)
-    {
-        (self.table, self.dateOrder, self.zone, self.now, self.zones) = (table, dateOrder, zone, now, zones)
+    init(
+        _ table: Table, _ dateOrder: DateOrder?, zone: ZoneTable?, _ environment: ImportEnvironment,
+        _ refusals: Refusals
+    ) {
+        (self.table, self.dateOrder, self.zone, self.refusals) = (table, dateOrder, zone, refusals)
+        (now, zones) = (environment.now, environment.zones)
         isUTC = table.columns.map { column in
             column.normalised.split(separator: " ").contains { $0 == "utc" || $0 == "gmt" }
         }
@@ -33,24 +37,17 @@ final class TimeParser {
 
     /// Parses a cell, and returns nil if it is not a time. Pass `columns` if the time of day and the zone may be in
     /// separate columns.
-    func parse(_ row: Row, _ column: Int, _ columns: Columns?) throws(Refusal) -> ParsedTime? {
-        try parse(row[column], row, column, columns)
+    func parse(_ row: Row, _ column: Int, _ columns: Columns?) -> ParsedTime? {
+        parse(row[column], row, column, columns)
     }
 
-    func parse(_ text: String, _ row: Row, _ column: Int) throws(Refusal) -> ParsedTime? {
-        let bytes = Array(text.utf8)
-        var result: Result<ParsedTime?, Refusal> = .success(nil)
-        bytes.withUnsafeBytes { bytes in
-            do throws(Refusal) { result = .success(try parse(bytes, row, column, nil)) } catch {
-                result = .failure(error)
-            }
-        }
-        return try result.get()
+    func parse(_ text: String, _ row: Row, _ column: Int) -> ParsedTime? {
+        Array(text.utf8).withUnsafeBytes { parse($0, row, column, nil) }
     }
 
     private func parse(
         _ bytes: UnsafeRawBufferPointer, _ row: Row, _ column: Int, _ columns: Columns?
-    ) throws(Refusal) -> ParsedTime? {
+    ) -> ParsedTime? {
         if bytes.isEmpty { return nil }
         guard let time = CellTime(bytes) ?? CellTime(number: bytes, serialDateOffset: row.serialDateOffset),
             let day = time.day(dateOrder)
@@ -65,12 +62,12 @@ final class TimeParser {
         if let utcOffset = time.offset ?? (isUTC[column] ? 0 : nil) {
             return exactTime(local + (timeOfDay ?? 0), utcOffset)
         }
-        let zoneInRow = try columns?.zone.flatMap { column throws(Refusal) in try rowZone(row, column) }
-        guard let zone = zoneInRow ?? zone else {
-            guard timeOfDay == nil else {
-                throw Refusal(
-                    "\(table.name): the times in '\(table.columns[column].text)', such as '\(String(decoding: bytes, as: UTF8.self))' in row \(row.number), do not say "
-                        + "in which time zone they are: add --zone, such as --zone Europe/Berlin")
+        guard let zone = columns?.zone.flatMap({ rowZone(row, $0) }) ?? zone else {
+            if timeOfDay != nil {
+                refusals.add(
+                    Refusal(
+                        "\(table.name): the times in '\(table.columns[column].text)', such as '\(String(decoding: bytes, as: UTF8.self))' in row \(row.number), do not say "
+                            + "in which time zone they are: add --zone, such as --zone Europe/Berlin"), about: .zone)
             }
             return dateOnly(of: local, .utc)
         }
@@ -102,15 +99,16 @@ final class TimeParser {
         return ParsedTime(timestamp: local - utcOffset, latest: min(local - utcOffset, now), utcOffset: utcOffset)
     }
 
-    private func rowZone(_ row: Row, _ column: Int) throws(Refusal) -> ZoneTable? {
+    private func rowZone(_ row: Row, _ column: Int) -> ZoneTable? {
         let text = row.text(column)
         if text.isEmpty { return nil }
         if let zone = zoneCache[text] { return zone }
         let zone = zones(ZoneNames.canonical(text))
         if zone == nil && self.zone == nil {
-            throw Refusal(
-                "\(table.name): '\(text)' in '\(table.columns[column].text)', row \(row.number), is not a known time zone: say which "
-                    + "one it is with --zone, such as --zone Europe/Berlin")
+            refusals.add(
+                Refusal(
+                    "\(table.name): '\(text)' in '\(table.columns[column].text)', row \(row.number), is not a known time zone: say which "
+                        + "one it is with --zone, such as --zone Europe/Berlin"), about: .zone)
         }
         zoneCache[text] = zone
         return zone

@@ -1,0 +1,73 @@
+// The report's table that accounts for every row and every amount in the files.
+import Model
+
+extension Importer {
+    private typealias Line = (tally: Tally, text: String)
+
+    /// The maximum number of row numbers that are listed for each reason.
+    private static let maxListedRows = 20
+
+    var reconciliationSection: String {
+        let account = ledger.reconciliation
+        var lines: [Line] = [(account.read, "in the files")]
+        for adjustment in Reconciliation.Adjustment.allCases {
+            if let tally = account.adjustments[adjustment] { lines.append((tally, adjustment.rawValue)) }
+        }
+        if lines.count > 1 { lines.append((account.total, "in all")) }
+        lines.append((account.orders, "imported as orders"))
+        let others: [Line] =
+            [(account.refunds, "imported as refunds")] + exclusionLines
+            + [(account.difference, "not accounted for: please report this bug")]
+        return "Reconciliation\n" + aligned(lines + others.filter { !$0.tally.isEmpty }) + namedOnceHint
+    }
+
+    private var exclusionLines: [Line] {
+        tables.indices.flatMap { table in
+            ExclusionReason.allCases.map { reason -> Line in
+                let exclusion = ledger.reconciliation.exclusion(reason, table: table)
+                let rows = rowList(of: Set(exclusion.rowNumbers).sorted(), count: exclusion.tally.rows, tables[table])
+                return (exclusion.tally, "left out, \(reason.rawValue): \(rows)")
+            }
+        }
+    }
+
+    /// Formats the lines as a table, with a column for the rows and one for each currency.
+    private func aligned(_ lines: [Line]) -> String {
+        let currencies = Set(lines.flatMap(\.tally.sums.keys)).sorted()
+        var columns = [["rows"] + lines.map { $0.tally.rows == 0 ? "" : "\($0.tally.rows)" }]
+        for index in currencies {
+            let (code, exponent) = index < 0 ? ("no currency", 2) : ledger.currencies[Int(index)]
+            columns.append([code] + lines.map { line in line.tally.sums[index].map { money($0, exponent) } ?? "" })
+        }
+        var rows = Array(repeating: "", count: lines.count + 1)
+        for column in columns {
+            let width = (column.map(\.count).max() ?? 0) + 2
+            for (row, cell) in column.enumerated() {
+                rows[row] += String(repeating: " ", count: width - cell.count) + cell
+            }
+        }
+        return zip(rows.dropFirst(), lines).reduce("\(rows[0])\n") { "\($0)\($1.0)  \($1.1.text)\n" }
+    }
+
+    /// Lists the first of `count` rows.
+    func rowList(of rows: [Int], count: Int, _ parsed: ParsedTable) -> String {
+        let listed = rows.prefix(Importer.maxListedRows)
+        let count = max(count, rows.count)
+        let suffix = count > listed.count ? " and \(count - listed.count) more" : ""
+        let numbers = listed.map { "\($0)" }.joined(separator: ", ")
+        return "\(tables.count > 1 ? "\(parsed.table.name), " : "")row\(count > 1 ? "s" : "") \(numbers)\(suffix)"
+    }
+
+    /// Mentions `--named-once` only for a table that does name each customer once. In any other table, the option would
+    /// give anonymous sales to strangers.
+    private var namedOnceHint: String {
+        let mayApply = tables.indices.contains { index in
+            let profile = tables[index].table.profiles[tables[index].columns.customers[0]]
+            return profile.isMostlyDistinct && profile.filledRows < profile.rows
+                && !ledger.reconciliation.exclusion(.noCustomer, table: index).tally.isEmpty
+        }
+        return mayApply && !choices.inheritsCustomerFromAbove
+            ? "  Only if an empty cell always means the customer above, and never an anonymous sale: --named-once\n"
+            : ""
+    }
+}

@@ -1,0 +1,73 @@
+// Refuses an import whose result would be wrong or incomplete, once all rows have been read.
+
+extension Importer {
+    /// The largest share of a table's rows that may be unreadable, in percent. One row is always tolerated.
+    private static let maxUnreadablePercent = 5
+
+    /// Throws if a considerable share of a table's rows cannot be read. No option overrides this, because the result
+    /// would look complete.
+    func refuseUnreadableRows() throws(Refusal) {
+        for (index, parsed) in tables.enumerated() {
+            let (name, unreadable) = (parsed.table.name, parsed.unreadable)
+            if let cell = unreadable.first, unreadable.rows > 1,
+                unreadable.rows * 100 > unreadable.checkedRows * Importer.maxUnreadablePercent
+            {
+                throw Refusal(
+                    "\(name): \(unreadable.rows) of \(unreadable.checkedRows) rows cannot be read, such as '\(cell.text)' in "
+                        + "'\(parsed.table.columns[cell.column].text)', row \(cell.row). Correct these cells, or export again. If it is "
+                        + "the wrong column, choose another one with --amount COLUMN or --time COLUMN")
+            }
+            if let share = majority(leftOutAs: [.noAmount, .noTime], index, atLeast: 2) {
+                throw Refusal(
+                    "\(name): \(share). \(chosenColumns(parsed)): fill them in, or choose others with --amount COLUMN and --time COLUMN"
+                )
+            }
+        }
+    }
+
+    /// Throws if some rows of a table are orders but most are refunds without a sale, which suggests that the wrong
+    /// columns were detected. The check is skipped if the user chose the amount or the time column.
+    func refuseIfMostlyRefunds() throws(Refusal) {
+        guard choices.columns[.amount] ?? choices.columns[.time] == nil else { return }
+        let counted = Set(settlement.orders.lazy.map { Int(self.ledger.orders[Int($0.ledgerIndex)].table) })
+        for (index, parsed) in tables.enumerated() where counted.contains(index) {
+            guard let share = majority(leftOutAs: [.orphanRefund, .excessRefund], index, atLeast: 10) else { continue }
+            throw Refusal(
+                "\(parsed.table.name): \(share). \(chosenColumns(parsed)): choose the right columns, or confirm these, with "
+                    + "--amount COLUMN and --time COLUMN")
+        }
+    }
+
+    /// Describes the rows that are left out for these reasons, or returns nil unless they are most of the table.
+    private func majority(leftOutAs reasons: [ExclusionReason], _ index: Int, atLeast minimum: Int) -> String? {
+        let exclusions = reasons.map { (reason: $0, exclusion: ledger.reconciliation.exclusion($0, table: index)) }
+        let count = exclusions.reduce(0) { $0 + $1.exclusion.tally.rows }
+        // The parts of a sheet are booked under the index of the first.
+        let table = tables[index].table
+        let rows = tables.filter { $0.table.file == table.file && $0.table.sheet == table.sheet }.reduce(0) {
+            $0 + $1.rows
+        }
+        guard count >= minimum, count * 2 > rows, let first = exclusions.first(where: { $0.exclusion.tally.rows > 0 }),
+            let row = first.exclusion.rowNumbers.min()
+        else { return nil }
+        return "\(count) of \(rows) rows would be left out, such as row \(row): \(first.reason.rawValue)"
+    }
+
+    private func chosenColumns(_ parsed: ParsedTable) -> String {
+        let (names, columns) = (parsed.table.columns, parsed.columns)
+        return
+            "'\(names[columns.amounts[0]].text)' was taken for the amount, and '\(names[columns.times[0]].text)' for the time"
+    }
+
+    func refuseWithoutCurrency() throws(Refusal) {
+        guard let order = settlement.orders.first(where: { ledger.orders[Int($0.ledgerIndex)].currency < 0 }) else {
+            return
+        }
+        let found = ledger.orders[Int(order.ledgerIndex)]
+        let parsed = tables[Int(found.table)]
+        let column = parsed.columns.amounts.first.map { parsed.table.columns[$0].text } ?? ""
+        throw Refusal(
+            "\(parsed.table.name): the amounts in '\(column)' do not say in which currency they are, as in row \(found.row): add "
+                + "--currency, such as --currency EUR")
+    }
+}

@@ -1,0 +1,155 @@
+// Finds the order that a row belongs to.
+import Model
+
+extension OrderReader {
+    /// The maximum length of an order number, in bytes. An event id consists of the order number and a time.
+    private static let maxNumberBytes = Limits.eventIDBytes - 32
+
+    /// Returns the index of the row's order, or the reason why it has none.
+    func orderIndex(_ row: Row, _ values: inout RowValues) -> Result<Int, ExclusionReason> {
+        let (time, amount, status) = (values.time?.timestamp, values.amount, values.status)
+        // If the number does not identify the order, the guest's name must. Otherwise another row may have an id.
+        if time != nil, columns.areNumbersReused || columns.orderKey.map({ row[$0].isEmpty }) ?? true {
+            values.customer = values.customer ?? values.guest
+        }
+        let customer = values.customer
+        if let lastOrder, continues(lastOrder, row, customer, time) { return .success(lastOrder) }
+        guard let key = columns.orderKey, !lacksOptionalNumber(row, key, customer, time) else {
+            // In a group of rows, often only the first has the date and the customer.
+            if customer == nil || inheritsCustomerFromAbove, time == nil, amount != nil, let lastOrder,
+                isContinuationLine(row)
+            {
+                return .success(lastOrder)
+            }
+            guard let customer, let time, let amount else { return .failure(missingValue(row, values)) }
+            // Derive the id from the row's content, so that another file with the same rows yields the same ids.
+            // Identical orders are numbered in the order in which they appear.
+            let content = "\(customer)/\(CivilTime.text(time))/\(amount)"
+            var id = content
+            var copy = 1
+            while ledger.isKnown(id, in: tableIndex) {
+                copy += 1
+                id = "\(content)/\(copy)"
+            }
+            let index = ledger.order(id, table: tableIndex, row: row.number)
+            lastOrder = index
+            return .success(index)
+        }
+        let text = row.text(key)
+        if row[key].isSpreadsheetError { return .failure(.noNumber) }
+        // The cells of the order's rows were merged in a spreadsheet, so only the first row has the values.
+        if text.isEmpty, customer == nil, time == nil, let lastOrder, let product = columns.product,
+            !row[product].isEmpty,
+            !row.isTotalRow
+        {
+            return .success(lastOrder)
+        }
+        if text.isEmpty || text.utf8.count > OrderReader.maxNumberBytes || isTotal(row, text, time) {
+            // An order that was started but never paid may not have a number.
+            if status == .open || status == .gone { return .failure(status == .open ? .open : .gone) }
+            if time == nil || customer == nil && amount == nil { return .failure(.total) }
+            return .failure(customer == nil ? .noCustomer : .noNumber)
+        }
+        if isReturnsTable {
+            let index = ledger.order("\(text)\nreturned", table: tableIndex, row: row.number)
+            ledger.orders[index].id = CustomerText.number(text)
+            return .success(index)
+        }
+        let isSale = amount != nil && !values.isReturn
+        let index = order(CustomerText.number(text), customer, isSale ? time : nil, row)
+        lastOrder = index
+        return .success(index)
+    }
+
+    /// Returns why a row without an order number is not an order, given that it lacks a customer, a time or an amount.
+    private func missingValue(_ row: Row, _ values: RowValues) -> ExclusionReason {
+        let (isNamed, isUnreadable) = (values.customer != nil || values.guest != nil, hasUnreadableAmount(row, values))
+        if values.time != nil {
+            return values.amount != nil ? .noCustomer : isNamed || isUnreadable ? .noAmount : .total
+        }
+        let hasAmount = values.amount != nil || isUnreadable && !row[columns.times[0]].isEmpty
+        return hasAmount && isNamed && !row.isTotalRow ? .noTime : .total
+    }
+
+    /// Returns whether the row continues an order in a table where only the first item has the order number, but every
+    /// item has the customer and the time.
+    private func continues(_ index: Int, _ row: Row, _ customer: String?, _ time: Int64?) -> Bool {
+        guard let key = columns.orderKey, row[key].isEmpty, let product = columns.product, !row[product].isEmpty else {
+            return false
+        }
+        return customer != nil && matches(customer, index) && time != nil && time == ledger.orders[index].time
+    }
+
+    private func lacksOptionalNumber(_ row: Row, _ key: Int, _ customer: String?, _ time: Int64?) -> Bool {
+        columns.isNumberOptional && row[key].isEmpty && customer != nil && time != nil && !isReturnsTable
+    }
+
+    /// Returns whether the row describes a purchased item rather than a total.
+    private func isContinuationLine(_ row: Row) -> Bool {
+        guard !row.isTotalRow, row.filledCount > 1 else { return false }
+        return table.columns.indices.contains { column in
+            !row[column].isEmpty && !columns.amounts.contains(column) && column != columns.quantity
+                && !Vocabulary.mentionsTotal(row.text(column))
+        }
+    }
+
+    /// Finds or creates the order for a number. Tills restart at 1 every day, so the same number is a different order
+    /// if the customer differs or the dates are months apart. `time` is only set for a sale.
+    private func order(_ key: String, _ customer: String?, _ time: Int64?, _ row: Row) -> Int {
+        if let lastOrder, key == lastKey, matches(customer, lastOrder), matches(time, lastOrder),
+            matchesDay(time, lastOrder)
+        {
+            return lastOrder
+        }
+        lastKey = key
+        var key = key
+        var index = ledger.order(key, table: tableIndex, row: row.number)
+        if let time, !matches(time, index) {
+            key += "/\(CivilTime.text(time).prefix(10))"
+            index = ledger.order(key, table: tableIndex, row: row.number)
+        }
+        if let customer, !matches(customer, index) { index = order(key, of: customer, sharingNumberWith: index, row) }
+        guard let time, let customer, !matchesDay(time, index) else { return index }
+        return order("\(key)/\(CivilTime.text(time).prefix(10))", of: customer, sharingNumberWith: index, row)
+    }
+
+    /// Finds or creates this customer's order with a number that the order at index `other` also uses.
+    private func order(_ id: String, of customer: String, sharingNumberWith other: Int, _ row: Row) -> Int {
+        let count = ledger.orders.count
+        let customerOrder = ledger.order("\(id)\n\(customer)", table: tableIndex, row: row.number)
+        if customerOrder == count {
+            ledger.orders[customerOrder].id = id
+            // Another table may have this order under the number alone.
+            if ledger.orders[customerOrder].duplicateOf < 0 {
+                ledger.orders[customerOrder].duplicateOf = ledger.orders[other].duplicateOf
+            }
+        }
+        return customerOrder
+    }
+
+    /// Returns whether `time` is on the order's day. This is only checked in tables that reuse order numbers regularly.
+    private func matchesDay(_ time: Int64?, _ index: Int) -> Bool {
+        guard columns.areNumbersReused, let time, let orderTime = ledger.orders[index].time else { return true }
+        return ledger.orders[index].day(of: time) == ledger.orders[index].day(of: orderTime)
+    }
+
+    /// Returns whether the order belongs to the customer. It also returns true if either customer is unknown.
+    private func matches(_ customer: String?, _ index: Int) -> Bool {
+        let existing = ledger.orders[index].customer
+        guard let customer, existing >= 0 else { return true }
+        return ledger.index(ofCustomer: customer) == existing
+    }
+
+    private func matches(_ time: Int64?, _ index: Int) -> Bool {
+        guard let time, let existing = ledger.orders[index].time else { return true }
+        return abs(time - existing) <= OrderLedger.maxDateDifference
+    }
+
+    private func isTotal(_ row: Row, _ key: String, _ time: Int64?) -> Bool {
+        if time != nil { return false }
+        // The header is repeated where files were concatenated.
+        if key == columns.orderKey.map({ table.columns[$0].text }) { return true }
+        if row.filledCount <= 2 { return true }
+        return ColumnName(key).has(.total)
+    }
+}

@@ -1,0 +1,120 @@
+// Accounts for every row and every amount of the imported tables. Each one is either imported or left out for a reason.
+
+/// The reason why a row or an amount is not imported. The raw value appears in the report.
+package enum ExclusionReason: String, CaseIterable, Error {
+    case open = "not paid yet"
+    case gone = "canceled, failed or lost"
+    case returnedItem = "an item that was returned"
+    case refundedWithoutSale = "refunded, and no other row has the sale"
+    case noCustomer = "no customer"
+    case total = "a total or a remark, not an order"
+    case repeated = "already in the total of its order"
+    case duplicate = "also in another table"
+    case payment = "a payment of an invoice"
+    case noNumber = "no order number"
+    case noTime = "no time that can be read"
+    case noAmount = "no amount that can be read"
+    case otherCurrency = "not in the currency of its order"
+    case orphanRefund = "refund of an order that is not in the files"
+    case excessRefund = "refund of more than was bought"
+    case reversed = "a reversed refund, or its reversal"
+    case future = "lies in the future"
+    case test = "a test"
+}
+
+/// A number of rows and the sum of their amounts in each currency. Returns and refunds count as negative amounts.
+struct Tally: Equatable {
+    var rows = 0
+    /// Minor units by index into the ledger's currencies, or -1 for an unknown currency. No sum is zero.
+    private(set) var sums: [Int16: Int64] = [:]
+
+    init() {}
+
+    init(rows: Int = 0, _ minorUnits: Int64, in currency: Int16) { add(rows: rows, minorUnits, in: currency) }
+
+    var isEmpty: Bool { rows == 0 && sums.isEmpty }
+
+    mutating func add(rows: Int = 0, _ minorUnits: Int64, in currency: Int16) {
+        self.rows += rows
+        let sum = sums[currency, default: 0] &+ minorUnits
+        sums[currency] = sum == 0 ? nil : sum
+    }
+
+    mutating func add(_ other: Tally) {
+        rows += other.rows
+        for (currency, sum) in other.sums { add(sum, in: currency) }
+    }
+
+    mutating func subtract(_ other: Tally) {
+        rows -= other.rows
+        for (currency, sum) in other.sums { add(0 &- sum, in: currency) }
+    }
+}
+
+/// Both sides of the import's account. `OrderReader` adds each row to `read`, whatever becomes of it. The other side is
+/// booked where a row's fate is decided, and the imported sums are those of the events. Neither side is derived from
+/// the other, so a row or an amount that gets lost shows up in `difference`.
+final class Reconciliation {
+    /// An amount that is not part of a row's own amount. The raw value appears in the report.
+    enum Adjustment: String, CaseIterable {
+        case shipping = "plus shipping"
+        case discounts = "less discounts"
+        case refunds = "less refunds that a column, a status or a list gives"
+    }
+
+    struct Exclusion {
+        var tally = Tally()
+        /// The rows at which a user finds what was left out. Of an order with several rows, only the first is listed.
+        var rowNumbers: [Int] = []
+    }
+
+    var read = Tally()
+    private(set) var adjustments: [Adjustment: Tally] = [:]
+    var orders = Tally()
+    var refunds = Tally()
+    /// What was left out, by table index and reason.
+    private(set) var exclusions: [Int32: [ExclusionReason: Exclusion]] = [:]
+
+    /// All rows and amounts that must be accounted for.
+    var total: Tally { adjustments.values.reduce(into: read) { $0.add($1) } }
+
+    /// The rows and amounts that are neither imported nor left out. It is empty unless the import has a bug.
+    var difference: Tally {
+        var rest = total
+        rest.subtract(orders)
+        rest.subtract(refunds)
+        for exclusion in exclusions.values.flatMap(\.values) { rest.subtract(exclusion.tally) }
+        return rest
+    }
+
+    func adjust(_ adjustment: Adjustment, by minorUnits: Int64, in currency: Int16) {
+        if minorUnits != 0 { adjustments[adjustment, default: Tally()].add(minorUnits, in: currency) }
+    }
+
+    /// Moves an amount that was read without a currency of its own to the currency of its order.
+    func restate(_ minorUnits: Int64, from assumed: Int16, to currency: Int16) {
+        read.add(0 &- minorUnits, in: assumed)
+        read.add(minorUnits, in: currency)
+    }
+
+    func leaveOut(_ tally: Tally, as reason: ExclusionReason, table: Int32, row: Int) {
+        if tally.isEmpty { return }
+        exclusions[table, default: [:]][reason, default: Exclusion()].tally.add(tally)
+        exclusions[table, default: [:]][reason, default: Exclusion()].rowNumbers.append(row)
+    }
+
+    /// Leaves out some rows or a part of the amount of a ledger entry.
+    func leaveOut(rows: Int32 = 0, _ minorUnits: Int64, of order: Order, as reason: ExclusionReason) {
+        leaveOut(
+            Tally(rows: Int(rows), minorUnits, in: order.currency), as: reason, table: order.table, row: Int(order.row))
+    }
+
+    /// Leaves out a ledger entry with all its rows.
+    func leaveOut(_ order: Order, as reason: ExclusionReason) {
+        leaveOut(rows: order.rows + order.returnRows, order.sumOfRows, of: order, as: reason)
+    }
+
+    func exclusion(_ reason: ExclusionReason, table: Int) -> Exclusion {
+        exclusions[Int32(table)]?[reason] ?? Exclusion()
+    }
+}
