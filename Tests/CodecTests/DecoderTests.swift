@@ -27,7 +27,7 @@ func read(
     let decoder = RecordDecoder(mapping, money: money)
     func describe(_ decoded: Decoded) -> DecodedText {
         switch decoded {
-        case .skipped: return DecodedText("skipped")
+        case .skipped, .pendingOrder: return DecodedText("skipped")
         case .rejected(let rejection):
             return DecodedText(rejection.reason.name + (rejection.field.map { " \($0)" } ?? ""))
         case .event:

@@ -23,7 +23,7 @@ import Testing
         switch decoded {
         case .skipped: return "skipped"
         case .rejected(let rejection): return "\(rejection.reason) \(rejection.field ?? "-")"
-        case .event:
+        case .event, .pendingOrder:
             let event = decoder.event.pointee
             func text(_ bytes: UnsafeRawBufferPointer) -> String { String(decoding: bytes, as: UTF8.self) }
             return

@@ -12,12 +12,14 @@ import Testing
             weights: [0.622, 0.229, -0.521, -0.257]),
         statistics: ["mean(a)": Decimal(coefficient: -12_345, scale: 2), "mean(b)": nil])
 
+    /// A version without sections.
     private let plain = Version(
         engineNumber: 8, ladders: Presets.fourTierLadders, warnings: Presets.fourTierWarnings,
         halfLives: [7 * 86_400_000, 28 * 86_400_000], zone: .utc, clockMode: .wall, maxFuture: 600_000, money: euro,
-        mappings: [.native(topic: "t")])
+        mappings: [.native(topic: "t")]
+    ).asReleased
 
-    /// A version with every section.
+    /// A version with the sections for ladders, scores and a fit.
     private var full: Version {
         var version = plain.with(fit)
         (version.ladders[0].grace, version.ladders[0].margin) = (86_400_000, 1_250)
@@ -33,7 +35,8 @@ import Testing
     @Test func everySettingRoundTripsAndChangesTheDigest() {
         let changes: [(inout Version) -> Void] = [
             { $0.ladders[1].grace = 1 }, { $0.ladders[1].margin = 1_001 }, { $0.ladders[0].rungs[2].isLost = true },
-            { $0.ladders[0].rungs[2].isLost = false },
+            { $0.ladders[0].rungs[2].isLost = false }, { $0.readsSignsOfLife = true }, { $0.ladders[1].hold = 1 },
+            { $0.warnings[1].hold = 1 }, { $0.warnings[1].isOncePerSilence = true },
             { for rung in 0..<4 { $0.ladders[0].rungs[rung].rank = 4 - rung } },
             { $0.scores = ScoreSettings() }, { $0.fit = fit }, { $0 = full },
             {
@@ -82,7 +85,8 @@ import Testing
     @Test func settingsOutOfRangeAreRefused() {
         let changes: [(inout Version) -> Void] = [
             { $0.ladders[0].grace = -1 }, { $0.ladders[0].grace = .max }, { $0.ladders[0].margin = 999 },
-            { $0.scores?.window = 401 }, { $0.scores?.recency.weight = -1 }, { $0.scores?.recency.cuts = [1, 2, 3] },
+            { $0.ladders[0].hold = -1 }, { $0.warnings[0].hold = .max }, { $0.scores?.window = 401 },
+            { $0.scores?.recency.weight = -1 }, { $0.scores?.recency.cuts = [1, 2, 3] },
             { $0.scores?.recency.cuts = [1, 2, 3, 4_095] }, { $0.scores?.monetary.cuts = [4, 3, 2, 1] },
             { $0.fit?.model?.r = 0 }, { $0.fit?.model?.alpha = .nan }, { $0.fit?.model?.intercept = .infinity },
             { $0.fit?.model?.weights[0] = -0.1 }, { $0.fit?.model?.weights[1] = -0.1 },
@@ -98,7 +102,7 @@ import Testing
 
     @Test func unknownAndMisplacedSectionsAreRefused() {
         let bytes = full.encoded
-        #expect(decode(bytes + [4, 0, 0, 0, 0, 0]) == nil)
+        #expect(decode(bytes + [99, 0, 0, 0, 0, 0]) == nil)
         #expect(decode(bytes + bytes.suffix(fit.encoded.count + 6)) == nil)
         #expect(decode([2] + bytes.dropFirst()) == nil)
         var limited = plain

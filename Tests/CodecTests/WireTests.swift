@@ -98,7 +98,8 @@ import Testing
             halfLives: [7 * 86_400_000, 28 * 86_400_000], zone: TestZones.backOverMidnight, clockMode: .event,
             maxFuture: 600_000,
             money: euro,
-            mappings: [mapping, custom, .debezium(topic: "db"), .cloudEvents(topic: "ce"), .native(topic: "n")])
+            mappings: [mapping, custom, .debezium(topic: "db"), .cloudEvents(topic: "ce"), .native(topic: "n")]
+        ).asReleased
     }
 
     @Test func versionsAreReadBack() throws {
@@ -171,7 +172,8 @@ import Testing
             return Version(
                 engineNumber: 7, ladders: Presets.fourTierLadders, warnings: Presets.fourTierWarnings,
                 halfLives: [7 * 86_400_000, 28 * 86_400_000], zone: .utc, clockMode: .wall, maxFuture: 600_000,
-                money: MoneyRules(currency: "USD", exponent: 2), mappings: [mapping])
+                money: MoneyRules(currency: "USD", exponent: 2), mappings: [mapping]
+            ).asReleased
         }
         let withoutOrderUpdates = version { $0.kinds["order"] = nil }
         #expect(withoutOrderUpdates.digest.description == "d427eb718d1135458e4a231e46fa73d5")

@@ -102,7 +102,8 @@ struct ReferenceCustomer {
         for (event, at) in appliedEvents {
             rollUp(&ledger, at: at)
             ledger.lastOutcome = apply(event, to: &ledger, at: at)
-            if ledger.lastOutcome != .duplicate { ledger.lastEvent = max(ledger.lastEvent ?? .min, event.occurredAt) }
+            if ledger.lastOutcome == .duplicate || event.kind == .refund && ledger.lastEvent != nil { continue }
+            ledger.lastEvent = max(ledger.lastEvent ?? .min, event.occurredAt)
         }
         return ledger
     }
@@ -138,6 +139,7 @@ struct ReferenceCustomer {
             recompute(&ledger.orders[existing], ledger.refunds)
             return .accepted
         case .order: return applyOrderState(event, to: &ledger, at: now)
+        case .pendingOrder: return ledger.orders.contains { $0.id == event.order } ? .duplicate : .accepted
         }
     }
 

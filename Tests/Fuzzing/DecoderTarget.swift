@@ -129,6 +129,11 @@ private struct DecoderCheck {
     private func outcome(of decoded: Decoded, by decoder: RecordDecoder) throws(Finding) -> String {
         switch decoded {
         case .skipped: return "skipped"
+        case .pendingOrder:
+            let event = decoder.event.pointee
+            try Finding.require(
+                (Limits.earliestTime..<Limits.latestTime).contains(event.occurredAt), "the time is out of range")
+            return "pending \(try text(event.customer, 1...Limits.customerIDBytes)) \(event.occurredAt)"
         case .rejected(let rejection):
             return rejection.reason.name + (rejection.field.map { " \($0): \(rejection.message)" } ?? "")
         case .event:

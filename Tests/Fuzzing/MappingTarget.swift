@@ -118,7 +118,7 @@ private struct MappingCheck {
                 try Finding.require(
                     read.customer.elementsEqual(event.customer) && read.occurredAt == event.occurredAt,
                     "a shard decodes a different customer or time: \(text)")
-            case .skipped:
+            case .skipped, .pendingOrder:
                 try Finding.require(text.contains("\"status\":\"pending\""), "a shard skips the event: \(text)")
             // Whether an amount is too large depends on the exchange rate, which only shards know.
             case .rejected(let rejection):
@@ -137,4 +137,5 @@ private final class StubOwners: OrderOwners {
         order.elementsEqual("1".utf8) ? Array("c1".utf8) : nil
     }
     func remember(owner: UnsafeRawBufferPointer, of order: UnsafeRawBufferPointer, source: String) {}
+    func replace(owner: UnsafeRawBufferPointer?, of order: UnsafeRawBufferPointer, source: String) {}
 }

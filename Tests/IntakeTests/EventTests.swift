@@ -140,8 +140,8 @@ import Testing
                 case .event:
                     #expect(decoder.event.pointee.customer.elementsEqual(event.customer))
                     #expect(decoder.event.pointee.occurredAt == event.occurredAt)
-                // An unpaid order changes nothing.
-                case .skipped: #expect(String(decoding: event.json, as: UTF8.self).contains("\"status\":\"pending\""))
+                case .skipped, .pendingOrder:
+                    #expect(String(decoding: event.json, as: UTF8.self).contains("\"status\":\"pending\""))
                 case .rejected(let rejection): Issue.record("\(name): \(rejection.message)")
                 }
                 count += 1

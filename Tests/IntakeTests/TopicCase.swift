@@ -124,6 +124,10 @@ final class TestOwners: OrderOwners {
     func remember(owner: UnsafeRawBufferPointer, of order: UnsafeRawBufferPointer, source: String) {
         owners[name(order, source)] = Array(owner)
     }
+
+    func replace(owner: UnsafeRawBufferPointer?, of order: UnsafeRawBufferPointer, source: String) {
+        owners[name(order, source)] = owner.map { Array($0) }
+    }
 }
 
 extension RecordMapper {

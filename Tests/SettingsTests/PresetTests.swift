@@ -25,8 +25,12 @@ import Testing
 
     /// The journals of release 27faa4e refer to its default rules by this digest.
     @Test(arguments: ["", "preset: four-tier", "preset: [four-tier]"])
-    func theDefaultRulesVersionIsThatOfTheFirstRelease(text: String) throws {
+    func withoutItsCorrectionsTheDefaultIsThatOfEarlierReleases(text: String) throws {
         var version = try load(text).version
+        version.readsSignsOfLife = false
+        for index in 0..<2 { (version.ladders[index].hold, version.warnings[index].hold) = (0, 0) }
+        version.warnings[0].rule = "activity_trend < 0.5 && recency >= 14 && orders_total >= 2"
+        version.warnings[0].isOncePerSilence = false
         (version.mappings[0].kindsIgnoreCase, version.mappings[0].ignoresPlaceholderAddresses) = (false, false)
         #expect(version.digest.short == "1fd528ff3224")
     }

@@ -105,14 +105,18 @@ package struct LadderSettings: Sendable {
     /// (docs/rules.md).
     package var grace: Int64?
     package var margin: Int64?
+    /// How long an unpaid or refunded order holds back a downgrade, in milliseconds.
+    package var hold: Int64?
 }
 
 package struct WarningSettings: Sendable {
     package var name: Located<String>
     package var severity: String
     package var when: Located<String>
-    /// The cooldown in milliseconds.
+    /// The cooldown and the hold in milliseconds.
     package var cooldown: Int64?
+    package var hold: Int64?
+    package var isOncePerSilence = false
 }
 
 package struct OutputSettings: Sendable {

@@ -27,13 +27,16 @@ package struct LadderSource: Sendable, Equatable {
     package var grace: Int64
     /// The factor by which the thresholds of a customer's own rung are loosened before a downgrade, in thousandths.
     package var margin: Int64
+    /// How long an unpaid or refunded order holds back a downgrade, in ms.
+    package var hold: Int64
 
     package static let noMargin: Int64 = 1_000
     package static let marginRange: ClosedRange<Int64> = noMargin...10_000
-    package static let graceRange: ClosedRange<Int64> = 0...400 * 86_400_000
+    /// The valid lengths of a grace period or a hold.
+    package static let delayRange: ClosedRange<Int64> = 0...400 * 86_400_000
 
-    package init(name: String, rungs: [Rung], grace: Int64 = 0, margin: Int64 = noMargin) {
-        (self.name, self.rungs, self.grace, self.margin) = (name, rungs, grace, margin)
+    package init(name: String, rungs: [Rung], grace: Int64 = 0, margin: Int64 = noMargin, hold: Int64 = 0) {
+        (self.name, self.rungs, self.grace, self.margin, self.hold) = (name, rungs, grace, margin, hold)
     }
 
     /// Returns true if the customers on this rung count as lost. If no rung of the ladder sets `isLost`, the rungs

@@ -2,6 +2,8 @@
 // configuration. A test keeps them equal to four-tier.yaml.
 
 package enum Presets {
+    private static let hold: Int64 = 30 * 86_400_000
+
     /// The preset's two ladders (segmentations), each with its rungs (segments): a tier by value and recency, and a
     /// lifecycle stage.
     package static let fourTierLadders: [LadderSource] = [
@@ -18,7 +20,7 @@ package enum Presets {
                     name: "lost", labels: ["zh": "流失", "en": "Lost"],
                     rule: "recency >= 90 || (orders_total == 0 && idle >= 90d)"),
                 .init(name: "ordinary", labels: ["zh": "普通", "en": "Ordinary"], rule: nil),
-            ]),
+            ], hold: hold),
         LadderSource(
             name: "lifecycle",
             rungs: [
@@ -27,14 +29,17 @@ package enum Presets {
                 .init(name: "active", labels: ["zh": "活跃", "en": "Active"], rule: "recency < 90"),
                 .init(name: "dormant", labels: ["zh": "沉睡", "en": "Dormant"], rule: "recency < 180"),
                 .init(name: "churned", labels: ["zh": "流失", "en": "Churned"], rule: nil),
-            ]),
+            ], hold: hold),
     ]
 
     package static let fourTierWarnings: [WarningSource] = [
         WarningSource(
-            name: "slipping", severity: .low, rule: "activity_trend < 0.5 && recency >= 14 && orders_total >= 2"),
+            name: "slipping", severity: .low,
+            rule: "activity_trend < 0.5 && recency >= 14 && recency < 90 && since_order > 1.5 * typical_gap",
+            hold: hold, isOncePerSilence: true),
         WarningSource(
             name: "overdue", severity: .medium,
-            rule: "orders_total >= 3 && typical_gap >= 1d && since_order > 14d && since_order > 3 * typical_gap"),
+            rule: "orders_total >= 3 && typical_gap >= 1d && since_order > 14d && since_order > 3 * typical_gap",
+            hold: hold),
     ]
 }

@@ -11,14 +11,23 @@ package struct WarningSource: Sendable, Equatable {
     package var rule: String
     /// The cooldown in ms, counted from the time the warning was raised.
     package var cooldown: Int64
+    /// How long an unpaid or refunded order keeps the warning from being raised, in ms.
+    package var hold: Int64
+    /// True if the warning is raised at most once until the customer orders on a later day.
+    package var isOncePerSilence: Bool
 
     package static let defaultCooldown: Int64 = 7 * 86_400_000
 
-    package init(name: String, severity: Severity, rule: String, cooldown: Int64 = defaultCooldown) {
+    package init(
+        name: String, severity: Severity, rule: String, cooldown: Int64 = defaultCooldown, hold: Int64 = 0,
+        isOncePerSilence: Bool = false
+    ) {
         self.name = name
         self.severity = severity
         self.rule = rule
         self.cooldown = cooldown
+        self.hold = hold
+        self.isOncePerSilence = isOncePerSilence
     }
 }
 
@@ -59,6 +68,9 @@ package final class Warning: Sendable {
     /// True if the rule depends on the fit, directly or through a ladder.
     package let readsFit: Bool
 
+    /// A warning that depends on the fit is always limited, because a new fit could otherwise raise it again.
+    package var isOncePerSilence: Bool { readsFit || source.isOncePerSilence }
+
     init(source: WarningSource, compiled: CompiledRule, key: UInt64, readsFit: Bool) {
         self.readsFit = readsFit
         self.source = source
@@ -92,6 +104,11 @@ package final class Ruleset: Sendable {
     /// The population statistics that the rules and the scores need, without repeats.
     package let statistics: [Statistic]
 
+    /// See `Version.readsSignsOfLife`.
+    package let readsSignsOfLife: Bool
+    /// True if a ladder or a warning has a hold, so that pending orders must be remembered.
+    package let hasHold: Bool
+
     package var needsFit: Bool { needsModel || !statistics.isEmpty }
 
     /// The longest window that the retained orders can serve, in days.
@@ -103,7 +120,8 @@ package final class Ruleset: Sendable {
 
     package init(
         ladders ladderSources: [LadderSource], warnings warningSources: [WarningSource], zone: ZoneTable,
-        currencyExponent: Int, halfLives: [Int64], scores: ScoreSettings? = nil, fit: Fit? = nil
+        currencyExponent: Int, halfLives: [Int64], scores: ScoreSettings? = nil, fit: Fit? = nil,
+        readsSignsOfLife: Bool = true
     ) throws(RulesetProblem) {
         try Ruleset.checkShape(ladderSources, warningSources)
         var scope = RuleScope(halfLives: halfLives, currencyExponent: currencyExponent)
@@ -133,6 +151,8 @@ package final class Ruleset: Sendable {
         }
         longestWindow = max(Limits.minLongestWindowDays, scope.windows.max() ?? 0)
         texts = scope.texts
+        self.readsSignsOfLife = readsSignsOfLife
+        hasHold = ladderSources.contains { $0.hold > 0 } || warningSources.contains { $0.hold > 0 }
     }
 
     deinit { decisions.deallocate() }

@@ -11,7 +11,7 @@ extension LadderSource {
             name: ladder.name.value,
             rungs: ladder.rungs.map {
                 .init(name: $0.name, labels: $0.labels, rule: $0.when?.value, rank: $0.rank, isLost: $0.isLost)
-            }, grace: ladder.grace ?? 0, margin: ladder.margin ?? LadderSource.noMargin)
+            }, grace: ladder.grace ?? 0, margin: ladder.margin ?? LadderSource.noMargin, hold: ladder.hold ?? 0)
     }
 }
 
@@ -19,7 +19,8 @@ extension WarningSource {
     init(_ warning: WarningSettings) {
         self.init(
             name: warning.name.value, severity: .init(rawValue: warning.severity) ?? .medium, rule: warning.when.value,
-            cooldown: warning.cooldown ?? WarningSource.defaultCooldown)
+            cooldown: warning.cooldown ?? WarningSource.defaultCooldown, hold: warning.hold ?? 0,
+            isOncePerSilence: warning.isOncePerSilence)
     }
 }
 

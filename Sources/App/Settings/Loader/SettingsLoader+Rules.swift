@@ -190,15 +190,19 @@ extension SettingsLoader {
                     isLost: isLost))
         }
         if problems.list.count == problemsBefore { checkRanks(rungs, path, problems) }
-        let (grace, margin) = (section.duration("grace", in: 0...86_400_000 * 400), margin(&section))
+        let (grace, margin) = (section.duration("grace", in: delayRange), margin(&section))
+        let hold = section.duration("hold", in: delayRange)
         section.finish(advice: [
             "downgrade_grace": "use 'grace', as in grace: 30d",
             "min_dwell": "to keep customers on a rung for longer, use 'grace' or 'margin'",
         ])
         guard let name else { return nil }
         checkName(name, problems)
-        return LadderSettings(name: name, rungs: rungs, grace: grace, margin: margin)
+        return LadderSettings(name: name, rungs: rungs, grace: grace, margin: margin, hold: hold)
     }
+
+    /// The valid lengths of a grace period or a hold, in milliseconds.
+    private static let delayRange: ClosedRange<Int64> = 0...86_400_000 * 400
 
     private static func checkRanks(_ rungs: [LadderSettings.Rung], _ path: String, _ problems: Problems) {
         guard rungs.contains(where: { $0.rank != nil }) else { return }
@@ -231,10 +235,13 @@ extension SettingsLoader {
         let severity = section.choice("severity", Severity.self)
         let when = section.required("when", at: node.location)
         let cooldown = section.duration("cooldown", in: 1...86_400_000 * 3_650)
+        let (hold, isOnce) = (section.duration("hold", in: delayRange), section.flag("once_per_silence") == true)
         section.finish()
         guard let name, let when else { return nil }
         checkName(name, problems)
-        return WarningSettings(name: name, severity: severity?.rawValue ?? "medium", when: when, cooldown: cooldown)
+        return WarningSettings(
+            name: name, severity: severity?.rawValue ?? "medium", when: when, cooldown: cooldown,
+            hold: hold, isOncePerSilence: isOnce)
     }
 
     /// Restricts the characters and the length of a name, because names appear in topics, rules and events.

@@ -4,6 +4,7 @@ ladders:
   - name: tier
     grace: 30d
     margin: 1.25
+    hold: 30d
     rungs:
       # Silent for long by the shop's standard and by their own, so that a yearly buyer is not lost between orders.
       - name: lost
@@ -25,6 +26,7 @@ ladders:
         label: { en: Ordinary, zh: 普通 }
         rank: 3
   - name: lifecycle
+    hold: 30d
     rungs:
       - { name: prospect, label: { en: Prospect, zh: 潜客 }, rank: 4, when: orders_total == 0 }
       - { name: churned, label: { en: Churned, zh: 流失 }, rank: 5, lost: true, when: tier == "lost" }
@@ -38,16 +40,19 @@ ladders:
 warnings:
   - name: slipping
     severity: low
+    hold: 30d
     when: >-
       orders_total >= 2 && churn_risk >= (1 + 2 * base_risk) / 3
       || !fitted && typical_gap >= 1d && since_order > 14d && since_order > 2 * typical_gap
   - name: overdue
     severity: medium
+    hold: 30d
     when: >-
       orders_total >= 2 && churn_risk >= (1 + base_risk) / 2
       || !fitted && typical_gap >= 1d && since_order > 30d && since_order > 3 * typical_gap
   - name: leaving
     severity: high
+    hold: 30d
     when: >-
       orders_total >= 2 && churn_risk >= (3 + base_risk) / 4
       || !fitted && typical_gap >= 1d && since_order > 60d && since_order > 5 * typical_gap

@@ -2,6 +2,7 @@
 # Every rule states all three comparisons, so none holds without an order or before the first fit.
 ladders:
   - name: value_group
+    hold: 30d
     rungs:
       - name: key_value
         label: { en: Key value, zh: 重要价值 }

@@ -1,6 +1,7 @@
 # Four tiers with fixed thresholds, a lifecycle and two warnings. This is the default.
 ladders:
   - name: tier
+    hold: 30d
     rungs:
       - name: high_value
         label: { en: High value, zh: 高价值 }
@@ -14,6 +15,7 @@ ladders:
       - name: ordinary
         label: { en: Ordinary, zh: 普通 }
   - name: lifecycle
+    hold: 30d
     rungs:
       - { name: prospect, label: { en: Prospect, zh: 潜客 }, when: orders_total == 0 }
       - { name: new, label: { en: New, zh: 新客 }, when: orders_total == 1 && recency < 30 }
@@ -21,9 +23,13 @@ ladders:
       - { name: dormant, label: { en: Dormant, zh: 沉睡 }, when: recency < 180 }
       - { name: churned, label: { en: Churned, zh: 流失 } }
 warnings:
+  # Clicks are fading, and the customer is late by their own rhythm, but is not lost yet.
   - name: slipping
     severity: low
-    when: activity_trend < 0.5 && recency >= 14 && orders_total >= 2
+    hold: 30d
+    once_per_silence: true
+    when: activity_trend < 0.5 && recency >= 14 && recency < 90 && since_order > 1.5 * typical_gap
   - name: overdue
     severity: medium
+    hold: 30d
     when: orders_total >= 3 && typical_gap >= 1d && since_order > 14d && since_order > 3 * typical_gap

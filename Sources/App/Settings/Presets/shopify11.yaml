@@ -3,6 +3,7 @@
 # most 3, and 2 up to 5, 3 up to 7, 4 up to 9, and 5 at 10.
 ladders:
   - name: rfm_group
+    hold: 30d
     rungs:
       - name: champions
         label: { en: Champions, zh: 冠军客户 }

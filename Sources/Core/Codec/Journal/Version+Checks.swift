@@ -16,9 +16,11 @@ extension Version {
             (0...maxDuration).contains(maxFuture),
             zone.offsets.allSatisfy({ $0.magnitude < UInt64(day) }),
             zone.transitions.allSatisfy({ $0 >= Limits.earliestTime && $0 <= Limits.latestTime + maxDuration }),
-            warnings.allSatisfy({ (0...maxDuration).contains($0.cooldown) }),
+            warnings.allSatisfy({ (0...maxDuration).contains($0.cooldown) && LadderSource.delayRange.contains($0.hold) }
+            ),
             ladders.allSatisfy({
-                LadderSource.graceRange.contains($0.grace) && LadderSource.marginRange.contains($0.margin)
+                [$0.grace, $0.hold].allSatisfy(LadderSource.delayRange.contains)
+                    && LadderSource.marginRange.contains($0.margin)
             }),
             scores?.isValid != false, (0...Version.maxCurrencyDigits).contains(money.exponent)
         else { return false }

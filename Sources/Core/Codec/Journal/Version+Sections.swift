@@ -10,9 +10,17 @@ extension Version {
         case ladders = 1
         case scores
         case fit
+        /// Marks `readsSignsOfLife`, and has no contents.
+        case signsOfLife
+        /// The hold of every ladder and warning, and which warnings are raised once per silence.
+        case holds
     }
 
-    var hasSections: Bool { hasLadderSection || scores != nil || fit != nil }
+    var hasSections: Bool { hasLadderSection || scores != nil || fit != nil || readsSignsOfLife || hasHoldSection }
+
+    private var hasHoldSection: Bool {
+        ladders.contains { $0.hold != 0 } || warnings.contains { $0.hold != 0 || $0.isOncePerSilence }
+    }
 
     private var hasLadderSection: Bool {
         ladders.contains { ladder in
@@ -44,9 +52,20 @@ extension Version {
             }
         }
         if let fit { buffer.appendSection(Section.fit) { buffer.append(contentsOf: fit.encoded) } }
+        if readsSignsOfLife { buffer.appendSection(Section.signsOfLife) {} }
+        if hasHoldSection {
+            buffer.appendSection(Section.holds) {
+                for ladder in ladders { buffer.append(ladder.hold) }
+                for warning in warnings {
+                    buffer.append(warning.hold)
+                    buffer.append(UInt8(warning.isOncePerSilence ? 1 : 0))
+                }
+            }
+        }
     }
 
     mutating func readSections(_ reader: inout ByteReader) throws(ByteReader.CorruptDataError) {
+        readsSignsOfLife = false
         try reader.readSections { (section: Section, reader) throws(ByteReader.CorruptDataError) in
             switch section {
             case .ladders:
@@ -71,6 +90,13 @@ extension Version {
             case .fit:
                 fit = Fit(encoded: try reader.readBytes(reader.remaining))
                 if fit == nil { throw ByteReader.CorruptDataError(offset: 0) }
+            case .signsOfLife: readsSignsOfLife = true
+            case .holds:
+                for ladder in ladders.indices { ladders[ladder].hold = try reader.read() }
+                for warning in warnings.indices {
+                    warnings[warning].hold = try reader.read()
+                    warnings[warning].isOncePerSilence = try reader.read(UInt8.self) == 1
+                }
             }
         }
     }

@@ -28,6 +28,9 @@ package struct Version: Sendable, Equatable {
     /// The fit (the learnt churn model and statistics) that is in force, or nil if there is none or the rules need
     /// none.
     package var fit: Fit?
+    /// True if a pending order of a known customer is a sign of life, and a refund is not. It is false only in the
+    /// versions of releases that had it the other way round, so that their batches replay unchanged.
+    package var readsSignsOfLife = true
 
     package init(
         engineNumber: UInt32, ladders: [LadderSource], warnings: [WarningSource], halfLives: [Int64], zone: ZoneTable,
@@ -51,7 +54,7 @@ package struct Version: Sendable, Equatable {
     package func ruleset() throws(RulesetProblem) -> Ruleset {
         try Ruleset(
             ladders: ladders, warnings: warnings, zone: zone, currencyExponent: money.exponent, halfLives: halfLives,
-            scores: scores, fit: fit)
+            scores: scores, fit: fit, readsSignsOfLife: readsSignsOfLife)
     }
 
     /// Returns this version with another fit.

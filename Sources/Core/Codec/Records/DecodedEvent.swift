@@ -17,7 +17,9 @@ package struct DecodedEvent {
 package enum Decoded {
     /// The record is an event, which is available in `RecordDecoder.event`.
     case event
-    /// The record is a tombstone, has a kind that the mapping does not name, or is an order that is still pending.
+    /// The record is an order that is not paid yet. `RecordDecoder.event` has its ids and its time, but no amount.
+    case pendingOrder
+    /// The record is a tombstone, has a kind that the mapping does not name, or is a pending order with unusable fields.
     case skipped
     case rejected(Rejection)
 }

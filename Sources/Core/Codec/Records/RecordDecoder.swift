@@ -209,8 +209,13 @@ package final class RecordDecoder {
         if isBinary || headers != nil { storeAttributes(headers) }
         do throws(Rejection) {
             guard let kind = try kind(headers?.type) else { return .skipped }
-            if kind == .order, try !readStatus() { return .skipped }
-            try readEvent(kind)
+            if kind == .order, try !readStatus() { return readPendingOrder() }
+            try readIDsAndTime(kind)
+            writableEvent.pointee.amount = kind == .click ? nil : try amount(ofRefund: kind == .refund)
+            if kind == .order {
+                writableOrderState.pointee.updatedAt = try time(.updatedAt)
+                writableOrderState.pointee.returned = try refundedAmount()
+            }
             return .event
         } catch {
             return .rejected(withIntakeAdvice(error, value))
@@ -276,7 +281,7 @@ package final class RecordDecoder {
         return nil
     }
 
-    private func readEvent(_ kind: Mapping.Kind) throws(Rejection) {
+    private func readIDsAndTime(_ kind: Mapping.Kind) throws(Rejection) {
         writableEvent.pointee.kind = kind
         writableEvent.pointee.isBackfill = isBackfill
         var customer = try identifier(.customerID, required: true)
@@ -302,15 +307,17 @@ package final class RecordDecoder {
         }
         writableEvent.pointee.occurredAt = occurredAt
         writableEvent.pointee.isForeignCurrency = false
-        writableEvent.pointee.amount = kind == .click ? nil : try amount(ofRefund: kind == .refund)
-        if kind == .order {
-            writableOrderState.pointee.updatedAt = try time(.updatedAt)
-            writableOrderState.pointee.returned = try refundedAmount()
-        }
     }
 
-    /// Reads the status of an order update. Returns false for a pending order, which is skipped: it may never count,
-    /// and it must not override an update that does.
+    /// An unpaid basket may lack any field, so it is never rejected.
+    @inline(never)
+    private func readPendingOrder() -> Decoded {
+        writableEvent.pointee.amount = nil
+        writableOrderState.pointee = OrderState(isVoided: false)
+        return (try? readIDsAndTime(.order)) == nil ? .skipped : .pendingOrder
+    }
+
+    /// Reads the status of an order update. Returns false for a pending order.
     private func readStatus() throws(Rejection) -> Bool {
         guard let (text, _) = try scalar(.status) else { throw Rejection(.missingField, field: Field.status.name) }
         switch String(decoding: text, as: UTF8.self) {

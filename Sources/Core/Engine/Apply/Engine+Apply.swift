@@ -1,5 +1,5 @@
-// Applies a purchase, refund or click to a customer's state. That state is a fixed-size row, indexed by the customer's
-// ordinal, plus a list of entries (orders, refunds, warnings). Old orders are "rolled up": only their totals are kept.
+// Applies an event to a customer's state. That state is a fixed-size row, indexed by the customer's ordinal,
+// plus a list of entries (orders, refunds, warnings). Old orders are "rolled up": only their totals are kept.
 import CXXHash
 import Model
 import Rules
@@ -23,14 +23,14 @@ extension Engine {
                 && countClickWithoutDeciding(input.occurredAt, ordinal, row, at: now)
             {
                 // This is by far the most frequent case. There is nothing to decide, so the entries are not read.
-                updateEventTimes(input.occurredAt, row)
+                updateEventTimes(input, row)
                 // A new rules version or a fired timer may just have changed `due`. Without this update the wheel could
                 // fire too late, or report the customer as due in every slice although they are not.
                 wheel.update(ordinal, table.rows)
                 return .accepted
             }
         } else {
-            if table.count >= limits.customers { return .refused(.customers) }
+            if table.count >= limits.customers || input.kind == .pendingOrder { return .refused(.customers) }
             if exceedsBudget(input, nil, at: now) { return .refused(.bytes) }
             clock = now
             ordinal = table.add(input.customer, hash: hash)
@@ -51,9 +51,10 @@ extension Engine {
         case .refund: outcome = applyRefund(input, row, horizon)
         case .click: outcome = applyClick(input, ordinal, row, at: now)
         case .order: outcome = applyOrderState(input, ordinal, row, horizon)
+        case .pendingOrder: outcome = applyPendingOrder(input, row)
         }
         if outcome != .duplicate {
-            updateEventTimes(input.occurredAt, row)
+            updateEventTimes(input, row)
             decide(ordinal, row, at: now, cause: .event, mute: input.mute, event: input.event)
         }
         store.close(row, savedBlock)
@@ -66,9 +67,10 @@ extension Engine {
     private static let maxEntriesPerEvent = 3
 
     @inline(__always)
-    private func updateEventTimes(_ occurredAt: Int64, _ row: UnsafeMutablePointer<CustomerRow>) {
-        row.pointee.firstSeen = min(row.pointee.firstSeen, occurredAt)
-        row.pointee.lastEvent = max(row.pointee.lastEvent, occurredAt)
+    private func updateEventTimes(_ input: EngineInput, _ row: UnsafeMutablePointer<CustomerRow>) {
+        row.pointee.firstSeen = min(row.pointee.firstSeen, input.occurredAt)
+        if input.kind == .refund && rules.readsSignsOfLife { return }
+        row.pointee.lastEvent = max(row.pointee.lastEvent, input.occurredAt)
     }
 
     private func initializeRow(_ row: UnsafeMutablePointer<CustomerRow>, _ input: EngineInput) {
@@ -212,7 +214,7 @@ extension Engine {
         case .refund: eventKey(input, orderKey: orderKey(input), namespace: 2)
         case .click: rfmd_hash64(input.event.baseAddress, input.event.count, hashKey &+ 3)
         // Order updates are not deduplicated by event id: the newest one wins.
-        case .order: 0
+        case .order, .pendingOrder: 0
         }
     }
 
@@ -422,79 +424,5 @@ extension Engine {
         }
         append(applied, row)
         return order == nil ? .unmatchedRefund : .accepted
-    }
-
-    private func applyClick(
-        _ input: EngineInput, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at now: Int64
-    ) -> Outcome {
-        if input.clickDeduplication > 0 {
-            let eventKey = eventKey(input)
-            if let earlier = find(.click, eventKey, row) {
-                if now - earlier.pointee.time < input.clickDeduplication { return .duplicate }
-                earlier.pointee.setTime(now, zone: rules.constants.zone)
-                earlier.pointee.value = input.clickDeduplication
-            } else {
-                append(entry(.click, key: eventKey, time: now, value: input.clickDeduplication), row)
-            }
-        }
-        addClick(input.occurredAt, ordinal, row, at: now)
-        return .accepted
-    }
-
-    /// Counts a click without evaluating the rules. This is the fast path for a customer whose decisions an in-order
-    /// click cannot change (`ignoresClicks`).
-    ///
-    /// Returns false and does nothing if this click might change them. That is the case if a rule reads activity_trend
-    /// and the click is older than the latest one, or so close after it that rounding may keep it from raising the
-    /// trend.
-    ///
-    /// If the sums decayed to now are s0 and s1, the click raises the trend by (s1 - s0) / (s0 (s1 + 1)). The rounding
-    /// error is less than one part in 10^12 (docs/development/decisions/0020).
-    @inline(__always)
-    private func countClickWithoutDeciding(
-        _ occurredAt: Int64, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at now: Int64
-    ) -> Bool {
-        guard row.pointee.contents.contains(.activity), rules.dependsOnClickOrder else {
-            addClick(occurredAt, ordinal, row, at: now)
-            return true
-        }
-        let clickTime = min(occurredAt, now)
-        let activity = table.activity(ordinal)
-        guard clickTime >= activity.pointee.at else { return false }
-        let before = decayed(activity.pointee, to: clickTime)
-        guard before.sum1 - before.sum0 > 1e-11 * before.sum1 * (before.sum0 + 1) else { return false }
-        activity.pointee = Activity(sum0: before.sum0 + 1, sum1: before.sum1 + 1, at: clickTime)
-        return true
-    }
-
-    /// Returns the activity decayed to `now`, which must not be before the latest click.
-    @inline(__always)
-    private func decayed(_ activity: Activity, to now: Int64) -> Activity {
-        let constants = rules.constants
-        let age = Double(now - activity.at)
-        return Activity(
-            sum0: activity.sum0 * Exponential.exp2(-age / constants.halfLife0),
-            sum1: activity.sum1 * Exponential.exp2(-age / constants.halfLife1), at: now)
-    }
-
-    /// Adds a click to activity(h). The update is incremental: both sums are stored as of the latest click.
-    @inline(__always)
-    private func addClick(
-        _ occurredAt: Int64, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at now: Int64
-    ) {
-        let clickTime = min(occurredAt, now)
-        let constants = rules.constants
-        let activity = table.activity(ordinal)
-        if !row.pointee.contents.contains(.activity) {
-            row.pointee.contents.insert(.activity)
-            table.startActivity(ordinal, Activity(sum0: 1, sum1: 1, at: clickTime))
-        } else if clickTime >= activity.pointee.at {
-            let before = decayed(activity.pointee, to: clickTime)
-            activity.pointee = Activity(sum0: before.sum0 + 1, sum1: before.sum1 + 1, at: clickTime)
-        } else {
-            let age = Double(activity.pointee.at - clickTime)
-            activity.pointee.sum0 += Exponential.exp2(-age / constants.halfLife0)
-            activity.pointee.sum1 += Exponential.exp2(-age / constants.halfLife1)
-        }
     }
 }

@@ -3,7 +3,11 @@
 import Model
 
 public struct EngineInput {
-    public enum Kind: UInt8, Sendable { case purchase, refund, click, order }
+    public enum Kind: UInt8, Sendable {
+        case purchase, refund, click, order
+        /// An order that is not paid yet. It is refused if the customer is unknown.
+        case pendingOrder
+    }
 
     public var kind: Kind
     /// The customer id, 1 to `Limits.customerIDBytes` bytes of UTF-8.

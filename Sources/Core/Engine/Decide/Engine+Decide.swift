@@ -25,12 +25,14 @@ extension Engine {
             let code = table.ladders[ladder]
             var placement = code.decide(features, constants)
             var decision = inheritedCauses.decision(forRulesNaming: code.namedLadders, decision)
-            if code.delaysDowngrades { decision = delayDowngrade(&placement, on: ladder, row, features, decision) }
+            let before = row.pointee.rung(ladder)
+            if code.delaysDowngrades && (Int(before) != placement.rung || code.grace > 0) {
+                decision = delayDowngrade(&placement, on: ladder, row, features, decision)
+            }
             let rung = placement.rung
             nextTimer = min(nextTimer, placement.until)
             if placement.dependsOnClicks { dependsOnClicks = true }
             rungStringIDs[ladder] = code.stringID(ofRung: rung)
-            let before = row.pointee.rung(ladder)
             if Int(before) != rung {
                 row.pointee.setRung(ladder, UInt8(rung))
                 inheritedCauses.recordMove(on: ladder, decision)

@@ -1,6 +1,7 @@
 // Delays a customer's move to a lower rung (segment) of a ladder (segmentation). A ladder may have a margin, which
-// loosens the thresholds of the customer's current rung, and a grace period, for which a downgrade waits before it
-// takes effect. A "fit" is the churn model and the statistics that were learned from the shop's customers.
+// loosens the thresholds of the customer's current rung, a hold after an unpaid or refunded order, and a grace period,
+// for which a downgrade waits before it takes effect.
+// A "fit" is the churn model and the statistics that were learned from the shop's customers.
 import Model
 import Rules
 
@@ -42,6 +43,7 @@ extension Engine {
         let (code, constants) = (rules.decisions.ladders[ladder], rules.constants)
         let current = Int(row.pointee.rung(ladder))
         code.applyMargin(to: &placement, current: current, features, constants)
+        code.applyHold(to: &placement, current: current, uncountedOrders(row, features), features, constants)
         if code.grace == 0 { return decision }
         let entry = find(.downgrade, code.key, row)
         let pending = entry?.pointee
@@ -87,12 +89,16 @@ extension Engine {
     }
 
     /// Drops the pending downgrades of ladders that the current rules version lacks or that have no grace period in it.
-    /// They are not withdrawn with an event, because the version may have no topic for one.
+    /// They are not withdrawn with an event, because the version may have no topic for one. It also drops a pending
+    /// order if the version has no hold.
     func dropObsoleteDowngrades(_ row: UnsafeMutablePointer<CustomerRow>) {
         for index in (0..<Int(row.pointee.entryCount)).reversed() {
             let entry = store.first(of: row)[index]
             guard entry.kind == .downgrade else { continue }
-            if !rules.decisions.ladders.contains(where: { $0.key == entry.key && $0.grace > 0 }) { remove(index, row) }
+            let isNeeded =
+                entry.isPendingOrder
+                ? rules.hasHold : rules.decisions.ladders.contains { $0.key == entry.key && $0.grace > 0 }
+            if !isNeeded { remove(index, row) }
         }
     }
 }

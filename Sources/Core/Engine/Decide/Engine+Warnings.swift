@@ -20,7 +20,7 @@ extension Engine {
             if entry.pointee.flags.contains(.muted) {
                 // No event was emitted when the warning was raised, so there is no cooldown. It still counts as raised
                 // since the last order, unless further backfill or the first fit shows that it was premature.
-                if !warning.readsFit || decision.mute == .backfill || isApplyingFirstFit {
+                if !warning.isOncePerSilence || decision.mute == .backfill || isApplyingFirstFit {
                     remove(entry - store.first(of: row), row)
                 }
                 cooldownEnd = .min
@@ -28,12 +28,17 @@ extension Engine {
                 emitWarning(index, .warningResolved, decision, raisedAt: entry.pointee.time)
             }
         } else if holds {
-            if warning.readsFit && entry?.pointee.wasRaised(sinceLastOrderOf: features) == true { return next }
+            if warning.isOncePerSilence && entry?.pointee.wasRaised(sinceLastOrderOf: features) == true { return next }
             if decision.decidedAt < cooldownEnd { return cooldownEnd }
+            if warning.hold > 0,
+                let holdEnd = uncountedOrders(row, features).end(ofHold: warning.hold, at: decision.decidedAt)
+            {
+                return min(next, holdEnd)
+            }
             let isMuted = decision.mute == .backfill || warning.readsFit && isApplyingFirstFit
             let raise = Entry(
                 .warning, key: warning.key, time: decision.decidedAt,
-                value: warning.readsFit ? Entry.lastOrderMarker(of: features) : 0,
+                value: warning.isOncePerSilence ? Entry.lastOrderMarker(of: features) : 0,
                 flags: isMuted ? [.open, .muted] : .open)
             if let entry { entry.pointee = raise } else { append(raise, row) }
             if decision.mute == .none && !isMuted {
@@ -67,7 +72,7 @@ extension Entry {
     static let lastOrderMarkers: ClosedRange<Int64> = 0...1 << 21
 
     /// Returns true if the customer has not ordered on a later day since this warning was raised. A warning that was
-    /// raised before its rule read the fit has no `lastOrderMarker`, so its time is compared instead.
+    /// raised before it was limited to one per silence has no `lastOrderMarker`, so its time is compared instead.
     func wasRaised(sinceLastOrderOf features: Features) -> Bool {
         if value != 0 { return Entry.lastOrderMarker(of: features) <= value }
         return features.ordersTotal == 0 || features.lastOrder <= time

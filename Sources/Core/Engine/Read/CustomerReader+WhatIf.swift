@@ -36,9 +36,9 @@ extension CustomerReader {
             let code = ladder.code
             var placement = code.decide(features, constants)
             if code.delaysDowngrades,
-                let current = (0..<code.rungCount).first(where: { code.stringID(ofRung: $0) == before })
+                let current = code.rung(withStringID: before)
             {
-                code.applyMargin(to: &placement, current: current, features, constants)
+                placement = self.placement(of: ordinal, on: index, from: current, features).placement
                 if code.isDowngrade(from: current, to: placement.rung), pendingDowngrade(of: ordinal, on: index) != nil
                 {
                     placement.rung = current
@@ -70,7 +70,10 @@ extension CustomerReader {
             let isCooldownOver = emittedAt.map { $0 + warning.source.cooldown <= timestamp } ?? true
             if isOpen && !holds && emittedAt != nil { change.warnings += 1 }
             guard !isOpen, holds, isCooldownOver else { continue }
-            if warning.readsFit && warningEntries[index]?.wasRaised(sinceLastOrderOf: features) == true { continue }
+            if holdEnd(of: ordinal, warning: index, features) != nil { continue }
+            if warning.isOncePerSilence && warningEntries[index]?.wasRaised(sinceLastOrderOf: features) == true {
+                continue
+            }
             if warning.readsFit && rules.hasFirstFit(after: engine.rules) {
                 change.mutedWarnings += 1
             } else {

@@ -161,6 +161,25 @@ package final class CustomerReader {
         return endsAt
     }
 
+    /// Returns the rung that a ladder's rules, margin and hold select for a customer who is on `current`. `heldUntil` is
+    /// the end of the hold, if the rung would be lower without it. `features` must belong to the same customer.
+    package func placement(of ordinal: Int, on ladder: Int, from current: Int, _ features: Features) -> (
+        placement: LadderCode.Placement, heldUntil: Int64?
+    ) {
+        let (code, row) = (query.rules.ladders[ladder].code, engine.table.row(ordinal))
+        var placement = code.decide(features, constants)
+        code.applyMargin(to: &placement, current: current, features, constants)
+        let heldUntil = code.applyHold(
+            to: &placement, current: current, engine.uncountedOrders(row, features), features, constants)
+        return (placement, heldUntil)
+    }
+
+    /// Returns the time until which an unpaid or refunded order keeps a warning from being raised, or nil if none does.
+    package func holdEnd(of ordinal: Int, warning: Int, _ features: Features) -> Int64? {
+        engine.uncountedOrders(engine.table.row(ordinal), features)
+            .end(ofHold: query.rules.warnings[warning].source.hold, at: features.time)
+    }
+
     /// Returns the first time before `end` at which the customer would move to another rung without any new event, and
     /// that rung. The ladder must not refer to another ladder.
     package func nextRungChange(of ordinal: Int, on ladder: Int, before end: Int64) -> (at: Int64, rung: Int)? {
@@ -168,13 +187,12 @@ package final class CustomerReader {
         defer { setTime(at: now) }
         let code = query.rules.ladders[ladder].code
         let first = features(ordinal)
-        let stored = (0..<code.rungCount).first { code.stringID(ofRung: $0) == first.rungStringIDs[ladder] }
+        let stored = code.rung(withStringID: first.rungStringIDs[ladder])
         let current = (code.delaysDowngrades ? stored : nil) ?? code.decide(first, constants).rung
         var graceEnd = pendingDowngrade(of: ordinal, on: ladder)
         while timestamp < end {
             let features = features(ordinal)
-            var next = code.decide(features, constants)
-            code.applyMargin(to: &next, current: current, features, constants)
+            let next = placement(of: ordinal, on: ladder, from: current, features).placement
             graceEnd = code.isDowngrade(from: current, to: next.rung) ? graceEnd ?? timestamp + code.grace : nil
             if next.rung != current && timestamp >= graceEnd ?? .min { return (timestamp, next.rung) }
             let until = min(next.until, graceEnd ?? .max)

@@ -120,7 +120,11 @@ extension Engine {
                 }
             case .downgrade:
                 downgrades += 1
-                if !PackedTimestamp.canRepresent(entry.time) || entry.value != 0 { return nil }
+                let isValid =
+                    entry.isPendingOrder
+                    ? Engine.isValidTime(entry.time) && entry.flags.isEmpty
+                    : PackedTimestamp.canRepresent(entry.time) && entry.value == 0
+                if !isValid { return nil }
             case .orderState:
                 others += 1
                 let isValidValue = (entry.flags.contains(.hasReturned) ? 0...Limits.orderMinorUnits : 0...0).contains(
@@ -134,7 +138,7 @@ extension Engine {
             }
         }
         let limit = Limits.entriesPerCustomer
-        guard warnings <= Limits.warnings, downgrades <= Limits.ladders else { return nil }
+        guard warnings <= Limits.warnings, downgrades <= Limits.ladders + 1 else { return nil }
         return others <= limit && paidEntries <= limit ? (contents, sum) : nil
     }
 }

@@ -17,8 +17,8 @@ struct Entry: BitwiseCopyable {
         /// A click, kept for deduplication. `key` is the event key, `value` is the `click_dedup` setting in ms when the
         /// click was applied, and `time` is the clock then.
         case click
-        /// A warning. `key` is the warning's key, and `time` is when it was last raised. If its rule depends on the fit
-        /// (the learned model and statistics), `value` identifies the day of the customer's last order at that time.
+        /// A warning. `key` is the warning's key, and `time` is when it was last raised. If it is raised only once per
+        /// silence, `value` identifies the day of the customer's last order at that time.
         case warning
         /// The amount of an order that was paid in a foreign currency. `key` is the order key, `value` is lines minus
         /// refunds in minor units of that currency, and `time` holds an index into `Engine.paidRates`.
@@ -27,7 +27,8 @@ struct Entry: BitwiseCopyable {
         /// `value` is its `returned` amount, if any, in minor units of the order's currency.
         case orderState
         /// A move to a lower tier that is delayed by a grace period. `key` identifies the ladder (the set of tiers),
-        /// and `time` is when the period ends.
+        /// and `time` is when the period ends. With `pendingOrderKey`, the entry is an unpaid order that delays such
+        /// moves: `time` is when it was placed, and `value` is its order key.
         case downgrade
 
         /// The flag for this kind in `CustomerRow.contents`.

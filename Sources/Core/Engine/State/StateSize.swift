@@ -97,6 +97,7 @@ extension Engine {
                 return (hasOrder ? 0 : 1 - pendingRefunds + (input.isForeign ? 1 : 0)) + (input.addsToOrder ? 1 : 0)
             case .refund: return hasEvent ? 0 : hasOrder ? 1 : isInsideWindows ? 2 : 0
             case .click: return input.clickDeduplication == 0 || hasEvent ? 0 : 1
+            case .pendingOrder: return 0
             case .order:
                 let state = input.orderState?.pointee
                 if isLikelyRolledUp || state?.updatedAt.map({ $0 < latest }) ?? false { return 0 }

@@ -10,11 +10,12 @@ package struct LadderCode: BitwiseCopyable, @unchecked Sendable {
     /// For each rung, the index of its name in `Ruleset.texts`.
     private let stringIDs: UnsafeMutablePointer<Int32>
 
-    /// True if a move to a lower rung is delayed by a grace period, or by a margin that loosens the current rung's
-    /// rule.
+    /// True if a move to a lower rung is delayed by a grace period, by a hold, or by a margin that loosens the
+    /// current rung's rule.
     package let delaysDowngrades: Bool
-    /// The grace period in ms.
+    /// The lengths of the grace period and of the hold, in ms.
     package let grace: Int64
+    package let hold: Int64
     /// A hash of the name. It identifies the ladder's pending downgrade in the state.
     package let key: UInt64
     /// Bit n is set if a rule of this ladder names ladder n.
@@ -25,8 +26,8 @@ package struct LadderCode: BitwiseCopyable, @unchecked Sendable {
 
     init(_ source: LadderSource, _ compiled: [CompiledRule], loosened: [CompiledRule], _ stringIDs: [Int32]) {
         let rules = compiled.map(\.code)
-        delaysDowngrades = source.grace > 0 || source.margin != LadderSource.noMargin
-        grace = source.grace
+        delaysDowngrades = source.grace > 0 || source.hold > 0 || source.margin != LadderSource.noMargin
+        (grace, hold) = (source.grace, source.hold)
         key = Digest(of: Array(source.name.utf8)).low
         namedLadders = compiled.reduce(0) { $0 | $1.reads.ladders }
         ranks = .allocate(capacity: source.rungs.count)
@@ -97,6 +98,8 @@ package struct LadderCode: BitwiseCopyable, @unchecked Sendable {
 
     @inline(__always)
     package func stringID(ofRung rung: Int) -> Int32 { stringIDs[rung] }
+
+    package func rung(withStringID id: Int32) -> Int? { (0..<rungCount).first { stringIDs[$0] == id } }
 }
 
 /// A warning in raw memory. It is valid for the lifetime of the `Warning` that owns its rule.
@@ -108,6 +111,10 @@ package struct WarningCode: BitwiseCopyable, @unchecked Sendable {
     /// True if the rule depends on the fit (the learned model and statistics), directly or through a ladder. Such a
     /// warning is raised at most once between two orders, and without an event when the first fit raises it.
     package let readsFit: Bool
+    /// True if the warning is raised at most once between two orders.
+    package let isOncePerSilence: Bool
+    /// The length of the hold in ms.
+    package let hold: Int64
     /// Bit n is set if the rule names ladder n.
     package let namedLadders: UInt8
 }
@@ -125,6 +132,7 @@ package struct DecisionTable: @unchecked Sendable {
             from: warnings.map {
                 WarningCode(
                     rule: $0.compiled.code, key: $0.key, cooldown: $0.source.cooldown, readsFit: $0.readsFit,
+                    isOncePerSilence: $0.isOncePerSilence, hold: $0.source.hold,
                     namedLadders: $0.compiled.reads.ladders)
             })
     }

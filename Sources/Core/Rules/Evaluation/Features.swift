@@ -18,7 +18,7 @@ package struct Features {
     package var firstOrder: Int64 = 0
     package var lastOrder: Int64 = 0
     package var lastOrderDay: Int64 = 0
-    /// The time of the latest event of any kind, in ms.
+    /// The time of the latest sign of life, which is a click or an order, in ms.
     package var lastEvent: Int64 = 0
 
     /// The decayed click counts at `activityAt`, one for each half-life. They are negative if the customer never

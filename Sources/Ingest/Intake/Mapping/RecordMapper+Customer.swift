@@ -13,11 +13,39 @@ extension RecordMapper {
         return start..<fields.buffer.count
     }
 
-    /// Returns the first customer that was recorded for an order, if that is still known.
-    private func firstOwner(of order: Range<Int>) -> Range<Int>? {
-        let known = pendingOwners.last { fields.bytes($0.order).hasSameBytes(as: fields.bytes(order)) }
+    /// An order of the current record and its customer, as ranges in the buffer of `fields`.
+    struct NewOwner {
+        var order: Range<Int>
+        var customer: Range<Int>
+        /// True if the order is unpaid. Nothing has been counted for it, so it can still go to another customer.
+        var isProvisional: Bool
+    }
+
+    /// Notes the customer of an order. A refund names no owner, but it confirms a provisional one, so that the payment
+    /// goes to the same customer.
+    func addOwner(_ customer: Range<Int>, of order: Range<Int>, _ rule: MappingRule, _ status: String?) {
+        guard tracksOwners, rule.kind != .refund || owner(of: order, isProvisional: true) != nil else { return }
+        let isProvisional = status == "pending" && owner(of: order, isProvisional: false) == nil
+        newOwners.append(NewOwner(order: order, customer: customer, isProvisional: isProvisional))
+    }
+
+    func storeNewOwners() {
+        for new in newOwners {
+            let (customer, order) = (fields.bytes(new.customer), fields.bytes(new.order))
+            if !new.isProvisional { owners.remember(owner: customer, of: order, source: mapping.shop) }
+            owners.replace(owner: new.isProvisional ? customer : nil, of: order, source: pendingShop)
+        }
+    }
+
+    /// Returns the first customer for whom an order was counted or cancelled, or else the latest one who was named while
+    /// it was unpaid. Returns nil if there is none, or if the order has expired.
+    private func owner(of order: Range<Int>, isProvisional: Bool) -> Range<Int>? {
+        let known = newOwners.last {
+            $0.isProvisional == isProvisional && fields.bytes($0.order).hasSameBytes(as: fields.bytes(order))
+        }
         if let known { return known.customer }
-        guard let owner = owners.owner(of: fields.bytes(order), source: mapping.shop) else { return nil }
+        let shop = isProvisional ? pendingShop : mapping.shop
+        guard let owner = owners.owner(of: fields.bytes(order), source: shop) else { return nil }
         let start = fields.buffer.count
         fields.buffer.append(contentsOf: owner)
         return start..<fields.buffer.count
@@ -37,15 +65,24 @@ extension RecordMapper {
     func isCustomerOverridden(by order: Range<Int>, _ rule: MappingRule, _ customer: Range<Int>) throws(Rejection)
         -> Bool
     {
-        guard tracksOwners, firstOwner(of: order) != nil else { return false }
+        guard tracksOwners, (owner(of: order, isProvisional: false) ?? owner(of: order, isProvisional: true)) != nil
+        else { return false }
         guard let recordCustomer = try fields.identifier(rule, .customerID) else { return true }
         return !fields.bytes(recordCustomer).hasSameBytes(as: fields.bytes(customer))
     }
 
     /// Returns the event's customer. The order's first known owner takes precedence, or a guest who registers later
-    /// would appear to have ordered twice. Returns nil if the event is anonymous and the mapping allows that.
+    /// would appear to have ordered twice. A provisional owner applies only to a refund, and to a record that names
+    /// nobody. Returns nil if the event is anonymous and the mapping allows that.
     func customer(_ rule: MappingRule, _ order: Range<Int>?) throws(Rejection) -> Range<Int>? {
-        let owner = tracksOwners ? order.flatMap(firstOwner) : nil
+        var owner: Range<Int>?
+        if tracksOwners, let order {
+            owner = self.owner(of: order, isProvisional: false)
+            if owner == nil, let provisional = self.owner(of: order, isProvisional: true) {
+                let named = rule.kind == .refund ? nil : try fields.identifier(rule, .customerID)
+                if named == nil { owner = provisional }
+            }
+        }
         if let owner, !fields.bytes(owner).isPlaceholderID { return owner }
         guard let customer = try fields.identifier(rule, .customerID) else {
             if owner != nil { return nil }

@@ -71,6 +71,8 @@ package final class RecordMapper {
     let view: RecordView
     let fields: FieldReader
     let tracksOwners: Bool
+    /// The name under which `owners` keeps the customers of this shop's unpaid orders.
+    let pendingShop: String
     /// Set this before `read` if `explanations` will be used.
     package var recordsExplanations = false
     /// The indexes of the events whose customer came from the order and differs from the one in the record.
@@ -80,7 +82,7 @@ package final class RecordMapper {
     private var pendingEvents: [PendingEvent] = []
     /// The current record's orders and their customers, as ranges in the buffer of `fields`. They are stored in
     /// `owners` only if the record is not rejected.
-    var pendingOwners: [(order: Range<Int>, customer: Range<Int>)] = []
+    var newOwners: [NewOwner] = []
 
     package init(_ mapping: SourceMapping, owners: any OrderOwners, schemas: (any SchemaSource)? = nil) {
         self.mapping = mapping
@@ -91,12 +93,13 @@ package final class RecordMapper {
         view = RecordView(matchesNamesLoosely: mapping.namesAreLoose)
         fields = FieldReader(mapping, view)
         tracksOwners = mapping.tracksOwners
+        pendingShop = mapping.shop + "/pending"
     }
 
     package func read(_ record: SourceRecord) -> Outcome {
         events.removeAll(keepingCapacity: true)
         pendingEvents.removeAll(keepingCapacity: true)
-        pendingOwners.removeAll(keepingCapacity: true)
+        newOwners.removeAll(keepingCapacity: true)
         if recordsExplanations { overriddenCustomers.removeAll() }
         fields.buffer.removeAll()
         json.removeAll()
@@ -139,10 +142,7 @@ package final class RecordMapper {
                         "at most \(Limits.documentsPerRecord) strings to parse as embedded documents along the mapping's paths"
                 )
             }
-            for order in pendingOwners {
-                owners.remember(
-                    owner: fields.bytes(order.customer), of: fields.bytes(order.order), source: mapping.shop)
-            }
+            storeNewOwners()
             if pendingEvents.isEmpty { return .skipped(reason ?? .noMatchingRule) }
         } catch {
             return .rejected(error)
@@ -219,7 +219,7 @@ package final class RecordMapper {
         if order == nil && (rule.kind == .refund || rule.kind == .order) { throw fields.missing(rule, .orderID) }
         if let order { _ = try lengthChecked(order, .orderID) }
         guard let customer = try customer(rule, order) else {
-            if let order, tracksOwners, rule.kind != .refund { pendingOwners.append((order, anonymousOwner())) }
+            if let order { addOwner(anonymousOwner(), of: order, rule, status) }
             return .anonymousCustomer
         }
         if recordsExplanations, let order, try isCustomerOverridden(by: order, rule, customer) {
@@ -268,7 +268,7 @@ package final class RecordMapper {
                 customer: customer, json: start..<json.count, isBackfill: isBackfill,
                 addsToOrder: rule.addsToOrder || rule.kind == .purchase && hasHeader("rfm-adds-to-order"),
                 occurredAt: occurredAt, index: index))
-        if let order, tracksOwners, rule.kind != .refund { pendingOwners.append((order, customer)) }
+        if let order { addOwner(customer, of: order, rule, status) }
         return nil
     }
 
@@ -305,7 +305,9 @@ package final class RecordMapper {
     }
 
     private func writeMoney(_ amounts: FieldReader.Amounts, _ rule: MappingRule, _ status: String?) throws(Rejection) {
-        if amounts.amount == nil && rule.kind != .refund && status != "gone" { throw fields.missing(rule, .amount) }
+        if amounts.amount == nil && rule.kind != .refund && (status == nil || status == "counts") {
+            throw fields.missing(rule, .amount)
+        }
         if let amount = amounts.amount {
             json.append(contentsOf: ",\"amount\":")
             json.appendJSON(fields.bytes(amount))

@@ -42,4 +42,6 @@ package struct SourceRecord {
 package protocol OrderOwners: AnyObject {
     func owner(of order: UnsafeRawBufferPointer, source: String) -> [UInt8]?
     func remember(owner: UnsafeRawBufferPointer, of order: UnsafeRawBufferPointer, source: String)
+    /// Stores an owner even if the order already has one, or forgets the order if `owner` is nil.
+    func replace(owner: UnsafeRawBufferPointer?, of order: UnsafeRawBufferPointer, source: String)
 }

@@ -32,13 +32,17 @@ final class OrderOwnerIndex: OrderOwners {
     }
 
     func remember(owner: UnsafeRawBufferPointer, of order: UnsafeRawBufferPointer, source: String) {
-        let hash = OrderOwnerIndex.hash(order, source)
         // The first owner wins. Otherwise a guest who registers later would have the order twice. Only a placeholder id
         // is replaced, by a real one.
-        let known = owners[hash].map { customers[Int($0)] }
+        let known = self.owner(of: order, source: source)
         if let known, owner.isPlaceholderID || !known.withUnsafeBytes(\.isPlaceholderID) { return }
-        let customer = Array(owner)
-        owners[hash] = intern(customer)
+        replace(owner: owner, of: order, source: source)
+    }
+
+    func replace(owner: UnsafeRawBufferPointer?, of order: UnsafeRawBufferPointer, source: String) {
+        let customer = owner.map { Array($0) }
+        if customer == self.owner(of: order, source: source) { return }
+        owners[OrderOwnerIndex.hash(order, source)] = customer.map(intern)
         pendingRecords.append(.owner(source: source, order: Array(order), customer: customer))
     }
 

@@ -83,28 +83,37 @@ package final class RecordApplier {
         switch decoder.decode(value, headers: context.attributes) {
         case .skipped: return .skipped
         case .rejected(let rejection): return .rejected(rejection)
-        case .event:
-            let event = decoder.event
-            guard let key = context.key, key.hasSameBytes(as: event.pointee.customer) else {
-                return .rejected(Rejection(.keyMismatch, field: Field.customerID.name))
-            }
-            let timestamp = context.timestamp ?? context.wallTime
-            let knownAt = usesWallClock ? min(timestamp, context.wallTime) : timestamp
-            // If a timestamp is minutes ahead of the local clock, it is most likely the local clock that is wrong
-            // (docs/development/decisions/0026).
-            let latest =
-                usesWallClock ? min(timestamp, context.wallTime + RecordApplier.clockTolerance) : timestamp
-            if event.pointee.occurredAt > latest + maxFuture {
-                return .rejected(Rejection(.tooFarInFuture, field: Field.occurredAt.name))
-            }
-            if usesWallClock && isUpdated(decoder, after: context.wallTime + RecordApplier.clockTolerance + maxFuture) {
-                return .rejected(RecordApplier.updatedInFuture)
-            }
-            let isBackfill = timestamp < engine.emitFrom || context.isBackfill || event.pointee.isBackfill
-            let mute: Mute = isBackfill ? .backfill : context.wasSentBefore ? .rebuild : .none
-            return apply(
-                decoder, at: usesWallClock ? knownAt : event.pointee.occurredAt, mute: mute, context)
+        case .event: return applyDecoded(decoder, isPending: false, context)
+        case .pendingOrder:
+            // A pending order is no sale, so it counts as skipped even if it is a sign of life.
+            if version.readsSignsOfLife { _ = applyDecoded(decoder, isPending: true, context) }
+            return .skipped
         }
+    }
+
+    /// Checks the key and the time of the event that `decoder` has just decoded, and applies it.
+    @inline(__always)
+    private func applyDecoded(_ decoder: RecordDecoder, isPending: Bool, _ context: RecordContext) -> Disposition {
+        let event = decoder.event
+        guard let key = context.key, key.hasSameBytes(as: event.pointee.customer) else {
+            return .rejected(Rejection(.keyMismatch, field: Field.customerID.name))
+        }
+        let timestamp = context.timestamp ?? context.wallTime
+        let knownAt = usesWallClock ? min(timestamp, context.wallTime) : timestamp
+        // If a timestamp is minutes ahead of the local clock, it is most likely the local clock that is wrong
+        // (docs/development/decisions/0026).
+        let latest =
+            usesWallClock ? min(timestamp, context.wallTime + RecordApplier.clockTolerance) : timestamp
+        if event.pointee.occurredAt > latest + maxFuture {
+            return .rejected(Rejection(.tooFarInFuture, field: Field.occurredAt.name))
+        }
+        if usesWallClock && isUpdated(decoder, after: context.wallTime + RecordApplier.clockTolerance + maxFuture) {
+            return .rejected(RecordApplier.updatedInFuture)
+        }
+        let isBackfill = timestamp < engine.emitFrom || context.isBackfill || event.pointee.isBackfill
+        let mute: Mute = isBackfill ? .backfill : context.wasSentBefore ? .rebuild : .none
+        let input = input(decoder, isPending: isPending, mute: mute, context)
+        return apply(input, at: usesWallClock ? knownAt : event.pointee.occurredAt)
     }
 
     /// Applies one record outside a worker, to preview its effects. It uses event time. Backfill records emit events
@@ -122,7 +131,13 @@ package final class RecordApplier {
         switch decoder.decode(value, headers: context.attributes) {
         case .skipped: return .skipped
         case .rejected(let rejection): return .rejected(rejection)
-        case .event:
+        case .event: return apply(isPending: false)
+        case .pendingOrder:
+            if version.readsSignsOfLife { _ = apply(isPending: true) }
+            return .skipped
+        }
+
+        func apply(isPending: Bool) -> Disposition {
             let event = decoder.event
             if collector != nil || cutoff.map({ isUpdated(decoder, after: $0) }) == true {
                 decoder.backdateImportedOrder()
@@ -137,10 +152,9 @@ package final class RecordApplier {
             }
             if isUpdated(decoder, after: latest) { return .rejected(RecordApplier.updatedInFuture) }
             let isMuted = mutesBackfill && (context.isBackfill || event.pointee.isBackfill)
-            guard let collector else {
-                return apply(decoder, at: event.pointee.occurredAt, mute: isMuted ? .backfill : .none, context)
-            }
-            collector(input(decoder, mute: .none, context))
+            let input = input(decoder, isPending: isPending, mute: isMuted ? .backfill : .none, context)
+            guard let collector else { return self.apply(input, at: event.pointee.occurredAt) }
+            collector(input)
             return .accepted
         }
     }
@@ -160,10 +174,10 @@ package final class RecordApplier {
 
     /// Returns the event that `decoder` has just decoded.
     @inline(__always)
-    private func input(_ decoder: RecordDecoder, mute: Mute, _ context: RecordContext) -> EngineInput {
+    private func input(_ decoder: RecordDecoder, isPending: Bool, mute: Mute, _ context: RecordContext) -> EngineInput {
         let event = decoder.event
         return EngineInput(
-            kind: RecordApplier.kind(event.pointee.kind), customer: event.pointee.customer,
+            kind: isPending ? .pendingOrder : RecordApplier.kind(event.pointee.kind), customer: event.pointee.customer,
             event: event.pointee.event, order: event.pointee.order, occurredAt: event.pointee.occurredAt,
             amount: event.pointee.amount, addsToOrder: decoder.mapping.addsToOrder || context.addsToOrder,
             clickDeduplication: decoder.mapping.clickDeduplicationMilliseconds, mute: mute,
@@ -172,11 +186,9 @@ package final class RecordApplier {
             isBackfill: context.isBackfill && !context.isReimported, isReimported: context.isReimported)
     }
 
-    /// Applies the event that `decoder` has just decoded.
-    private func apply(
-        _ decoder: RecordDecoder, at time: Int64, mute: Mute, _ context: RecordContext
-    ) -> Disposition {
-        switch engine.apply(input(decoder, mute: mute, context), at: time) {
+    @inline(__always)
+    private func apply(_ input: EngineInput, at time: Int64) -> Disposition {
+        switch engine.apply(input, at: time) {
         case .accepted: return .accepted
         case .unmatchedRefund: return .unmatchedRefund
         case .duplicate: return .duplicate

@@ -40,11 +40,15 @@ extension CustomerDetails {
             lines += delayLines(on: ladderIndex, features)
         }
         if !rules.warnings.isEmpty { lines += ["", "warnings"] }
-        for (warning, since) in zip(rules.warnings, reader.raiseTimes(of: ordinal)) {
+        for (index, since) in reader.raiseTimes(of: ordinal).enumerated() {
+            let warning = rules.warnings[index]
             lines.append(
                 "\(since == nil ? " " : "*") \(warning.source.name)\(since.map { ", since \(day($0))" } ?? ""): \(warning.source.rule)"
             )
             lines += conditions(warning.compiled.code, warning.compiled.conditionTexts, features)
+            if since == nil, let end = holdEnd(ofWarning: index, features) {
+                lines.append("    an unpaid or refunded order holds this warning back until \(day(end))")
+            }
         }
         lines += ["", "if this customer stays inactive"]
         let upcoming = upcomingChanges()
@@ -83,6 +87,9 @@ extension CustomerDetails {
             return [
                 "  a downgrade to \(downgrade.to) is pending for \(day(downgrade.effectiveAt)), unless the rule of \(downgrade.decidingRung.name) \(outcome):"
             ] + conditions(downgrade.code, downgrade.conditionTexts, features, isLoosened: downgrade.mustHold)
+        }
+        if let end = holdEnd(on: ladderIndex, features) {
+            return ["  an unpaid or refunded order holds back a downgrade until \(day(end))"]
         }
         let ladder = rules.ladders[ladderIndex]
         let selected = ladder.code.stringID(ofRung: ladder.code.decide(features, rules.constants).rung)

@@ -112,6 +112,18 @@ struct CustomerDetails {
 
     // MARK: Rule evaluation
 
+    /// Returns the end of the hold that keeps the customer above the rung that the rules select, if there is one.
+    func holdEnd(on ladder: Int, _ features: Features) -> Int64? {
+        rules.ladders[ladder].code.rung(withStringID: features.rungStringIDs[ladder])
+            .flatMap { reader.placement(of: ordinal, on: ladder, from: $0, features).heldUntil }
+    }
+
+    /// Returns the end of the hold that keeps a warning from being raised although its rule holds, if there is one.
+    func holdEnd(ofWarning index: Int, _ features: Features) -> Int64? {
+        guard rules.warnings[index].compiled.holds(features, rules.constants) else { return nil }
+        return reader.holdEnd(of: ordinal, warning: index, features)
+    }
+
     private func write(_ ladderIndex: Int, _ features: Features, to json: JSONWriter) {
         let ladder = rules.ladders[ladderIndex]
         json.object {
@@ -119,6 +131,7 @@ struct CustomerDetails {
             let rungStringID = features.rungStringIDs[ladderIndex]
             json.string("rung", rungStringID < 0 ? nil : rules.texts[Int(rungStringID)])
             write(PendingDowngrade(ordinal, on: ladderIndex, reader, features), features, to: json)
+            json.timestamp("held_until", holdEnd(on: ladderIndex, features))
             json.array("rungs") {
                 for (index, rung) in ladder.source.rungs.enumerated() {
                     json.object {
@@ -175,12 +188,14 @@ struct CustomerDetails {
     }
 
     private func writeAlerts(_ features: Features, to json: JSONWriter) {
-        for (warning, since) in zip(rules.warnings, reader.raiseTimes(of: ordinal)) {
+        for (index, since) in reader.raiseTimes(of: ordinal).enumerated() {
+            let warning = rules.warnings[index]
             json.object {
                 json.string("warning", warning.source.name)
                 json.string("severity", warning.source.severity.rawValue)
                 json.bool("active", since != nil)
                 json.timestamp("since", since)
+                json.timestamp("held_until", since == nil ? holdEnd(ofWarning: index, features) : nil)
                 write(warning.source.rule, warning.compiled, features, to: json)
             }
         }

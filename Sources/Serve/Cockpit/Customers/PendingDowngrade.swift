@@ -17,14 +17,11 @@ struct PendingDowngrade {
 
     /// Returns nil if no downgrade is pending. `features` must be the reader's most recent result, for this customer.
     init?(_ ordinal: Int, on index: Int, _ reader: CustomerReader, _ features: Features) {
-        let (ladder, constants) = (reader.query.rules.ladders[index], reader.query.constants)
+        let ladder = reader.query.rules.ladders[index]
         guard let effectiveAt = reader.pendingDowngrade(of: ordinal, on: index),
-            let current = ladder.source.rungs.indices.first(where: {
-                ladder.code.stringID(ofRung: $0) == features.rungStringIDs[index]
-            })
+            let current = ladder.code.rung(withStringID: features.rungStringIDs[index])
         else { return nil }
-        var placement = ladder.code.decide(features, constants)
-        ladder.code.applyMargin(to: &placement, current: current, features, constants)
+        let placement = reader.placement(of: ordinal, on: index, from: current, features).placement
         // The engine may not have reached this customer yet after a timer or a new rules version.
         guard ladder.code.isDowngrade(from: current, to: placement.rung) else { return nil }
         let (rung, code) = ladder.code.rule(preventingMoveFrom: current, to: placement.rung)

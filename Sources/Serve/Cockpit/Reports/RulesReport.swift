@@ -156,6 +156,7 @@ struct RuleDraft {
         for ladder in changed {
             lines.append("  - name: \(RuleDraft.quoted(ladder.name))")
             if ladder.grace > 0 { lines.append("    grace: \(RuleDraft.duration(ladder.grace))") }
+            if ladder.hold > 0 { lines.append("    hold: \(RuleDraft.duration(ladder.hold))") }
             if ladder.margin != LadderSource.noMargin {
                 lines.append("    margin: \(JSONWriter.decimal(Int128(ladder.margin), digits: 3))")
             }
@@ -173,9 +174,11 @@ struct RuleDraft {
         let changedWarnings = version.warnings.filter { warnings.contains($0.name) }
         if !changedWarnings.isEmpty { lines.append("warnings:") }
         for warning in changedWarnings {
+            let hold = warning.hold > 0 ? ", hold: \(RuleDraft.duration(warning.hold))" : ""
+            let once = warning.isOncePerSilence ? ", once_per_silence: true" : ""
             lines.append(
                 "  - { name: \(RuleDraft.quoted(warning.name)), severity: \(warning.severity.rawValue), "
-                    + "when: \(RuleDraft.quoted(warning.rule)), cooldown: \(warning.cooldown / 1_000)s }")
+                    + "when: \(RuleDraft.quoted(warning.rule)), cooldown: \(warning.cooldown / 1_000)s\(hold)\(once) }")
         }
         return lines.map { $0 + "\n" }.joined()
     }

@@ -52,10 +52,11 @@ extension LadderSource {
         json.bool("lost", isLost(rung))
     }
 
-    /// Writes the ladder's own settings. `grace` is in milliseconds, and `margin` is a factor.
+    /// Writes the ladder's own settings. `grace` and `hold` are in milliseconds, and `margin` is a factor.
     func writeSettings(to json: JSONWriter) {
         json.bool("ranks_declared", rungs.contains { $0.rank != nil })
         json.number("grace", grace)
+        json.number("hold", hold)
         json.decimal("margin", Int128(margin), digits: 3)
     }
 }

@@ -74,7 +74,7 @@ enum SimulatedRules {
                 .init(name: "potential", rule: number == 1 ? "idle < 2s" : "idle < 4s"),
                 .init(name: "lost", rule: "idle >= 7s"),
                 .init(name: "ordinary", rule: nil),
-            ])
+            ], hold: number == 1 ? 0 : 6 * second)
         let lifecycle = LadderSource(
             name: "lifecycle",
             rungs: [
@@ -83,10 +83,11 @@ enum SimulatedRules {
                 .init(name: "active", rule: "recency < 1 && since_order < 6s"), .init(name: "churned", rule: nil),
             ])
         let slipping = WarningSource(
-            name: "slipping", severity: .low, rule: "activity_trend < 0.5 && orders_total >= 1", cooldown: 3 * second)
+            name: "slipping", severity: .low, rule: "activity_trend < 0.5 && orders_total >= 1", cooldown: 3 * second,
+            isOncePerSilence: true)
         let overdue = WarningSource(
             name: "overdue", severity: .medium, rule: "since_order > 3 * typical_gap && orders_total >= 3",
-            cooldown: 5 * second)
+            cooldown: 5 * second, hold: 4 * second)
         let silent = WarningSource(
             name: "silent", severity: .high, rule: number == 2 ? "idle > 3s && tier != \"lost\"" : "idle > 5s",
             cooldown: 4 * second)

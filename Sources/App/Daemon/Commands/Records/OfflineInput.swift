@@ -98,4 +98,8 @@ final class InMemoryOrderOwners: OrderOwners {
     func remember(owner: UnsafeRawBufferPointer, of order: UnsafeRawBufferPointer, source: String) {
         owners[Order(source: source, id: Array(order))] = Array(owner)
     }
+
+    func replace(owner: UnsafeRawBufferPointer?, of order: UnsafeRawBufferPointer, source: String) {
+        owners[Order(source: source, id: Array(order))] = owner.map { Array($0) }
+    }
 }

@@ -67,20 +67,22 @@ final class MergedRecords {
         guard let mapper = mappers[input.topic] else {
             var context = RecordContext(input: input.mappingIndex, key: nil, timestamp: nil, wallTime: now)
             context.readHeaders(record.headers, decoder.mapping)
-            guard case .event = decoder.decode(record.value, headers: context.attributes) else { return nil }
-            return MergedRecords.time(decoder)
+            return MergedRecords.time(decoder.decode(record.value, headers: context.attributes), decoder)
         }
-        guard case .events = try mapper.read(record, now: now), let event = mapper.mapper.events.first,
-            case .event = decoder.decode(event.json)
+        guard case .events = try mapper.read(record, now: now), let event = mapper.mapper.events.first
         else { return nil }
-        return MergedRecords.time(decoder)
+        return MergedRecords.time(decoder.decode(event.json), decoder)
     }
 
     /// Returns the time to sort by. An order update sorts by its update time, because the order may have been placed
     /// long before.
-    private static func time(_ decoder: RecordDecoder) -> Int64 {
+    private static func time(_ decoded: Decoded, _ decoder: RecordDecoder) -> Int64? {
         let event = decoder.event.pointee
-        return event.kind == .order ? decoder.orderState.pointee.updatedAt ?? event.occurredAt : event.occurredAt
+        switch decoded {
+        case .skipped, .rejected: return nil
+        case .event, .pendingOrder:
+            return event.kind == .order ? decoder.orderState.pointee.updatedAt ?? event.occurredAt : event.occurredAt
+        }
     }
 }
 
@@ -89,4 +91,5 @@ final class MergedRecords {
 private final class PlaceholderOwners: OrderOwners {
     func owner(of order: UnsafeRawBufferPointer, source: String) -> [UInt8]? { Array("somebody".utf8) }
     func remember(owner: UnsafeRawBufferPointer, of order: UnsafeRawBufferPointer, source: String) {}
+    func replace(owner: UnsafeRawBufferPointer?, of order: UnsafeRawBufferPointer, source: String) {}
 }

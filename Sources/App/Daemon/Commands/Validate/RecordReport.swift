@@ -134,7 +134,7 @@ final class RecordInspector {
         // Decode the native event that the mapper produced.
         switch decoder.decode(event.json) {
         case .event: break
-        case .skipped:
+        case .skipped, .pendingOrder:
             let evidence = finding.status.map { ": \(RecordInspector.text($0))" } ?? ""
             return RecordReport(outcome: .skipped("an order that is not paid yet\(evidence)"))
         case .rejected(let rejection): return RecordReport(outcome: .rejected(rejection))
@@ -194,7 +194,7 @@ final class RecordInspector {
         var context = RecordContext(input: 0, key: record.key, timestamp: record.timestamp, wallTime: now)
         context.readHeaders(record.headers, decoder.mapping)
         switch decoder.decode(record.value, headers: context.attributes) {
-        case .skipped: return RecordReport(outcome: .skipped(skipExplanation(record)))
+        case .skipped, .pendingOrder: return RecordReport(outcome: .skipped(skipExplanation(record)))
         case .rejected(let cause):
             let rejection = decoder.withIntakeAdvice(cause, headerNames: record.headers.map(\.name))
             if let need = IntakeReason(mentionedIn: rejection) { intakeNeeds[need, default: 0] += 1 }

@@ -1,0 +1,79 @@
+// Applies a click to a customer's activity, which is a count of their clicks in which older ones weigh less.
+import Model
+import Rules
+
+extension Engine {
+    func applyClick(
+        _ input: EngineInput, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at now: Int64
+    ) -> Outcome {
+        if input.clickDeduplication > 0 {
+            let eventKey = eventKey(input)
+            if let earlier = find(.click, eventKey, row) {
+                if now - earlier.pointee.time < input.clickDeduplication { return .duplicate }
+                earlier.pointee.setTime(now, zone: rules.constants.zone)
+                earlier.pointee.value = input.clickDeduplication
+            } else {
+                append(entry(.click, key: eventKey, time: now, value: input.clickDeduplication), row)
+            }
+        }
+        addClick(input.occurredAt, ordinal, row, at: now)
+        return .accepted
+    }
+
+    /// Counts a click without evaluating the rules. This is the fast path for a customer whose decisions an in-order
+    /// click cannot change (`ignoresClicks`).
+    ///
+    /// Returns false and does nothing if this click might change them. That is the case if a rule reads activity_trend
+    /// and the click is older than the latest one, or so close after it that rounding may keep it from raising the
+    /// trend.
+    ///
+    /// If the sums decayed to now are s0 and s1, the click raises the trend by (s1 - s0) / (s0 (s1 + 1)). The rounding
+    /// error is less than one part in 10^12 (docs/development/decisions/0020).
+    @inline(__always)
+    func countClickWithoutDeciding(
+        _ occurredAt: Int64, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at now: Int64
+    ) -> Bool {
+        guard row.pointee.contents.contains(.activity), rules.dependsOnClickOrder else {
+            addClick(occurredAt, ordinal, row, at: now)
+            return true
+        }
+        let clickTime = min(occurredAt, now)
+        let activity = table.activity(ordinal)
+        guard clickTime >= activity.pointee.at else { return false }
+        let before = decayed(activity.pointee, to: clickTime)
+        guard before.sum1 - before.sum0 > 1e-11 * before.sum1 * (before.sum0 + 1) else { return false }
+        activity.pointee = Activity(sum0: before.sum0 + 1, sum1: before.sum1 + 1, at: clickTime)
+        return true
+    }
+
+    /// Returns the activity decayed to `now`, which must not be before the latest click.
+    @inline(__always)
+    private func decayed(_ activity: Activity, to now: Int64) -> Activity {
+        let constants = rules.constants
+        let age = Double(now - activity.at)
+        return Activity(
+            sum0: activity.sum0 * Exponential.exp2(-age / constants.halfLife0),
+            sum1: activity.sum1 * Exponential.exp2(-age / constants.halfLife1), at: now)
+    }
+
+    /// Adds a click to activity(h). The update is incremental: both sums are stored as of the latest click.
+    @inline(__always)
+    private func addClick(
+        _ occurredAt: Int64, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at now: Int64
+    ) {
+        let clickTime = min(occurredAt, now)
+        let constants = rules.constants
+        let activity = table.activity(ordinal)
+        if !row.pointee.contents.contains(.activity) {
+            row.pointee.contents.insert(.activity)
+            table.startActivity(ordinal, Activity(sum0: 1, sum1: 1, at: clickTime))
+        } else if clickTime >= activity.pointee.at {
+            let before = decayed(activity.pointee, to: clickTime)
+            activity.pointee = Activity(sum0: before.sum0 + 1, sum1: before.sum1 + 1, at: clickTime)
+        } else {
+            let age = Double(activity.pointee.at - clickTime)
+            activity.pointee.sum0 += Exponential.exp2(-age / constants.halfLife0)
+            activity.pointee.sum1 += Exponential.exp2(-age / constants.halfLife1)
+        }
+    }
+}

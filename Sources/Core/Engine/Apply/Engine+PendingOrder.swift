@@ -1,0 +1,45 @@
+// Remembers a customer's latest unpaid order, and finds the orders that show a sign of life although they do not count.
+// Such orders can hold back warnings and downgrades (see Hold.swift).
+import Model
+import Rules
+
+extension Entry {
+    /// The key of the `downgrade` entry that stores a pending order. All others have the hash of a ladder's name.
+    static let pendingOrderKey: UInt64 = 0
+
+    var isPendingOrder: Bool { kind == .downgrade && key == Entry.pendingOrderKey }
+}
+
+extension Engine {
+    /// Stores an unpaid order in place of an earlier one. It adds nothing to the customer's orders, and it must not
+    /// override a record of the same order that does.
+    func applyPendingOrder(_ input: EngineInput, _ row: UnsafeMutablePointer<CustomerRow>) -> Outcome {
+        let key = orderKey(input)
+        if find(.order, key, row) != nil { return .duplicate }
+        guard rules.hasHold else { return .accepted }
+        let order = Entry(.downgrade, key: Entry.pendingOrderKey, time: input.occurredAt, value: Int64(bitPattern: key))
+        if let earlier = find(.downgrade, Entry.pendingOrderKey, row) {
+            if earlier.pointee.time <= order.time { earlier.pointee = order }
+        } else {
+            append(order, row)
+        }
+        return .accepted
+    }
+
+    /// `features` must hold the customer's lifetime totals.
+    @inline(never)
+    func uncountedOrders(_ row: UnsafeMutablePointer<CustomerRow>, _ features: Features) -> UncountedOrders {
+        let lastCounted = features.ordersTotal == 0 ? Int64.min : features.lastOrder
+        var (pending, refundedAt): (Entry?, Int64?) = (nil, nil)
+        store.forEach(of: row) { entry in
+            guard entry.time > lastCounted else { return }
+            if entry.isPendingOrder { pending = entry }
+            if entry.kind == .order && entry.isFullyRefunded { refundedAt = max(entry.time, refundedAt ?? .min) }
+        }
+        if let key = pending.map({ UInt64(bitPattern: $0.value) }) {
+            // An order that has been paid or cancelled since is no longer pending.
+            store.forEach(of: row) { if $0.kind == .order && $0.key == key { pending = nil } }
+        }
+        return UncountedOrders(pending: pending?.time, refunded: refundedAt)
+    }
+}

@@ -1,0 +1,49 @@
+// Holds back warnings and downgrades for a customer who has just placed an order that does not count, because it is
+// unpaid or was refunded (docs/rules.md, "Hold").
+import Model
+
+/// When a customer placed their latest orders that do not count, in ms. Only orders that were placed after the last
+/// counted one appear here.
+package struct UncountedOrders {
+    /// The latest order that is still waiting for its payment.
+    package var pending: Int64?
+    /// The latest order that was cancelled or fully refunded.
+    package var refunded: Int64?
+
+    package init(pending: Int64?, refunded: Int64?) { (self.pending, self.refunded) = (pending, refunded) }
+
+    /// Returns the end of a hold of this length that is in force at `now`, or nil if there is none.
+    package func end(ofHold length: Int64, at now: Int64) -> Int64? {
+        guard length > 0, let placedAt = [pending, refunded].compactMap(\.self).max() else { return nil }
+        return now < placedAt + length ? placedAt + length : nil
+    }
+}
+
+extension LadderCode {
+    /// Limits a downgrade from `current` as far as the hold demands. Returns the end of the hold if that changed the
+    /// rung. `orders` is only evaluated for a downgrade, because it takes a pass over the customer's orders.
+    @discardableResult
+    package func applyHold(
+        to placement: inout Placement, current: Int, _ orders: @autoclosure () -> UncountedOrders, _ features: Features,
+        _ constants: RuleConstants
+    ) -> Int64? {
+        guard hold > 0, isDowngrade(from: current, to: placement.rung) else { return nil }
+        let orders = orders()
+        if let placedAt = orders.pending, features.time < placedAt + hold {
+            // The order will probably be paid, and may then justify the current rung.
+            (placement.rung, placement.until) = (current, min(placement.until, placedAt + hold))
+            return placedAt + hold
+        }
+        guard let placedAt = orders.refunded, features.time < placedAt + hold else { return nil }
+        // The money is gone for good, so only the date of the order speaks for the customer.
+        var recent = features
+        (recent.lastOrder, recent.lastOrderDay) = (placedAt, constants.zone.day(of: placedAt))
+        var lenient = decide(recent, constants)
+        applyMargin(to: &lenient, current: current, recent, constants)
+        placement.until = min(placement.until, lenient.until, placedAt + hold)
+        if lenient.dependsOnClicks { placement.dependsOnClicks = true }
+        guard isDowngrade(from: lenient.rung, to: placement.rung) else { return nil }
+        placement.rung = isDowngrade(from: current, to: lenient.rung) ? lenient.rung : current
+        return placedAt + hold
+    }
+}

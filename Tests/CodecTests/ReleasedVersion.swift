@@ -1,0 +1,14 @@
+// Turns a rules version with the `four-tier` preset into the one that release 27faa4e wrote.
+import Codec
+
+extension Version {
+    /// The version without signs of life, holds and the corrected `slipping` rule. It needs no tagged section.
+    var asReleased: Version {
+        var version = self
+        version.readsSignsOfLife = false
+        for index in 0..<2 { (version.ladders[index].hold, version.warnings[index].hold) = (0, 0) }
+        version.warnings[0].rule = "activity_trend < 0.5 && recency >= 14 && orders_total >= 2"
+        version.warnings[0].isOncePerSilence = false
+        return version
+    }
+}
