@@ -279,8 +279,8 @@ def files(arguments):
     until = arguments.until
     if not until:
         oracle = Oracle(given)
-        for line in lines:
-            oracle.clock = oracle.clock_after(oracle.read(line))
+        for number, line in enumerate(lines, 1):
+            oracle.apply(oracle.read(line), number)
         until = [stamp(oracle.clock)]
     return run(arguments.events, given, lines, until, arguments.keep, " ".join([AGAIN] + sys.argv[1:]))
 

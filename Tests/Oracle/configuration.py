@@ -4,6 +4,7 @@ from dataclasses import dataclass, field
 
 from adaptive import ADAPTIVE
 from events import EXPONENTS
+from holds import Hold
 from rules import Rule, parse_duration
 from scores import MODEL_FEATURES, Scorer
 from scoring_rules import ScoringRule
@@ -12,12 +13,12 @@ from stability import Stability
 # The preset `four-tier` (docs/rules.md).
 FOUR_TIER = {
     "ladders": [
-        {"name": "tier", "rungs": [
+        {"name": "tier", "hold": "30d", "rungs": [
             {"name": "high_value", "when": "orders(90d) >= 5 && average_order(90d) >= 100"},
             {"name": "potential", "when": "recency < 30 || (orders_total == 0 && idle < 30d)"},
             {"name": "lost", "when": "recency >= 90 || (orders_total == 0 && idle >= 90d)"},
             {"name": "ordinary"}]},
-        {"name": "lifecycle", "rungs": [
+        {"name": "lifecycle", "hold": "30d", "rungs": [
             {"name": "prospect", "when": "orders_total == 0"},
             {"name": "new", "when": "orders_total == 1 && recency < 30"},
             {"name": "active", "when": "recency < 90"},
@@ -25,9 +26,9 @@ FOUR_TIER = {
             {"name": "churned"}]},
     ],
     "warnings": [
-        {"name": "slipping", "severity": "low",
-         "when": "activity_trend < 0.5 && recency >= 14 && orders_total >= 2"},
-        {"name": "overdue", "severity": "medium",
+        {"name": "slipping", "severity": "low", "hold": "30d", "once_per_silence": True,
+         "when": "activity_trend < 0.5 && recency >= 14 && recency < 90 && since_order > 1.5 * typical_gap"},
+        {"name": "overdue", "severity": "medium", "hold": "30d",
          "when": "orders_total >= 3 && typical_gap >= 1d && since_order > 14d && since_order > 3 * typical_gap"},
     ],
 }
@@ -47,6 +48,7 @@ class Warning:
     rule: Rule
     cooldown: int
     once_per_silence: bool
+    hold: Hold
 
 
 @dataclass
@@ -99,7 +101,10 @@ def configure(given):
     for warning in merged("warnings", given):
         cooldown = parse_duration(warning.get("cooldown", "7d"))
         when = rule(warning["when"])
-        config.warnings.append(Warning(warning["name"], warning["severity"], when, cooldown, depends_on_fit(when)))
+        once = warning.get("once_per_silence", False) or depends_on_fit(when)
+        hold = Hold(parse_duration(warning.get("hold", "0d")))
+        config.warnings.append(Warning(warning["name"], warning["severity"], when, cooldown, once, hold))
+    config.holds = [ladder.stability.hold for ladder in config.ladders] + [warning.hold for warning in config.warnings]
     windows = set().union(*(r.windows for r in rules))
     config.has_scores = config.scorer.is_configured or any(r.scores.difference(MODEL_FEATURES) for r in rules)
     if config.has_scores and len(windows) < 8:

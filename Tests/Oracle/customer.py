@@ -113,6 +113,7 @@ class Customer:
     rungs: dict = field(default_factory=dict)
     episodes: dict = field(default_factory=dict)
     pending: dict = field(default_factory=dict)
+    pending_order: object = None
     rolled_up_days: int = 0
     now: int = None                                # when the last decision was taken
     instants: list = field(default_factory=list)   # after it, when time alone may change something
@@ -123,7 +124,7 @@ class Facts:
 
     def __init__(self, customer, t, day, config, days):
         self.customer, self.t, self.day, self.config, self.rungs = customer, t, day, config, dict(customer.rungs)
-        self.window_day = day
+        self.window_day, self.days = day, days
         self.counted = [order for order in customer.orders.values() if order.counts]
         times = [order.time for order in self.counted + customer.left]
         self.count = len(times)

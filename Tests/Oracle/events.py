@@ -55,15 +55,11 @@ def decode(line, config):
     if event.kind == "order":
         status = text(record, "status")
         if status == "pending":
-            raise Skipped
+            return pending_order(record, event)
         if status not in ("counts", "gone"):
             raise Rejected("status is unknown")
         event.gone = status == "gone"
-    event.event_id = identifier(record, "event_id")
-    event.customer_id = customer(record.get("customer_id"))
-    event.time = instant(text(record, "occurred_at"))
-    if no_date(event.time):
-        raise Rejected("occurred_at is the zero of a system without a date")
+    read_common_fields(record, event)
     event.order_id = event.amount = event.currency = None
     if event.kind == "purchase":
         event.order_id = identifier(record, "order_id", event.event_id)
@@ -91,6 +87,24 @@ def decode(line, config):
         event.amount, event.currency = money(record, config, None if config.rates else config.currency)
         if event.amount is not None:
             event.amount = abs(event.amount)
+    return event
+
+
+def read_common_fields(record, event):
+    event.event_id = identifier(record, "event_id")
+    event.customer_id = customer(record.get("customer_id"))
+    event.time = instant(text(record, "occurred_at"))
+    if no_date(event.time):
+        raise Rejected("occurred_at is the zero of a system without a date")
+
+
+def pending_order(record, event):
+    """A pending order is never rejected. If it lacks something, it is skipped without effect."""
+    try:
+        read_common_fields(record, event)
+        event.kind, event.order_id = "pending", order_number(record)
+    except Rejected as error:
+        raise Skipped from error
     return event
 
 

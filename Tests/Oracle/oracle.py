@@ -12,6 +12,7 @@ from configuration import configure
 from customer import Customer, Episode, Facts, Order
 from distance import distance, money
 from events import Event, Rejected, Skipped, decode, instant
+from holds import drop_settled_order, remember_pending_order
 from instants import instants
 from scores import count_rolled_up_day
 from scoring_rules import next_daily_change
@@ -37,7 +38,8 @@ class Oracle:
 
     def clock_after(self, record):
         """The clock that this record will bring about; None while no record was accepted."""
-        time = record.time if isinstance(record, Event) else self.clock
+        has_effect = isinstance(record, Event) and (record.kind != "pending" or record.customer_id in self.customers)
+        time = record.time if has_effect else self.clock
         return time if self.clock is None else max(self.clock, time)
 
     def apply(self, record, number):
@@ -46,8 +48,22 @@ class Oracle:
             self.rejected.append((number, str(record)))
         elif isinstance(record, Skipped):
             self.skipped.append(number)
+        elif record is not None and record.kind == "pending":
+            self.skipped.append(number)
+            self._apply_pending_order(record)
         elif record is not None:
             self._apply_event(record, number)
+
+    def _apply_pending_order(self, event):
+        customer = self.customers.get(event.customer_id)
+        if customer is None:
+            return
+        self.clock = self.clock_after(event)
+        self.advance(customer, self.clock)
+        self._forget(customer)
+        if event.order_id not in customer.orders:
+            remember_pending_order(customer, event)
+            self._decide_after(customer, event)
 
     def _apply_event(self, event, number):
         self.clock = self.clock_after(event)
@@ -62,8 +78,15 @@ class Oracle:
             return
         self.accepted += 1
         self.customers[customer.id] = customer
-        times = [event.time] if customer.first_seen is None else [event.time, customer.first_seen, customer.last_event]
-        customer.first_seen, customer.last_event = min(times), max(times)
+        drop_settled_order(customer)
+        self._decide_after(customer, event)
+
+    def _decide_after(self, customer, event):
+        if customer.first_seen is None:
+            customer.first_seen = customer.last_event = event.time
+        customer.first_seen = min(customer.first_seen, event.time)
+        if event.kind != "refund":
+            customer.last_event = max(customer.last_event, event.time)
         self._decide(customer, self.clock, {"kind": "event", "event_id": event.event_id}, event.backfill)
 
     def advance_all(self, t):
@@ -187,8 +210,7 @@ class Oracle:
             self._emit(customer, facts, cause, None, what, None)
 
         for ladder in self.config.ladders:
-            place = next(i for i, (_, r) in enumerate(ladder.rungs) if r is None or r.holds(facts))
-            place, muted = ladder.stability.settle(customer, facts, place, muting, announce)
+            place, muted = ladder.stability.settle(customer, facts, muting, announce)
             rung, rule = ladder.rungs[place]
             if customer.rungs.get(ladder.name) != rung and not muted:
                 left = customer.rungs.get(ladder.name)
@@ -201,7 +223,8 @@ class Oracle:
             holds, episode = warning.rule.holds(facts), customer.episodes.get(warning.name)
             is_open = episode is not None and episode.open
             muted = muting.covers(warning.rule.named_ladders)
-            if holds and not is_open and (episode is None or self._may_raise_again(warning, episode, facts)):
+            is_due = holds and not is_open and not warning.hold.ends(facts)
+            if is_due and (episode is None or self._may_raise_again(warning, episode, facts)):
                 customer.episodes[warning.name] = episode = Episode(t, True, muted, facts.last_day)
                 if not muted:
                     self._emit_warning(customer, facts, cause, warning, "raised", episode)
@@ -234,15 +257,24 @@ class Oracle:
 
     def _next_instant(self, customer, limit):
         if not customer.instants:
-            facts = self._facts(customer, customer.now)
-            customer.instants = instants(facts, self.config, self.days)
+            views = self._views(customer)
+            found = {i for facts in views for i in instants(facts, self.config, self.days)}
+            ends = [end for hold in self.config.holds for end in hold.ends(views[0]) if end < max(found)]
+            customer.instants = sorted(found.union(ends))
         ends = [episode.raised_at + warning.cooldown for warning in self.config.warnings
                 if (episode := customer.episodes.get(warning.name)) is not None and not episode.open]
         ends += [pending.effective_at for pending in customer.pending.values()]
         due = min([end for end in ends if end > customer.now] + customer.instants)
         if not self.config.daily_rules:
             return due
-        return min(due, next_daily_change(self._facts(customer, customer.now), self.days, min(due, limit)))
+        return min(due, *(next_daily_change(facts, self.days, min(due, limit)) for facts in self._views(customer)))
+
+    def _views(self, customer):
+        """The real facts, followed by those of the second evaluation if a refunded order holds a ladder."""
+        facts = self._facts(customer, customer.now)
+        longest = max((ladder.stability.hold for ladder in self.config.ladders), key=lambda hold: hold.length)
+        second = longest.second_facts(facts)
+        return [facts, second] if second else [facts]
 
     # What is written
     def state_lines(self):

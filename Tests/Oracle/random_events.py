@@ -11,6 +11,7 @@ from business_days import DAY, days_of
 from configuration import rfmd_yaml
 from events import EXPONENTS
 from oracle import stamp
+from random_holds import UncountedOrders
 from random_rules import configuration
 
 CUSTOMERS = ["c1", "c2", "42", "客户", "é", "e\u0301", "x" * 255, "é" * 127, "🛒 \"quoted\\\" \u0001", " ", "C1", "nullo"]
@@ -29,6 +30,7 @@ class Workload:
         # From the seventies, when zones were odd, to the years that only the zone's rule covers.
         self.clock = self.random.choice([1, 2, 10, 26, 41, 41, 55, 70]) * YEAR + self.random.randrange(YEAR)
         self.pace = self.random.choice([1, 1, 3, 8])
+        self.uncounted = UncountedOrders(self.random)
         self.sent, self.numbers, self.lines, self.clocks = [], 0, [], []
         for _ in range(self.random.choice([50, 100, 200, 200, 700])):
             self.lines.append(self._line().encode("utf-8", "surrogateescape") + b"\n")
@@ -58,6 +60,8 @@ class Workload:
         record = {"type": kind, "event_id": self._event_id(), "customer_id": customer, "occurred_at": self._stamp(time)}
         if customer == "42" and self.random.random() < 0.5:
             record["customer_id"] = 42
+        if self.random.random() < 0.25:
+            return {**record, **self.uncounted.step(customer, self.clock)}
         if kind == "click":
             # Any millisecond: no sum of powers may meet a threshold at the instant of another event.
             record["occurred_at"] = stamp(time - self.random.randrange(3_600_000))
@@ -159,6 +163,9 @@ class Workload:
             {"type": "sale"}, {"type": "Purchase"}, {"type": "order"}, {"type": "order", "status": "paid", "order_id": "o1"},
             {"type": "order", "status": "gone"}, {"type": "order", "status": "counts", "order_id": "o1", "returned": "all"},
             {"type": "refund", "amount": "-3", "order_id": self.orders[0]}, {"type": "refund"}]
+        if self.random.random() < 0.25:
+            purchase.update(type="order", status="pending", order_id="unpaid")
+            changed += [{"order_id": None}, {"order_id": "0"}, {"event_id": None}, {"updated_at": "soon"}] * 3
         return self.random.choice(
             [text[:-1], "[" + text + "]", without, "", "nonsense", "17", text + text, '{"a":"\udcff"}'] * 2
             + [dump({**purchase, **change}) for change in changed])

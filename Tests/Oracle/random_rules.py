@@ -1,5 +1,6 @@
 """Random rules and configurations, from one seed: every feature and operator of the rule language."""
 from events import EXPONENTS
+from random_holds import add_holds
 
 WINDOWS = ["1d", "2d", "7d", "30d", "6w", "90d", "180d", "48h", "365d", "1100d"]
 ZONES = ["UTC", "Europe/Berlin", "America/Santiago", "Asia/Shanghai", "Pacific/Apia", "Africa/Monrovia",
@@ -140,6 +141,7 @@ def configuration(random):
         {"name": name, "severity": random.choice(["low", "medium", "high"]), "when": maker.rule(random.choice([0, 1, 2])),
          "cooldown": random.choice(["1h", "1d", "7d", "30d", "90s", "1ms", "400d"])}
         for name in ("slipping", "overdue", "quiet", "gone", "odd") if random.random() < 0.7]
+    add_holds(random, given)
     return given
 
 

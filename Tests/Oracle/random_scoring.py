@@ -6,6 +6,7 @@ from business_days import DAY, days_of
 from configuration import configure
 from events import EXPONENTS
 from oracle import stamp
+from random_holds import UncountedOrders, add_holds
 from random_rules import EQUALITIES, ORDERINGS, ZONES, RuleMaker
 
 YEAR = 365 * DAY
@@ -78,6 +79,7 @@ class ScoringWorkload:
         if random.random() < 0.85:
             self.given["fit"] = self._fit()
         self.orders = {f"c{number}": [] for number in range(random.randint(2, 5))}
+        self.uncounted = UncountedOrders(random)
         self.lines, clocks = [], []
         for number in range(random.choice([60, 120, 200])):
             self.lines.append(json.dumps(self._record(f"e{number}")).encode() + b"\n")
@@ -94,6 +96,7 @@ class ScoringWorkload:
         self.given["warnings"] = [
             {"name": name, "severity": "low", "when": maker.rule(random.choice([0, 0, 1])),
              "cooldown": random.choice(["1ms", "7d", "60d"])} for name in ("slipping", "overdue", "leaving")]
+        add_holds(random, self.given)
 
     def _ladder(self, maker, name):
         random = self.random
@@ -164,6 +167,10 @@ class ScoringWorkload:
         record = {"event_id": event_id, "customer_id": customer, "occurred_at": stamp(self.clock)}
         if self.given["backfill"] and random.random() < 0.25:
             record["imported"] = True
+        if random.random() < 0.35:
+            # A hold matters most to a customer who has been silent, so the first customer is not favoured here.
+            customer = random.choice(sorted(self.orders))
+            return {**record, "customer_id": customer, **self.uncounted.step(customer, self.clock)}
         orders, choice = self.orders[customer], random.random()
         if choice < 0.15:
             return {**record, "type": "click", "occurred_at": stamp(self.clock - random.randrange(3_600_000))}

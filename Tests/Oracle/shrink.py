@@ -1,14 +1,15 @@
 """Makes a made-up workload that shows a difference as small as it gets: lines and rules are left out one by one.
 
-    shrink.py SEED FOLDER    leaves oracle.json, rfmd.yaml and events.ndjson there, and prints the difference"""
+    shrink.py SEED FOLDER [--scoring]    leaves oracle.json, rfmd.yaml and events.ndjson there, and prints the difference"""
 import copy
 import json
 import os
 import sys
 import tempfile
 
-from compare import Case, Difference, simplify
+from compare import Case, Difference
 from random_events import Workload
+from random_scoring import ScoringWorkload
 from rules import RuleError
 
 
@@ -53,9 +54,8 @@ def fewer_rules(given, lines, until, kind):
 
 
 def main():
-    workload, folder = Workload(int(sys.argv[1])), sys.argv[2]
+    workload, folder = (ScoringWorkload if "--scoring" in sys.argv else Workload)(int(sys.argv[1])), sys.argv[2]
     os.makedirs(folder, exist_ok=True)
-    simplify(workload.given)
     given, lines, until = workload.given, workload.lines, workload.until
     first = difference(given, lines, until)
     if first is None:

@@ -1,8 +1,9 @@
-"""Ranks, the margin, the grace period, and the muting that one ladder passes on to the rules that name it."""
+"""Ranks, the margin, the hold, the grace period, and the muting that one ladder passes on to the rules that name it."""
 from dataclasses import dataclass
 from fractions import Fraction
 
 from distance import neighbour
+from holds import Hold
 from rules import parse_duration
 
 
@@ -32,6 +33,7 @@ class Stability:
         self.names = [name for name, _ in rungs]
         self.named_ladders = set().union(*(rule.named_ladders for _, rule in rungs if rule))
         self.grace = parse_duration(given.get("grace", "0d"))
+        self.hold = Hold(parse_duration(given.get("hold", "0d")))
         margin = Fraction(given.get("margin", 1))
         self.loosened = [parse(rule.text, margin) if rule and margin != 1 else rule for _, rule in rungs]
         declares_lost = any("lost" in rung for rung in given["rungs"])
@@ -48,21 +50,37 @@ class Stability:
         neighbours = {"up": names[rank - 1], "down": names[rank + 1]}
         return {"rank": rank, "lost": self.is_lost[rung], "neighbours": neighbours}
 
-    def settle(self, customer, facts, plain, muting, announce):
-        """Returns the customer's rung, given the first rung whose rule holds, and whether a move there is muted.
+    def settle(self, customer, facts, muting, announce):
+        """Returns the customer's rung, and whether a move there is muted.
 
         Calls `announce(verb, effective_at, fields)` for each event about a pending downgrade."""
         is_muted = muting.covers(self.named_ladders)
-        rung = plain
+        rung = self._first_match(facts)
         if self.name in customer.rungs:
             current = self.names.index(customer.rungs[self.name])
-            if self.rank(plain) > self.rank(current) and plain > current and self.loosened[current].holds(facts):
-                rung = current
+            rung = self._after_hold(facts, current, self._after_margin(facts, current, rung))
             if self.grace:
                 rung, is_muted = self._wait(customer, facts, current, rung, is_muted, announce)
             if is_muted and rung != current:
                 muting.ladders.add(self.name)
         return rung, is_muted
+
+    def _first_match(self, facts):
+        return next(i for i, (_, rule) in enumerate(self.rungs) if rule is None or rule.holds(facts))
+
+    def _after_margin(self, facts, current, target):
+        is_kept = self.rank(target) > self.rank(current) and target > current and self.loosened[current].holds(facts)
+        return current if is_kept else target
+
+    def _after_hold(self, facts, current, target):
+        if self.rank(target) <= self.rank(current):
+            return target
+        if self.hold.pending_time(facts) is not None:
+            return current
+        if second := self.hold.second_facts(facts):
+            better = min(target, self._after_margin(second, current, self._first_match(second)), key=self.rank)
+            return max(better, current, key=self.rank)
+        return target
 
     def _wait(self, customer, facts, current, target, is_muted, announce):
         pending = customer.pending.get(self.name)
