@@ -64,6 +64,7 @@ def names() -> Answer:
             "name": name,
             "ranks_declared": False,
             "grace": 0,
+            "hold": 0,
             "margin": 1,
             "rungs": [{"name": rung, "labels": labels, "rule": rule, **meaning(name, rung)} for rung, labels, rule in rungs],
         }

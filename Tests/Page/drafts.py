@@ -29,6 +29,7 @@ def rules(shop: Shop) -> Answer:
             {
                 "name": ladder,
                 "grace": 0,
+                "hold": 0,
                 "margin": 1,
                 "rungs": [
                     {

@@ -1,4 +1,4 @@
-"""Checks how the page shows risks, scores, fits, ranks and pending downgrades."""
+"""Checks how the page shows risks, scores, fits, ranks, pending downgrades and holds."""
 
 import re
 import typing
@@ -130,6 +130,26 @@ def own_a_pending_downgrade(place: Place) -> None:
             expect_text(visit, ".pending", *wanted)
             expect(visit.page.locator(".pending li").count() == 1, "the fallback is shown")
             visit.quiet()
+
+
+def own_a_hold(place: Place) -> None:
+    """A customer's view says until when a downgrade and a warning are held back, and the Rules view for how long."""
+
+    def hold_customer(customer: Answer) -> None:
+        customer["ladders"][0]["held_until"] = "2040-03-01T16:00:00.000Z"
+        customer["alerts"][0].update(active=False, since=None, held_until="2040-03-04T16:00:00.000Z")
+
+    with Visit(place, "en-US") as visit:
+        alter(visit, "customer", hold_customer)
+        visit.open(f"customers/{urllib.parse.quote(place.somebody, safe='')}", ".held")
+        expect_text(visit, "main", "holds back a downgrade until Mar 2, 2040")
+        expect_text(visit, ".held", "Warning on hold: Slipping", "until Mar 5, 2040")
+        visit.quiet()
+    with Visit(place, "en-US") as visit:
+        alter(visit, "rules", lambda rules: rules["ladders"][0].update(hold=30 * 86_400_000))
+        visit.open("rules", ".rules")
+        expect_text(visit, "main", "can hold back a downgrade for up to 30 days")
+        visit.quiet()
 
 
 def own_fitted_rules_in_words(place: Place) -> None:

@@ -84,6 +84,7 @@ def one(customer: Customer) -> Answer:
                 "ladder": ladder,
                 "rung": now.rung(ladder),
                 "pending_downgrade": None,
+                "held_until": None,
                 "rungs": [{"rung": name, **told(rule)} for name, rule in rungs],
             }
             for ladder, rungs in RUNGS.items()
@@ -94,6 +95,7 @@ def one(customer: Customer) -> Answer:
                 "severity": WARNINGS[name][0],
                 "active": name in now.warnings,
                 "since": instant(NOW - 3 * DAY) if name in now.warnings else None,
+                "held_until": None,
                 **told(rule),
             }
             for name, rule in RAISED.items()

@@ -117,7 +117,7 @@ function life(c, ladder) {
 const marginOf = ladder => names.ladders.find(l => l.name === ladder)?.margin;
 
 // The rung he is on, or for him who meets no rule, that; and what the next better one takes.
-function why(stand, isFirst, fit) {
+function why(stand, isFirst, { fit, as_of: now }) {
   const own = stand.rungs.find(r => r.rung === stand.rung),
     order = ordered(stand.ladder),
     better = order
@@ -128,9 +128,11 @@ function why(stand, isFirst, fit) {
   const margin = marginOf(stand.ladder),
     delay = stand.pending_downgrade
       ? t('why.grace')
-      : own && !own.holds && margin > 1
-        ? t('why.margin', { x: num(margin, 3) })
-        : null;
+      : stand.held_until
+        ? t('why.hold', { day: dayNear(stand.held_until, now) })
+        : own && !own.holds && margin > 1
+          ? t('why.margin', { x: num(margin, 3) })
+          : null;
   return [
     delay && h('p', { class: 'small' }, delay),
     own?.rule ? bars(own.rule, own.conditions, fit) : delay ? null : h('p', { class: 'quiet-text' }, t('why.rest')),
@@ -284,12 +286,18 @@ export default {
         },
         bars(a.rule, a.conditions, c.fit),
       );
+    const held = a =>
+      card(
+        { kind: 'held', title: t('why.held', { warning: warningName(a.warning) }) },
+        h('p', { class: 'small' }, t('why.held.note', { day: dayNear(a.held_until, c.as_of) })),
+        bars(a.rule, a.conditions, c.fit),
+      );
     const fold = o =>
       h(
         'details',
         {},
         h('summary', {}, icon('right', 12), `${ladderName(o.ladder)}: `, h('b', {}, rungName(o.ladder, o.rung))),
-        why(o, false, c.fit),
+        why(o, false, c),
       );
     const left = [
       c.ladders.map(stand => pending(stand, c)),
@@ -302,9 +310,10 @@ export default {
     const right = [
       scoresCard(c),
       first
-        ? card({ title: t('why.here', { tier: rungName(first.ladder, first.rung) }) }, why(first, true, c.fit))
+        ? card({ title: t('why.here', { tier: rungName(first.ladder, first.rung) }) }, why(first, true, c))
         : null,
       c.alerts.filter(a => a.active).map(warned),
+      c.alerts.filter(a => a.held_until).map(held),
       others.length ? card({ title: t('other.ladders') }, others.map(fold)) : null,
     ];
     return h(

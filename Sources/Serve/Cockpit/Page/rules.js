@@ -296,9 +296,10 @@ export default {
     };
     const rules = rulesOf(x),
       severity = w => h('span', { class: `tag ${w.severity === 'low' ? '' : 'warned'}` }, t(`severity.${w.severity}`));
-    const delays = ({ grace, margin }) =>
+    const delays = ({ grace, hold, margin }) =>
       [
         grace ? t('rules.grace', { days: t('n.days', { n: +(grace / DAY).toFixed(1) }) }) : null,
+        hold ? t('rules.hold', { days: t('n.days', { n: +(hold / DAY).toFixed(1) }) }) : null,
         margin > 1 ? t('rules.margin', { x: num(margin, 3) }) : null,
       ].map(words => words && h('p', { class: 'small' }, words));
     const rungs = l =>
