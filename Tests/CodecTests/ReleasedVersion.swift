@@ -1,5 +1,6 @@
 // Turns a rules version with the `four-tier` preset into the one that release 27faa4e wrote.
 import Codec
+import Rules
 
 extension Version {
     /// The version without signs of life, holds and the corrected `slipping` rule. It needs no tagged section.

@@ -53,12 +53,15 @@ extension RecordMapper {
 
     /// Returns false if it is certain that no earlier record of the order was passed on.
     func mayHaveCounted(_ order: Range<Int>?) -> Bool {
-        !tracksOwners || order.flatMap(firstOwner).map { !fields.bytes($0).isPlaceholderID } == true
+        guard tracksOwners else { return true }
+        guard let order, let owner = owner(of: order, isProvisional: false) else { return false }
+        return !fields.bytes(owner).isPlaceholderID
     }
 
     /// Records a skipped order as anonymous, so that its refunds are skipped too instead of being rejected.
     func ignoreRefunds(of order: Range<Int>?) {
-        if let order, !mayHaveCounted(order) { pendingOwners.append((order, anonymousOwner())) }
+        guard let order, !mayHaveCounted(order) else { return }
+        newOwners.append(NewOwner(order: order, customer: anonymousOwner(), isProvisional: false))
     }
 
     /// Returns true if an earlier record of the order named a different customer from the current record.
