@@ -3,13 +3,14 @@ import Codec
 import Rules
 
 extension Version {
-    /// The version without signs of life, holds and the corrected `slipping` rule. It needs no tagged section.
+    /// The version without signs of life, holds, ranks and the corrected `slipping` rule. It needs no tagged section.
     var asReleased: Version {
         var version = self
         version.readsSignsOfLife = false
         for index in 0..<2 { (version.ladders[index].hold, version.warnings[index].hold) = (0, 0) }
         version.warnings[0].rule = "activity_trend < 0.5 && recency >= 14 && orders_total >= 2"
         version.warnings[0].isOncePerSilence = false
+        for rung in 0..<5 { version.ladders[1].rungs[rung].rank = nil }
         return version
     }
 }

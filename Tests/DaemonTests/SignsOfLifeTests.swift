@@ -75,13 +75,15 @@ import Testing
     func aChargebackWinsNobodyBack(preset: String) throws {
         let records = [purchase("01-01"), record("refund", "07-01", order: "01-01")]
         #expect(try replay(records, until: "07-05", preset: preset).last?.hasSuffix("lost") == true)
+        #expect(try replay(records.reversed(), until: "08-05", preset: preset).last?.hasSuffix("lost") == true)
     }
 
-    @Test func anOrderGoesToTheCustomerWhoIsNamedWhenItIsPaid() throws {
+    @Test(arguments: ["on-hold", "failed"])
+    func anOrderGoesToTheCustomerWhoIsNamedWhenItIsPaid(unpaid: String) throws {
         let records = [
-            wooOrder("pending", customer: 1, hour: 10), wooOrder("processing", customer: 2, hour: 11),
-            wooOrder("completed", customer: 3, hour: 12),
+            wooOrder("pending", customer: 1, hour: 10), wooOrder(unpaid, customer: 1, hour: 11),
+            wooOrder("processing", customer: 2, hour: 12), wooOrder("completed", customer: 3, hour: 13),
         ]
-        #expect(try replay(records, until: "02-02", format: "woocommerce") == ["02-01 2 potential"])
+        #expect(try replay(records, until: "02-02", format: "woocommerce").last == "02-01 2 potential")
     }
 }

@@ -105,6 +105,21 @@ import Testing
         #expect(engine.table.row(0).pointee.entryCount == 2, "only the order and the warning are left")
     }
 
+    @Test func aFirstOrderReplacesTheTimeOfItsEarlyRefund() throws {
+        let engine = Engine(rules: try rules(), hashKey: 1)
+        try apply(.refund, "o0", on: 100, to: engine)
+        try engine.buy(50, on: 0)
+        #expect(CustomerReader(engine).features(0).lastEvent == time(ofDay: 0))
+    }
+
+    @Test func thePresetDoesNotHoldBackAFirstOrder() throws {
+        let engine = Engine(rules: try Ruleset(Presets.fourTierLadders), hashKey: 1)
+        try apply(.click, "", on: 0, to: engine)
+        try apply(.pendingOrder, "p", on: 2, to: engine)
+        Event(kind: .purchase, customer: "c", id: "o", occurredAt: time(ofDay: 1), amount: 100).apply(to: engine)
+        #expect(try engine.advance(to: 3) == ["day 2, o: lifecycle prospect -> new"])
+    }
+
     @Test(arguments: [true, false])
     func aRefundResetsIdleOnlyUnderTheRulesOfEarlierReleases(readsSignsOfLife: Bool) throws {
         let engine = try engine(try rules(readsSignsOfLife: readsSignsOfLife))

@@ -101,8 +101,12 @@ struct ReferenceCustomer {
         var ledger = Ledger()
         for (event, at) in appliedEvents {
             rollUp(&ledger, at: at)
+            let hasOnlyRefunds =
+                !ledger.pendingRefunds.isEmpty && ledger.orders.isEmpty && ledger.rolledUp.isEmpty
+                && ledger.clicks.isEmpty
             ledger.lastOutcome = apply(event, to: &ledger, at: at)
             if ledger.lastOutcome == .duplicate || event.kind == .refund && ledger.lastEvent != nil { continue }
+            if hasOnlyRefunds && [.purchase, .order].contains(event.kind) { ledger.lastEvent = nil }
             ledger.lastEvent = max(ledger.lastEvent ?? .min, event.occurredAt)
         }
         return ledger

@@ -19,11 +19,11 @@ FOUR_TIER = {
             {"name": "lost", "when": "recency >= 90 || (orders_total == 0 && idle >= 90d)"},
             {"name": "ordinary"}]},
         {"name": "lifecycle", "hold": "30d", "rungs": [
-            {"name": "prospect", "when": "orders_total == 0"},
-            {"name": "new", "when": "orders_total == 1 && recency < 30"},
-            {"name": "active", "when": "recency < 90"},
-            {"name": "dormant", "when": "recency < 180"},
-            {"name": "churned"}]},
+            {"name": "prospect", "rank": 4, "when": "orders_total == 0"},
+            {"name": "new", "rank": 2, "when": "orders_total == 1 && recency < 30"},
+            {"name": "active", "rank": 1, "when": "recency < 90"},
+            {"name": "dormant", "rank": 3, "when": "recency < 180"},
+            {"name": "churned", "rank": 5}]},
     ],
     "warnings": [
         {"name": "slipping", "severity": "low", "hold": "30d", "once_per_silence": True,

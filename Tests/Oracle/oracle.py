@@ -73,12 +73,15 @@ class Oracle:
         else:
             self.advance(customer, self.clock)
         self._forget(customer)
+        only_refunds = bool(customer.waiting) and not (customer.orders or customer.left or customer.clicks)
         if not getattr(self, "_" + event.kind)(customer, event):
             self.duplicates.append(number)
             return
         self.accepted += 1
         self.customers[customer.id] = customer
         drop_settled_order(customer)
+        if only_refunds and event.kind in ("purchase", "order"):
+            customer.last_event = event.time
         self._decide_after(customer, event)
 
     def _decide_after(self, customer, event):

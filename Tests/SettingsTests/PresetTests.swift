@@ -31,6 +31,7 @@ import Testing
         for index in 0..<2 { (version.ladders[index].hold, version.warnings[index].hold) = (0, 0) }
         version.warnings[0].rule = "activity_trend < 0.5 && recency >= 14 && orders_total >= 2"
         version.warnings[0].isOncePerSilence = false
+        for rung in 0..<5 { version.ladders[1].rungs[rung].rank = nil }
         (version.mappings[0].kindsIgnoreCase, version.mappings[0].ignoresPlaceholderAddresses) = (false, false)
         #expect(version.digest.short == "1fd528ff3224")
     }

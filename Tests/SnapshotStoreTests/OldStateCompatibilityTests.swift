@@ -50,7 +50,7 @@ import Testing
         var (encodedVersion, chunks): ([UInt8], [[UInt8]]) = ([], [])
         try SnapshotArchive.read(path, begin: { encodedVersion = $0.journalRecord }, { chunks.append(Array($0)) })
         let version = try #require(encodedVersion.withUnsafeBytes { Version(encoded: $0) })
-        #expect(version.ladders.map(\.rungs) == Presets.fourTierLadders.map(\.rungs) && !version.readsSignsOfLife)
+        #expect(version.ladders[0].rungs == Presets.fourTierLadders[0].rungs && !version.readsSignsOfLife)
         #expect(version.digest.short == "6561ac93ba5a")
         let engine = Engine(rules: try version.ruleset(), hashKey: Genesis.fixedHashKey)
         try chunks[0].withUnsafeBytes { try engine.restoreHeader($0, oldRules: nil) }

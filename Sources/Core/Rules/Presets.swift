@@ -24,11 +24,12 @@ package enum Presets {
         LadderSource(
             name: "lifecycle",
             rungs: [
-                .init(name: "prospect", labels: ["zh": "潜客", "en": "Prospect"], rule: "orders_total == 0"),
-                .init(name: "new", labels: ["zh": "新客", "en": "New"], rule: "orders_total == 1 && recency < 30"),
-                .init(name: "active", labels: ["zh": "活跃", "en": "Active"], rule: "recency < 90"),
-                .init(name: "dormant", labels: ["zh": "沉睡", "en": "Dormant"], rule: "recency < 180"),
-                .init(name: "churned", labels: ["zh": "流失", "en": "Churned"], rule: nil),
+                .init(name: "prospect", labels: ["zh": "潜客", "en": "Prospect"], rule: "orders_total == 0", rank: 4),
+                .init(
+                    name: "new", labels: ["zh": "新客", "en": "New"], rule: "orders_total == 1 && recency < 30", rank: 2),
+                .init(name: "active", labels: ["zh": "活跃", "en": "Active"], rule: "recency < 90", rank: 1),
+                .init(name: "dormant", labels: ["zh": "沉睡", "en": "Dormant"], rule: "recency < 180", rank: 3),
+                .init(name: "churned", labels: ["zh": "流失", "en": "Churned"], rule: nil, rank: 5),
             ], hold: hold),
     ]
 

@@ -17,11 +17,11 @@ ladders:
   - name: lifecycle
     hold: 30d
     rungs:
-      - { name: prospect, label: { en: Prospect, zh: 潜客 }, when: orders_total == 0 }
-      - { name: new, label: { en: New, zh: 新客 }, when: orders_total == 1 && recency < 30 }
-      - { name: active, label: { en: Active, zh: 活跃 }, when: recency < 90 }
-      - { name: dormant, label: { en: Dormant, zh: 沉睡 }, when: recency < 180 }
-      - { name: churned, label: { en: Churned, zh: 流失 } }
+      - { name: prospect, rank: 4, label: { en: Prospect, zh: 潜客 }, when: orders_total == 0 }
+      - { name: new, rank: 2, label: { en: New, zh: 新客 }, when: orders_total == 1 && recency < 30 }
+      - { name: active, rank: 1, label: { en: Active, zh: 活跃 }, when: recency < 90 }
+      - { name: dormant, rank: 3, label: { en: Dormant, zh: 沉睡 }, when: recency < 180 }
+      - { name: churned, rank: 5, label: { en: Churned, zh: 流失 } }
 warnings:
   # Clicks are fading, and the customer is late by their own rhythm, but is not lost yet.
   - name: slipping

@@ -45,6 +45,7 @@ extension Engine {
         if Int(row.pointee.entryCount) + Engine.maxEntriesPerEvent > Limits.entriesPerCustomer {
             makeRoom(ordinal, row, at: now)
         }
+        let followsOnlyRefunds = (input.kind == .purchase || input.kind == .order) && hasOnlyRefunds(row)
         let outcome: Outcome
         switch input.kind {
         case .purchase: outcome = applyPurchase(input, ordinal, row, horizon)
@@ -54,6 +55,7 @@ extension Engine {
         case .pendingOrder: outcome = applyPendingOrder(input, row)
         }
         if outcome != .duplicate {
+            if followsOnlyRefunds { row.pointee.lastEvent = input.occurredAt }
             updateEventTimes(input, row)
             decide(ordinal, row, at: now, cause: .event, mute: input.mute, event: input.event)
         }
@@ -71,6 +73,17 @@ extension Engine {
         row.pointee.firstSeen = min(row.pointee.firstSeen, input.occurredAt)
         if input.kind == .refund && rules.readsSignsOfLife { return }
         row.pointee.lastEvent = max(row.pointee.lastEvent, input.occurredAt)
+    }
+
+    /// Returns true if the customer is known only from refunds that wait for their orders. `lastEvent` is then the time
+    /// of a refund, which the first order must replace even if it is older.
+    @inline(__always)
+    private func hasOnlyRefunds(_ row: UnsafeMutablePointer<CustomerRow>) -> Bool {
+        guard row.pointee.contents.intersection([.pendingRefunds, .activity, .rolledUp]) == .pendingRefunds,
+            rules.readsSignsOfLife
+        else { return false }
+        let entries = store.entries(of: row)
+        return !entries.contains { $0.kind == .order } && entries.contains { $0.kind == .pendingRefund }
     }
 
     private func initializeRow(_ row: UnsafeMutablePointer<CustomerRow>, _ input: EngineInput) {

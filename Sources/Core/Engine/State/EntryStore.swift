@@ -134,7 +134,7 @@ struct EntryStore {
         return body()
     }
 
-    /// Calls `body` with each of the customer's entries, without writing any memory. The entries must not be open.
+    /// Calls `body` with each of the customer's entries, without writing any memory. They may be open or closed.
     @inline(__always)
     func forEach(of row: UnsafeMutablePointer<CustomerRow>, _ body: (Entry) -> Void) {
         let count = Int(row.pointee.entryCount)
@@ -143,7 +143,7 @@ struct EntryStore {
             let packed = slots.pointer(Int(row.pointee.entries))
             for index in 0..<count { body(packed[index].entry(epoch: row.pointee.entryEpoch)) }
         } else {
-            let entries = unpacked(row.pointee.entries)
+            let entries = first(of: row)
             for index in 0..<count { body(entries[index]) }
         }
     }

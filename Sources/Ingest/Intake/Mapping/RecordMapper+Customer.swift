@@ -17,7 +17,7 @@ extension RecordMapper {
     struct NewOwner {
         var order: Range<Int>
         var customer: Range<Int>
-        /// True if the order is unpaid. Nothing has been counted for it, so it can still go to another customer.
+        /// True if the order is unpaid or cancelled. Nothing has been counted for it, so it can still go to another customer.
         var isProvisional: Bool
     }
 
@@ -25,7 +25,7 @@ extension RecordMapper {
     /// goes to the same customer.
     func addOwner(_ customer: Range<Int>, of order: Range<Int>, _ rule: MappingRule, _ status: String?) {
         guard tracksOwners, rule.kind != .refund || owner(of: order, isProvisional: true) != nil else { return }
-        let isProvisional = status == "pending" && owner(of: order, isProvisional: false) == nil
+        let isProvisional = (status == "pending" || status == "gone") && !mayHaveCounted(order)
         newOwners.append(NewOwner(order: order, customer: customer, isProvisional: isProvisional))
     }
 
@@ -37,8 +37,8 @@ extension RecordMapper {
         }
     }
 
-    /// Returns the first customer for whom an order was counted or cancelled, or else the latest one who was named while
-    /// it was unpaid. Returns nil if there is none, or if the order has expired.
+    /// Returns the first customer for whom an order was counted or, if `isProvisional`, the latest one who was named
+    /// before that. Returns nil if there is none, or if the order has expired.
     private func owner(of order: Range<Int>, isProvisional: Bool) -> Range<Int>? {
         let known = newOwners.last {
             $0.isProvisional == isProvisional && fields.bytes($0.order).hasSameBytes(as: fields.bytes(order))
@@ -55,7 +55,7 @@ extension RecordMapper {
     func mayHaveCounted(_ order: Range<Int>?) -> Bool {
         guard tracksOwners else { return true }
         guard let order, let owner = owner(of: order, isProvisional: false) else { return false }
-        return !fields.bytes(owner).isPlaceholderID
+        return !fields.bytes(owner).isPlaceholderCustomer
     }
 
     /// Records a skipped order as anonymous, so that its refunds are skipped too instead of being rejected.
@@ -86,7 +86,7 @@ extension RecordMapper {
                 if named == nil { owner = provisional }
             }
         }
-        if let owner, !fields.bytes(owner).isPlaceholderID { return owner }
+        if let owner, !fields.bytes(owner).isPlaceholderCustomer { return owner }
         guard let customer = try fields.identifier(rule, .customerID) else {
             if owner != nil { return nil }
             let sources = rule.sources(.customerID)

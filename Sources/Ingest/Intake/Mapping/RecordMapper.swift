@@ -71,7 +71,7 @@ package final class RecordMapper {
     let view: RecordView
     let fields: FieldReader
     let tracksOwners: Bool
-    /// The name under which `owners` keeps the customers of this shop's unpaid orders.
+    /// The name under which `owners` keeps the customers of this shop's orders that have not counted yet.
     let pendingShop: String
     /// Set this before `read` if `explanations` will be used.
     package var recordsExplanations = false

@@ -35,7 +35,7 @@ final class OrderOwnerIndex: OrderOwners {
         // The first owner wins. Otherwise a guest who registers later would have the order twice. Only a placeholder id
         // is replaced, by a real one.
         let known = self.owner(of: order, source: source)
-        if let known, owner.isPlaceholderID || !known.withUnsafeBytes(\.isPlaceholderID) { return }
+        if let known, owner.isPlaceholderCustomer || !known.withUnsafeBytes(\.isPlaceholderCustomer) { return }
         replace(owner: owner, of: order, source: source)
     }
 

@@ -37,7 +37,7 @@ package struct UpgradeCheck {
     /// most one journal.
     package func run(shards count: Int32) throws(WorkerFailure) {
         try readVersions()
-        if context.versions.stored.keys.allSatisfy(isOfThisEngine) { return }
+        if context.versions.stored.keys.allSatisfy(isOfThisRelease) { return }
         var restores: [ShardRestore] = []
         for index in 0..<count {
             // List the snapshots first, because the other build may still be running and writing newer ones.
@@ -45,9 +45,9 @@ package struct UpgradeCheck {
             let journal = try readJournal(of: index)
             guard let last = journal.last?.record else { continue }
             if context.versions.stored[last.version] == nil { try readVersions() }
-            // This engine has committed to the group already. The other build cannot start any more, so a refusal
+            // This release has committed to the group already. The other build cannot start any more, so a refusal
             // would leave the group without any build that runs.
-            if isOfThisEngine(last.version) { return }
+            if isOfThisRelease(last.version) { return }
             // Without any starting point here, the snapshots may be on another host, whose process checks the shard.
             let isElsewhere =
                 journal.entries.first?.record.batch != 0 && listing.damaged.isEmpty
@@ -73,8 +73,10 @@ package struct UpgradeCheck {
         } catch { throw .transport(error) }
     }
 
-    private func isOfThisEngine(_ digest: Digest) -> Bool {
-        context.versions.stored[digest]?.withUnsafeBytes { Version(encoded: $0) }?.hasCompatibleEngine == true
+    /// Release 27faa4e has the same engine, but it cannot read the rules versions that this release writes.
+    private func isOfThisRelease(_ digest: Digest) -> Bool {
+        let version = context.versions.stored[digest]?.withUnsafeBytes { Version(encoded: $0) }
+        return version.map { $0.hasCompatibleEngine && $0.readsSignsOfLife } ?? false
     }
 
     private func check(_ restore: ShardRestore) throws(WorkerFailure) {
@@ -95,6 +97,8 @@ package struct UpgradeCheck {
             }
         }
         try shard.checkCompatible(context.versions.configured, context.versions)
+        // The same engine gets the same results.
+        if context.versions[shard.versionDigest]?.version.hasCompatibleEngine == true { return }
         let differing: UInt64?
         do throws(TransportFailure) { differing = try firstDifferingBatch(of: shard) } catch { throw .transport(error) }
         guard let differing else { return }
