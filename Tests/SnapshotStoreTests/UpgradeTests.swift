@@ -15,11 +15,12 @@ import Testing
         let log = MemoryLog()
         let folder: TestFolder
         let storage: FileSnapshotStorage
-        let old = RecoveryTests.version(["t"], engine: Engine.revision - 1)
+        let old: Version
         let new = RecoveryTests.version(["t"])
         private(set) var shards: [Shard] = []
 
-        init() throws {
+        init(old: Version = RecoveryTests.version(["t"], engine: Engine.revision - 1)) throws {
+            self.old = old
             folder = try TestFolder()
             storage = try FileSnapshotStorage(folder: folder.path, instance: "one")
             publish(old)
@@ -102,6 +103,17 @@ import Testing
             try log.replay(shard, versions)
             return shard
         }
+    }
+
+    /// Release 27faa4e has the same engine, but cannot start again once this release has committed.
+    @Test func anUpgradeWithTheSameEngineIsCheckedToo() throws {
+        var (old, changed) = (RecoveryTests.version(["t"]), RecoveryTests.version(["t"]))
+        old.readsSignsOfLife = false
+        changed.halfLives[0] += 1
+        let group = try Group(old: old)
+        group.purchase(group.shards[0])
+        #expect(group.refusal() == nil)
+        #expect(group.refusal(configured: changed)?.contains("half_lives") == true)
     }
 
     @Test func batchesWithIdenticalResultsAreTakenOver() throws {
