@@ -53,6 +53,7 @@ import Testing
             #""deletedAt":{"$date":1756807200000}"#, #""deleted_on":19900"#, #""delete_time":1756807200"#,
             #""discarded_at":1756807200000000"#, #""deleted":true"#, #""deleted":1,"__deleted":"false""#,
             #""isDeleted":"Y""#, #""is_deleted":"AQ==""#, #""del_flag":"2""#,
+            #""deleted_at":"2025-10-09 22:00:00""#,
         ]
         for mark in marks {
             #expect(try customers(format, live, row(mark)) == ["7: 0 orders, 0"], "\(mark)")
@@ -65,6 +66,7 @@ import Testing
             #""deleted_at":null"#, #""deleted_at":0"#, #""deleted_at":"0000-00-00 00:00:00""#,
             #""deleted_at":"1970-01-01T08:00:00Z""#, #""deleted_at":"2099-12-31""#, #""deleted_at":253402300799000"#,
             #""deleted":false"#, #""is_deleted":"N""#, #""is_deleted":"AA==""#, #""delete_status":"normal""#,
+            #""delete_at":"2025-10-12T00:00:00Z""#,
         ]
         for mark in marks { #expect(try customers(format, row(mark)) == ["7: 1 orders, 1000"], "\(mark)") }
     }

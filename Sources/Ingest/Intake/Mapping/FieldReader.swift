@@ -98,13 +98,14 @@ final class FieldReader {
     private static let setFlags = ["true", "t", "yes", "y", "deleted", "是", "AQ=="].map { TextPattern($0) }
 
     /// Returns true if the path holds a flag that is set, or a time that has come. Tables mark their live rows with
-    /// false, 0, or a time far in the past or the future.
+    /// false, 0, or a time far in the past or in the future.
     func isMarked(at path: RecordPath) -> Bool {
         guard let text = scalar(path)?.bytes.trimmed.withoutZeroFraction else { return false }
         if text.count == 1 && (0x31...0x39).contains(text[0]) { return true }
         if FieldReader.setFlags.contains(where: { $0.matches(text) }) { return true }
-        let year = 365 * CivilTime.millisecondsPerDay
-        return anyTime(at: path).map { $0 > 30 * year && $0 - year < view.record.timestamp } ?? false
+        // A local time that is read as UTC may be up to a day ahead.
+        let day = CivilTime.millisecondsPerDay
+        return anyTime(at: path).map { $0 > 30 * 365 * day && $0 - day < view.record.timestamp } ?? false
     }
 
     func status(_ rule: MappingRule) throws(Rejection) -> String { try statusAndPath(rule).name }
