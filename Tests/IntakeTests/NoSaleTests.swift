@@ -79,6 +79,13 @@ import Testing
         #expect(try customers(format, row(#""status":"paid""#), row(#""status":"deleted""#)) == ["7: 0 orders, 0"])
     }
 
+    @Test func anEmptyBasketKeepsItsCustomerWhenItIsPaid() throws {
+        let format = "jdbc\nfree_orders: skip"
+        let (empty, paid) = (row(#""state":"cart","grand_total":0"#), row(#""status":"paid""#))
+        let refund = #"{"id":1,"order_type":"refund","amount":"4.00","refunded_at":"2025-09-02T10:00:00Z"}"#
+        #expect(try customers(format, empty, paid, refund) == ["7: 1 orders, 600"])
+    }
+
     // MARK: Gift cards
 
     private func shopifyOrder(_ id: Int, _ total: Int, day: Int = 1, _ more: String) -> String {

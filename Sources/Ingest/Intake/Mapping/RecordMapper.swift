@@ -234,7 +234,8 @@ package final class RecordMapper {
             // customer, so it is passed on, too.
             let isPassedOn = rule.kind == .order && (reason == .excluded || mayHaveCounted(order))
             guard isPassedOn else {
-                ignoreRefunds(of: order)
+                // An unpaid order may still get an amount and a customer.
+                if status != "pending" { ignoreRefunds(of: order) }
                 return reason
             }
             if status == "counts" { status = "gone" }
