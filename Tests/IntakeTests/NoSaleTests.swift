@@ -86,6 +86,16 @@ import Testing
         #expect(try customers(format, empty, paid, refund) == ["7: 1 orders, 600"])
     }
 
+    @Test(arguments: ["jdbc", "debezium\nintake: true"])
+    func aMarkedRowMattersOnlyIfItMayHaveCounted(format: String) throws {
+        let (live, basket) = (row(#""status":"paid""#), row(#""state":"cart","deleted":true"#))
+        let erased = #"{"id":1,"customer_id":null,"deleted":true}"#
+        #expect(try customers(format, basket).isEmpty)
+        #expect(try customers(format, erased).isEmpty)
+        #expect(try customers(format, live, basket) == ["7: 0 orders, 0"])
+        #expect(try customers(format, live, erased) == ["7: 0 orders, 0"])
+    }
+
     // MARK: Gift cards
 
     private func shopifyOrder(_ id: Int, _ total: Int, day: Int = 1, _ more: String) -> String {

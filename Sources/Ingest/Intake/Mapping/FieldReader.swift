@@ -27,10 +27,18 @@ struct MappingRule {
         var event = SourceMapping.Event(kind: .order)
         for field in Field.allCases { event.fields[field] = sources(field) }
         event.fields[.status] = [.constant("gone")]
+        event.fields[.occurredAt] = sources(.occurredAt) + [MappingRule.recordTime]
         // A purchase without an order id is known by its event id.
         if kind == .purchase { event.fields[.orderID] = sources(.orderID) + sources(.eventID) }
         return MappingRule(event)
     }
+
+    /// The record's own timestamp, for a deleted row whose times were erased.
+    private static let recordTime: SourceMapping.Source = {
+        var options = SourceMapping.ReadOptions()
+        options.timeUnit = .milliseconds
+        return .at(["timestamp"].compactMap { try? RecordPath($0) }, options)
+    }()
 }
 
 /// Reads the fields of an event. It appends the strings that it finds to `buffer` and returns their ranges.

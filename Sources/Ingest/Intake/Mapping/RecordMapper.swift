@@ -200,16 +200,25 @@ package final class RecordMapper {
         }
         if rule.kind == .skip { return .skipRule }
         if matches(anyOf: mapping.testConditions) { return .test }
-        if deletionMark != nil {
-            guard let removingOrder = rule.removingOrder else { return .deleted }
+        let isDeleted = deletionMark != nil
+        if isDeleted {
+            guard let removingOrder = rule.removingOrder, try !wasNeverPaid(rule) else { return .deleted }
             rule = removingOrder
         }
         let status = rule.kind == .order ? try fields.status(rule) : nil
         do throws(Rejection) { return try write(rule, status, index, of: count) } catch {
-            // An unpaid basket may lack any field.
-            if status == "pending" && error.reason == .missingField { return .pending }
-            throw error
+            // An unpaid basket and a deleted row may lack any field.
+            guard error.reason == .missingField, isDeleted || status == "pending" else { throw error }
+            return isDeleted ? .deleted : .pending
         }
+    }
+
+    /// Returns true for an unpaid order that no earlier record has counted. The status matters because an imported
+    /// order has counted without any record.
+    private func wasNeverPaid(_ rule: MappingRule) throws(Rejection) -> Bool {
+        guard rule.kind == .order, (try? fields.status(rule)) == "pending" else { return false }
+        let order = try fields.identifier(rule, .orderID)
+        return !mayHaveCounted(order)
     }
 
     private func write(_ rule: MappingRule, _ status: String?, _ index: Int, of count: Int) throws(Rejection)
