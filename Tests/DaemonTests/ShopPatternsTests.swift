@@ -46,6 +46,13 @@ import Testing
         #expect(try validate(input, records).contains("docs/mapping.md#deleted-orders"))
     }
 
+    @Test(arguments: [("debezium", "unit: any, zone: input }"), ("jdbc", "unit: any }")])
+    func theTimeOfPaymentIsReadLikeTheOtherTimes(format: String, options: String) throws {
+        let row =
+            #"{"id":1,"customer_id":7,"total":5,"created_at":"2025-01-01T10:00:00Z","paid_at":"2025-03-01T10:00:00Z"}"#
+        #expect(try validate("format: \(format), zone: Asia/Shanghai", [row]).contains("at: /paid_at, \(options)"))
+    }
+
     @Test func anOrdinarySampleGetsNoSuchAdvice() throws {
         let records = [
             ShopPatternsTests.row(1, #","email":"none@shop.de","paid_at":"2025-01-04T10:00:00Z","parent_id":0"#),

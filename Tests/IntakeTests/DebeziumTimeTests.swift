@@ -73,7 +73,7 @@ import Testing
             "io.debezium.time.ZonedTimestamp", "2025-03-01T22:15:00Z", converter, DebeziumTimeTests.tokyo)
         #expect(zoned == "2025-03-01T22:15:00.000Z")
         // The JDBC connector converts a column to an instant itself.
-        let jdbc = "format: jdbc\nzone: Asia/Tokyo"
+        let jdbc = "format: jdbc\nzone: Asia/Tokyo\nfields: { occurred_at: { at: /paid_at, unit: any, zone: input } }"
         #expect(
             try time(DebeziumTimeTests.connectTimestamp, "\(DebeziumTimeTests.milliseconds)", converter, jdbc) == zoned)
     }

@@ -44,6 +44,7 @@ final class MappingCompiler {
         mapping.backfillConditions = (layers.lazy.compactMap(\.backfillConditions).first ?? []).map(compiler.conditions)
         mapping.deletionMarks = compiler.paths(layers.lazy.compactMap(\.deletionMarks).first ?? [])
         mapping.skipsFreeOrders = layers.lazy.compactMap(\.skipsFreeOrders).first ?? false
+        mapping.hasLocalConnectTimestamps = formatName == "debezium" && compiler.zone != nil
         mapping.dateZone = calendar
         compiler.checkMoney(mapping)
         return problems.list.count == problemsBefore ? mapping : nil

@@ -174,9 +174,12 @@ package struct SourceMapping: Sendable {
     /// True if a record may be an array with one event per element.
     package var readsArrays: Bool { eventPaths.contains(where: \.beginsWithElements) }
 
-    /// True if Kafka Connect's `Timestamp` holds a local time. A mapping with `zone: input` describes a source that
-    /// writes local times as numbers, and Debezium uses this type only for columns without a zone.
-    var hasLocalConnectTimestamps: Bool {
+    /// True if Kafka Connect's `Timestamp` holds a local time. Debezium uses this type only for columns without a zone,
+    /// while other connectors use it for instants.
+    package var hasLocalConnectTimestamps = false
+
+    /// True if the source writes local times as numbers, which a field says with `zone: input`.
+    package var hasLocalNumericTimes: Bool {
         events.flatMap { $0.fields.values.joined() }.contains { source in
             if case .at(_, let options) = source { options.isLocalIfSchemaless } else { false }
         }

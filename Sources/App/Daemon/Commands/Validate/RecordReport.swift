@@ -86,6 +86,7 @@ final class RecordInspector {
         var unmapped = SourceMapping(topic: input.topic, events: [], money: money)
         unmapped.eventPaths = ["/after", "/payload/after", "record"].compactMap { try? RecordPath($0) }
         opener = OfflineMapper(unmapped, owners: InMemoryOrderOwners(), nil)
+        patterns.hasLocalNumericTimes = input.source?.hasLocalNumericTimes ?? false
     }
 
     /// Returns one report for each event in the record.

@@ -23,6 +23,8 @@ struct ShopPatterns {
     /// A payment counts as late after this many days. An ordinary bank transfer takes fewer.
     private static let lateDays: Int64 = 7
 
+    /// True if the input already reads numbers as local times, so that a suggested time must be read alike.
+    var hasLocalNumericTimes = false
     private var hasSkippedDeletion = false
     private var hasFreeOrder = false
     private var deletionMark: String?
@@ -92,9 +94,10 @@ struct ShopPatterns {
                 "free_orders: skip")
         }
         if let path = latePaymentPath {
+            let unit = path.hasSuffix("_gmt") ? "utc" : hasLocalNumericTimes ? "any, zone: input" : "any"
             add(
                 "Some orders were paid more than \(ShopPatterns.lateDays) days after they were placed. To count them on the day of payment, add this line to the input's fields (docs/mapping.md#late-payments):",
-                "occurred_at: { at: \(path), unit: \(path.hasSuffix("_gmt") ? "utc" : "any, zone: input") }")
+                "occurred_at: { at: \(path), unit: \(unit) }")
         }
         if let (address, path) = sharedAddress {
             add(
