@@ -24,4 +24,17 @@ import Testing
     @Test func aDeliveryThatCannotSucceedEndsInFailure() {
         #expect(settings.isSuperset(of: ["TimeoutStartSec", "StartLimitBurst", "RestartPreventExitStatus"]))
     }
+
+    @Test func retriesReachTheStartLimitButAFrequentTimerDoesNot() throws {
+        let lines = try Repository.text("systemd/rfmd-list@.service").split(separator: "\n")
+        func number(_ key: String) throws -> Int {
+            let line = try #require(lines.first { $0.hasPrefix(key + "=") })
+            let value = try #require(Int(String(line.filter(\.isNumber))))
+            return value * (line.hasSuffix("h") ? 3_600 : line.hasSuffix("min") ? 60 : 1)
+        }
+        let (interval, burst) = (try number("StartLimitIntervalSec"), try number("StartLimitBurst"))
+        let (retryDelay, timerPeriod) = (try number("RestartSec"), 3 * 60)
+        #expect(burst * retryDelay < interval)
+        #expect(burst * timerPeriod > interval)
+    }
 }
