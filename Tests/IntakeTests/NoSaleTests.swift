@@ -124,6 +124,26 @@ import Testing
         }
     }
 
+    @Test func shopifyLeavesOutOnlyWhatWasPaidForCardsAndNotRefunded() throws {
+        let cards = #""gift_card":true,"price":"50.00","quantity":2,"discount_allocations":[{"amount":"20.00"}]"#
+        let refunds =
+            #""refunds":[{"refund_line_items":[{"subtotal":40,"line_item":{"gift_card":true}},{"subtotal":5,"line_item":{"gift_card":false}}]}]"#
+        let node =
+            #""isGiftCard":true,"originalTotalSet":{"shopMoney":{"amount":"100.0"}},"discountAllocations":[{"allocatedAmountSet":{"shopMoney":{"amount":"20.0"}}}]"#
+        let refundedNode = #"{"subtotalSet":{"shopMoney":{"amount":"40.0"}},"lineItem":{"isGiftCard":true}}"#
+        let orders: [(total: Int, items: String)] = [
+            (95, #""line_items":[{\#(cards)}]"#), (55, #""line_items":[{\#(cards)}],\#(refunds)"#),
+            (55, #""line_items":[{\#(cards),"current_quantity":1}],\#(refunds)"#),
+            (95, #""line_items":[{\#(cards)},{\#(cards),"current_quantity":0}]"#),
+            (95, #""lineItems":{"nodes":[{\#(node)}]}"#),
+            (15, #""lineItems":{"edges":[{"node":{\#(node),"currentQuantity":0}}]}"#),
+            (55, #""lineItems":{"nodes":[{\#(node)}]},"refunds":[{"refundLineItems":{"nodes":[\#(refundedNode)]}}]"#),
+        ]
+        for (total, items) in orders {
+            #expect(try customers("shopify", shopifyOrder(1, total, items)) == ["7: 1 orders, 1500"], "\(items)")
+        }
+    }
+
     @Test func squareCountsAGiftCardWhenItIsBought() throws {
         func payment(_ brand: String) -> String {
             #"{"type":"payment.updated","data":{"object":{"payment":{"id":"\#(brand)","customer_id":"c","status":"COMPLETED","card_details":{"card":{"card_brand":"\#(brand)"}},"total_money":{"amount":500,"currency":"EUR"},"created_at":"2025-09-01T10:00:00Z"}}}}"#

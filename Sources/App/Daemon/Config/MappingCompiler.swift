@@ -199,6 +199,7 @@ final class MappingCompiler {
         options.decimalSeparator = written.decimal?.utf8.first
         options.isInMinorUnits = written.unit == "minor"
         options.currencyExponents = written.digits
+        options.deductions = self.paths(written.deductions)
         options.isLowercased = written.isLowercased
         options.idSeparator = written.after?.utf8.first
         // A lower-cased customer id is an email address, which identifies the same person in every shop, so it does not

@@ -78,11 +78,40 @@ fields:
   amount: [/current_total_price, /current_total_price_set/shop_money/amount, /total_price, /total_price_set/shop_money/amount]
   # A gift card counts when it is spent, because an order does not say how much of it was paid by gift card.
   excluded:
-    sum:
-      - "/line_items/[gift_card=true]/price"
-      - "/line_items/nodes/[is_gift_card=true]/original_total_set/shop_money/amount"
-      - "/line_items/edges/*/node/[is_gift_card=true]/original_total_set/shop_money/amount"
-    times: [current_quantity, quantity]
+    # If the order lists refunded cards: all cards, less their discounts and what was refunded for them.
+    - sum: "/[refunds/*/refund_line_items/*/line_item/gift_card=true]/line_items/[gift_card=true]/price"
+      times: quantity
+      minus:
+        - "/line_items/[gift_card=true]/discount_allocations/*/amount"
+        - "/refunds/*/refund_line_items/[line_item/gift_card=true]/subtotal"
+    # Otherwise the remaining cards, less their discounts. The discount of a removed line is added back.
+    - sum:
+        - "/line_items/[gift_card=true]/price"
+        - "/line_items/[gift_card=true][current_quantity=0]/discount_allocations/*/amount"
+      times: [current_quantity, quantity]
+      minus: "/line_items/[gift_card=true]/discount_allocations/*/amount"
+    # The same for GraphQL with `nodes`.
+    - sum: "/[refunds/*/refund_line_items/nodes/*/line_item/is_gift_card=true]/line_items/nodes/[is_gift_card=true]/original_total_set/shop_money/amount"
+      minus:
+        - "/line_items/nodes/[is_gift_card=true]/discount_allocations/*/allocated_amount_set/shop_money/amount"
+        - "/refunds/*/refund_line_items/nodes/[line_item/is_gift_card=true]/subtotal_set/shop_money/amount"
+    - sum:
+        - "/line_items/nodes/[is_gift_card=true]/original_total_set/shop_money/amount"
+        - "/line_items/nodes/[is_gift_card=true][current_quantity=0]/discount_allocations/*/allocated_amount_set/shop_money/amount"
+      minus:
+        - "/line_items/nodes/[is_gift_card=true]/discount_allocations/*/allocated_amount_set/shop_money/amount"
+        - "/line_items/nodes/[is_gift_card=true][current_quantity=0]/original_total_set/shop_money/amount"
+    # The same for GraphQL with `edges`.
+    - sum: "/[refunds/*/refund_line_items/edges/*/node/line_item/is_gift_card=true]/line_items/edges/*/node/[is_gift_card=true]/original_total_set/shop_money/amount"
+      minus:
+        - "/line_items/edges/*/node/[is_gift_card=true]/discount_allocations/*/allocated_amount_set/shop_money/amount"
+        - "/refunds/*/refund_line_items/edges/*/node/[line_item/is_gift_card=true]/subtotal_set/shop_money/amount"
+    - sum:
+        - "/line_items/edges/*/node/[is_gift_card=true]/original_total_set/shop_money/amount"
+        - "/line_items/edges/*/node/[is_gift_card=true][current_quantity=0]/discount_allocations/*/allocated_amount_set/shop_money/amount"
+      minus:
+        - "/line_items/edges/*/node/[is_gift_card=true]/discount_allocations/*/allocated_amount_set/shop_money/amount"
+        - "/line_items/edges/*/node/[is_gift_card=true][current_quantity=0]/original_total_set/shop_money/amount"
   currency: [/currency, /currency_code, /current_total_price_set/shop_money/currency_code, /total_price_set/shop_money/currency_code]
   status:
     at: [/financial_status, /display_financial_status]

@@ -206,6 +206,9 @@ struct MappingReader {
             source.subtractedMilliseconds = section.duration("earlier", in: 1...3_600_000)
         case "amount", "returned", MappingSettings.excludedField:
             source.unit = unit(&section, ["major", "minor"])
+            if case .sum = source.origin, let node = section.node("minus") {
+                source.deductions = recordPaths(node, section.fullKey("minus"), section)
+            }
             source.scale = section.integer("scale", in: 0...38)
             source.decimal =
                 section.checked("decimal") { [",", "."].contains($0) ? nil : "expected \",\" or \".\"" }?.value

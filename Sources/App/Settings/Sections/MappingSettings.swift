@@ -31,6 +31,8 @@ package struct MappingSettings: Sendable {
         package var after: String?
         /// A prefix that is added to the id.
         package var prefix: Located<String>?
+        /// The paths of the amounts that are subtracted from a sum (`minus`).
+        package var deductions: [Located<String>] = []
         /// The number of decimal places, by currency code.
         package var digits: [String: Int] = [:]
         /// The record values that map to each order status: `counts`, `gone` (cancelled or fully refunded) and

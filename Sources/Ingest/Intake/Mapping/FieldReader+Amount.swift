@@ -99,7 +99,7 @@ extension FieldReader {
                 amount = try majorUnits(scalar, options, rule, field, &currency)
             case .constant(let text): amount = try? Decimal(text)
             case .sum(let paths, let quantityMembers, let options):
-                amount = try sum(paths, quantityMembers, options, rule, field, &currency)
+                amount = try netSum(paths, quantityMembers, options, rule, field, &currency)
             default: continue
             }
             if let amount { return amount }
@@ -207,6 +207,21 @@ extension FieldReader {
         let digits = ByteBuffer()
         guard bytes.withUnsafeBytes({ BinaryDecimal.append($0, scale: scale, to: digits) }) else { return (nil, ()) }
         return ((try? Decimal(UnsafeRawBufferPointer(digits.bytes)))?.withoutTrailingZeros, ())
+    }
+
+    /// Returns a sum less its deductions. If it has any, the result is at least 0, and nil if `paths` select nothing.
+    private func netSum(
+        _ paths: [RecordPath], _ quantityMembers: [MemberName], _ options: SourceMapping.ReadOptions,
+        _ rule: MappingRule, _ field: Field, _ currency: inout Currency
+    ) throws(Rejection) -> Decimal? {
+        guard let gross = try sum(paths, quantityMembers, options, rule, field, &currency) else { return nil }
+        if options.deductions.isEmpty { return gross }
+        guard paths.contains(where: { scalar($0) != nil }) else { return nil }
+        guard let deducted = try sum(options.deductions, [], options, rule, field, &currency) else { return gross }
+        guard let net = gross.adding(deducted.withSign(-1)) else {
+            throw Rejection(.amountOutOfRange, field: field.name)
+        }
+        return Decimal(coefficient: max(net.coefficient, 0), scale: net.scale)
     }
 
     /// Returns the sum over all paths, or nil if none of them has anything to add.

@@ -125,7 +125,9 @@ extension RecordMapper {
         switch source {
         case .at(let paths, _): paths.first { hasValue($0, field) }?.text
         case .constant: "the mapping"
-        case .sum(let paths, let quantityMembers, _): describeSum(paths, quantityMembers)
+        case .sum(let paths, let quantityMembers, let options):
+            options.deductions.isEmpty
+                ? describeSum(paths, quantityMembers) : describeNetSum(paths, quantityMembers, options.deductions)
         case .join(let paths):
             paths.allSatisfy { hasValue($0, field) } ? paths.map(\.text).joined(separator: " and ") : nil
         case .customerOfOrder, .anonymous: nil
@@ -136,6 +138,14 @@ extension RecordMapper {
         let parts = paths.filter { $0.isSingleValued ? hasValue($0, .amount) : view.hasElements($0, in: fields.item) }
             .map { path in path.text + quantityNote(of: path, quantityMembers) }
         return parts.isEmpty ? nil : "sum of \(parts.joined(separator: " and "))"
+    }
+
+    private func describeNetSum(
+        _ paths: [RecordPath], _ quantityMembers: [MemberName], _ deductions: [RecordPath]
+    ) -> String? {
+        guard let gross = describeSum(paths.filter({ hasValue($0, .amount) }), quantityMembers) else { return nil }
+        let deducted = deductions.filter { hasValue($0, .amount) }.map(\.text)
+        return ([gross] + deducted).joined(separator: ", less ")
     }
 
     private func quantityNote(of path: RecordPath, _ quantityMembers: [MemberName]) -> String {

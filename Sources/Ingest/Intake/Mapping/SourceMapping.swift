@@ -52,6 +52,8 @@ package struct SourceMapping: Sendable {
         package var isInMinorUnits = false
         /// The number of decimal places of each currency for which the source deviates from ISO 4217.
         package var currencyExponents: [String: Int] = [:]
+        /// The paths of the amounts that are subtracted from a sum.
+        package var deductions: [RecordPath] = []
         package var isLowercased = false
         /// If set, the id is the part after the last occurrence of this byte.
         package var idSeparator: UInt8?

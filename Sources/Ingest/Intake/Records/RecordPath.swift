@@ -22,6 +22,8 @@ package struct RecordPath: Sendable, Equatable {
     struct Filter: Sendable, Equatable {
         var name: MemberName
         var pattern: TextPattern
+        /// The path from the element to the values that hold the member, or nil if the element itself holds it.
+        var container: RecordPath?
     }
 
     /// A syntax error in a path, with its byte offset.
@@ -149,15 +151,19 @@ extension RecordPath {
                 guard let end = bytes[cursor...].firstIndex(of: UInt8(ascii: "]")),
                     let equalsIndex = bytes[cursor..<end].firstIndex(of: UInt8(ascii: "=")), equalsIndex > cursor + 1
                 else { throw Problem(offset: cursor, message: "expected a condition such as [kind=refund]") }
-                if let slash = bytes[cursor..<equalsIndex].firstIndex(of: UInt8(ascii: "/")) {
-                    throw Problem(
-                        offset: slash, message: "a condition must test a direct member: use a name without '/'")
+                var (nameStart, container) = (cursor + 1, RecordPath?.none)
+                if let slash = bytes[cursor..<equalsIndex].lastIndex(of: UInt8(ascii: "/")) {
+                    let text = "/" + String(decoding: bytes[nameStart..<slash], as: UTF8.self)
+                    guard slash > nameStart, bytes[nameStart] != UInt8(ascii: "/"), slash + 1 < equalsIndex,
+                        let path = try? RecordPath(text)
+                    else { throw Problem(offset: slash, message: "expected a condition such as [item/kind=card]") }
+                    (nameStart, container) = (slash + 1, path)
                 }
                 let value = String(decoding: bytes[(equalsIndex + 1)..<end], as: UTF8.self)
                 filters.append(
                     Filter(
-                        name: MemberName(bytes[(cursor + 1)..<equalsIndex]),
-                        pattern: value == "null" ? .absent : TextPattern(value)))
+                        name: MemberName(bytes[nameStart..<equalsIndex]),
+                        pattern: value == "null" ? .absent : TextPattern(value), container: container))
                 cursor = end + 1
             }
             if cursor < bytes.count, bytes[cursor] != UInt8(ascii: "/") {

@@ -194,6 +194,12 @@ final class RecordView {
     }
 
     private func satisfies(_ filter: RecordPath.Filter, in element: TypedNode) -> Bool {
+        guard let container = filter.container else { return memberSatisfies(filter, in: element) }
+        let holders = all(container, in: element)
+        return holders.isEmpty ? filter.pattern.matchesAbsent : holders.contains { memberSatisfies(filter, in: $0) }
+    }
+
+    private func memberSatisfies(_ filter: RecordPath.Filter, in element: TypedNode) -> Bool {
         let member = member(filter.name, of: element).flatMap { hasContent($0) ? $0 : nil }
         return member.map { matches($0, filter.pattern) } ?? filter.pattern.matchesAbsent
     }
