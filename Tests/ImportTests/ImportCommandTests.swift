@@ -73,6 +73,24 @@ import Testing
             result.outputText.contains("2 orders of 1 customer, from 2025-04-03 to 2025-04-14"), "\(result.errorText)")
     }
 
+    @Test func zipEntriesThatAreNotReadAreListed() throws {
+        let folder = try TemporaryFolder()
+        let path = folder.url("all.zip").path
+        let script = """
+            import sys, zipfile
+            with zipfile.ZipFile(sys.argv[1], "w") as archive:
+                archive.writestr("a.csv", sys.argv[2])
+                archive.writestr("b.csv", "3,2025-09-16,cy,70.00\\n\\n4,2025-09-17,di,80.00\\n")
+                archive.writestr("c.xlsx", "a workbook")
+                archive.writestr("logo.png", "a picture")
+            """
+        try #require(try Command.run("python3", ["-c", script, path, orders]).status == 0)
+        let report = try run([path, "--currency", "EUR"]).outputText
+        #expect(report.contains("all.zip: b.csv: 2 rows, no header row with order columns. It is left out\n"))
+        #expect(report.contains("all.zip: c.xlsx: not read inside a zip archive"))
+        #expect(report.contains("2 orders of 2 customers") && !report.contains("logo.png"))
+    }
+
     /// An order that an earlier export listed as paid stops counting, even though the exports were imported separately.
     @Test func laterExportCancelsAnImportedOrder() throws {
         let folder = try TemporaryFolder()

@@ -14,6 +14,8 @@ import Testing
         var totalFormat = "0.00"
         var customers = ["ann", "bob", "ann"].map { Book.inline("\($0)@example.com") }
         var sharedStrings = ""
+        /// The rows of a second sheet, if there is one.
+        var otherRows: String?
 
         static func inline(_ text: String) -> String { "<c t='inlineStr'><is><t>\(text)</t></is></c>" }
 
@@ -24,11 +26,12 @@ import Testing
                 "<row><c><v>\(1_001 + index)</v></c>\(order.0)<c s='1'><v>\(44_000 + 20 * index)</v></c>"
                     + "<c s='2'><v>\(order.1)</v></c></row>"
             }
+            let other = otherRows == nil ? "" : "<sheet name='Other' r:id='r2'/>"
             return [
                 "xl/workbook.xml":
-                    "<workbook>\(properties)<sheets><sheet name='\(sheetName)' r:id='r1'/></sheets>\(extensions)</workbook>",
+                    "<workbook>\(properties)<sheets><sheet name='\(sheetName)' r:id='r1'/>\(other)</sheets>\(extensions)</workbook>",
                 "xl/_rels/workbook.xml.rels":
-                    "<Relationships><Relationship Id='r1' Target='sheet1.xml'/></Relationships>",
+                    "<Relationships><Relationship Id='r1' Target='sheet1.xml'/><Relationship Id='r2' Target='sheet2.xml'/></Relationships>",
                 "xl/styles.xml": """
                 <styleSheet><numFmts><numFmt numFmtId='164' formatCode='\(dateFormat)'/>
                 <numFmt numFmtId='165' formatCode='\(totalFormat)'/></numFmts>
@@ -36,11 +39,12 @@ import Testing
                 """,
                 "xl/sharedStrings.xml": "<sst>\(sharedStrings)</sst>",
                 "xl/sheet1.xml": "<worksheet><sheetData><row>\(header)</row>\(rows.joined())</sheetData></worksheet>",
+                "xl/sheet2.xml": "<worksheet><sheetData>\(otherRows ?? "")</sheetData></worksheet>",
             ]
         }
 
-        /// Imports the workbook with Swiss francs as the default currency, and returns one field of each order.
-        func imported(_ field: String, sheet: String? = nil) throws -> [String] {
+        /// Imports the workbook with Swiss francs as the default currency.
+        func importer(sheet: String? = nil) throws -> Importer {
             let folder = try TemporaryFolder()
             let path = folder.url("orders.xlsx")
             let script = """
@@ -54,7 +58,12 @@ import Testing
             var choices = ImportChoices()
             (choices.currency, choices.sheet) = ("CHF", sheet)
             let file = MemoryFile("orders.xlsx", Array(try Data(contentsOf: path)))
-            return try Importer.read([file], choices).events.compactMap { $0[field] }
+            return try Importer.read([file], choices)
+        }
+
+        /// Returns one field of each imported order.
+        func imported(_ field: String, sheet: String? = nil) throws -> [String] {
+            try importer(sheet: sheet).events.compactMap { $0[field] }
         }
 
         func firstDay() throws -> String? { try imported("occurred_at").first.map { String($0.prefix(10)) } }
@@ -108,6 +117,16 @@ import Testing
         book.sharedStrings = "<si><t>other_x000D_</t></si><si><r><t>\(written)</t></r><rPh><t>hint</t></rPh></si>"
         book.customers = ["<c t='s'><v>1</v></c>", Book.inline(written), "<c t='str'><f>A1</f><v>\(written)</v></c>"]
         #expect(try book.imported("customer_id") == [customer, customer, customer])
+    }
+
+    @Test func aSheetWithoutAHeaderIsListedUnlessItIsEmpty() throws {
+        var book = Book()
+        book.otherRows = "<row><c><v>1004</v></c><c><v>70</v></c></row><row><c><v>1005</v></c><c><v>80</v></c></row>"
+        let report = try book.importer().report
+        #expect(report.contains("orders.xlsx, sheet 'Other': 2 rows, no header row with order columns"), "\(report)")
+        book.otherRows = ""
+        let reportWithEmptySheet = try book.importer().report
+        #expect(!reportWithEmptySheet.contains("Other"))
     }
 
     @Test func escapesAreDecodedInSheetNames() throws {

@@ -188,6 +188,7 @@ extension Importer {
 
     private var skippedTablesSection: String {
         var text = ""
+        for part in unreadParts { text += "\(part). It is left out\n" }
         for skipped in skippedTables {
             if case .returns = skipped.kind {
                 text +=

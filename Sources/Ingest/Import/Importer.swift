@@ -61,6 +61,8 @@ package final class Importer {
     private(set) var tables: [ParsedTable] = []
     /// The tables that contain no orders.
     private(set) var skippedTables: [SkippedTable] = []
+    /// The sheets and archive entries in which no table was found, each with the reason.
+    private(set) var unreadParts: [String] = []
     private(set) var settlement: Settlement
     /// The cancelled orders to emit. Their events stop an order from counting if an earlier export showed it as paid.
     private(set) var cancellations: [SettledOrder] = []
@@ -175,13 +177,14 @@ package final class Importer {
         var tables: [(file: Int, table: Table, columns: Columns?, skipped: SkippedTable?)] = []
         var byFile: [[Table]] = []
         for file in files {
-            let found = try TableFinder.tables(of: file)
-            if found.isEmpty {
+            let found = try TableFinder.contents(of: file)
+            if found.tables.isEmpty {
                 throw Refusal(
                     "\(file.shortName): no header row with order columns was found. Export the orders as CSV or XLSX, with a header that names the customer, time and amount columns"
                 )
             }
-            byFile.append(found)
+            byFile.append(found.tables)
+            unreadParts += found.unread
         }
         byFile = try choices.sheets(of: byFile)
         for role in ImportChoices.Role.allCases {

@@ -8,6 +8,18 @@ package protocol ImportFile: AnyObject {
     func read(at offset: Int, into buffer: UnsafeMutableRawBufferPointer) throws(Refusal) -> Int
 }
 
+package enum FileNames {
+    /// Returns whether the name is that of a workbook or a compressed file, either of which may hold orders.
+    package static func isWorkbookOrArchive(_ name: String) -> Bool {
+        let lowercased = name.lowercased()
+        return suffixes.contains { lowercased.hasSuffix($0) }
+    }
+
+    private static let suffixes = [
+        ".xlsx", ".xls", ".xlsm", ".xlsb", ".ods", ".numbers", ".zip", ".gz", ".zst", ".xz", ".7z",
+    ]
+}
+
 extension ImportFile {
     /// The file name without its directories.
     var shortName: String { String(name.split(separator: "/").last ?? "") }

@@ -146,3 +146,12 @@ protocol RowSource: AnyObject {
     /// Returns the next row, or nil at the end. The row is valid until the next call.
     func next() throws(Refusal) -> Row?
 }
+
+extension RowSource {
+    /// Reads to the end, and returns the number of rows that are not blank.
+    func countRemaining() throws(Refusal) -> Int {
+        var count = 0
+        while let row = try next() { count += row.isBlank ? 0 : 1 }
+        return count
+    }
+}

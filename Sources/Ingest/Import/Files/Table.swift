@@ -67,15 +67,13 @@ final class Table {
     /// Returns the number of rows below the header that are not blank.
     func countRows() throws(Refusal) -> Int {
         try rewind()
-        var count = 0
-        while let row = try rows.next() { count += row.isBlank ? 0 : 1 }
-        return count
+        return try rows.countRemaining()
     }
 
     /// The table's name in messages: the file name, such as `orders.csv`, and the sheet if there is one.
-    var name: String {
-        (sheet.map { "\(file), sheet '\($0)'" } ?? file) + (isContinuation ? ", from row \(headerRow)" : "")
-    }
+    var name: String { Table.name(file: file, sheet: sheet) + (isContinuation ? ", from row \(headerRow)" : "") }
+
+    static func name(file: String, sheet: String?) -> String { sheet.map { "\(file), sheet '\($0)'" } ?? file }
 
     /// Whether the file or sheet has a name such as `Returns.csv`, optionally with a month. All its rows are then
     /// returns.

@@ -1,14 +1,26 @@
 // Detects the type of a file and finds the tables in it.
+import Model
 
 enum TableFinder {
-    static func tables(of file: any ImportFile) throws(Refusal) -> [Table] {
+    struct Contents {
+        var tables: [Table] = []
+        /// The sheets and archive entries that may hold orders but yield no table, each with the reason.
+        var unread: [String] = []
+
+        mutating func append(_ other: Contents) {
+            tables += other.tables
+            unread += other.unread
+        }
+    }
+
+    static func contents(of file: any ImportFile) throws(Refusal) -> Contents {
         let firstBytes = try file.firstBytes(512)
         if firstBytes.allSatisfy({ $0 <= 0x20 }) && file.size <= 512 { throw Refusal("\(file.shortName) is empty") }
         for (signature, advice) in unsupportedFormats where firstBytes.starts(with: signature) {
             throw Refusal("\(file.shortName) is \(advice)")
         }
-        if firstBytes.starts(with: ZipArchive.signature) { return try zipTables(file) }
-        return try delimitedTables(file, name: file.shortName)
+        if firstBytes.starts(with: ZipArchive.signature) { return try zipContents(file) }
+        return try delimitedContents(file, name: file.shortName)
     }
 
     /// The signatures of unsupported formats that users are likely to have, each with advice on what to do.
@@ -36,7 +48,7 @@ enum TableFinder {
         ("word/document.xml", "a text document: save its table as XLSX or CSV"),
     ]
 
-    private static func delimitedTables(_ file: any ImportFile, name: String) throws(Refusal) -> [Table] {
+    private static func delimitedContents(_ file: any ImportFile, name: String) throws(Refusal) -> Contents {
         let encoding = try TextEncoding.detect(file)
         let text = try TextStream(file, encoding)
         guard let dialect = try Dialect.detect(text) else {
@@ -45,15 +57,21 @@ enum TableFinder {
             )
         }
         let format = "\(encoding.name), \(dialect.name) between columns"
-        return try tables(file: name, sheet: nil, rows: DelimitedRows(text, dialect, name: name), format: format)
+        return try contents(file: name, sheet: nil, rows: DelimitedRows(text, dialect, name: name), format: format)
     }
 
-    private static func tables(
+    private static func contents(
         file: String, sheet: String?, rows: any RowSource, format: String
-    ) throws(Refusal) -> [Table] {
-        guard let best = try Table(file: file, sheet: sheet, rows: rows, format: format) else { return [] }
+    ) throws(Refusal) -> Contents {
+        guard let best = try Table(file: file, sheet: sheet, rows: rows, format: format) else {
+            try rows.rewind()
+            let count = try rows.countRemaining()
+            if count == 0 { return Contents() }
+            let name = Table.name(file: file, sheet: sheet)
+            return Contents(unread: ["\(name): \(count.counted("row")), no header row with order columns"])
+        }
         let parts = try TableRows.parts(of: rows, best)
-        if parts.isEmpty || parts.count == 1 && parts[0].header == best.headerRow { return [best] }
+        if parts.isEmpty || parts.count == 1 && parts[0].header == best.headerRow { return Contents(tables: [best]) }
         var tables: [Table] = []
         for part in parts {
             let table = try Table(
@@ -61,20 +79,20 @@ enum TableFinder {
                 isContinuation: !tables.isEmpty)
             if let table { tables.append(table) }
         }
-        return tables
+        return Contents(tables: tables)
     }
 
     /// Returns the tables of an XLSX workbook or of a zip archive of delimited files.
-    private static func zipTables(_ file: any ImportFile) throws(Refusal) -> [Table] {
+    private static func zipContents(_ file: any ImportFile) throws(Refusal) -> Contents {
         let archive = try ZipArchive(file)
-        var tables: [Table] = []
+        var all = Contents()
         if let workbook = try Workbook(archive) {
             for (name, part) in workbook.sheets {
                 let sheet = workbook.sheets.count > 1 ? name : nil
                 let rows = SheetRows(workbook, part)
-                tables += try self.tables(file: file.shortName, sheet: sheet, rows: rows, format: "XLSX")
+                all.append(try contents(file: file.shortName, sheet: sheet, rows: rows, format: "XLSX"))
             }
-            return tables
+            return all
         }
         for (part, advice) in unsupportedZipFormats where archive.names.contains(where: { $0.hasSuffix(part) }) {
             throw Refusal("\(file.shortName) is \(advice)")
@@ -89,8 +107,11 @@ enum TableFinder {
         }
         for name in names.sorted() {
             guard let entry = try archive.entry(name) else { continue }
-            tables += try delimitedTables(entry, name: "\(file.shortName): \(entry.shortName)")
+            all.append(try delimitedContents(entry, name: "\(file.shortName): \(entry.shortName)"))
         }
-        return tables
+        for name in archive.names.sorted() where !name.hasPrefix("__MACOSX") && FileNames.isWorkbookOrArchive(name) {
+            all.unread.append("\(file.shortName): \(name): not read inside a zip archive, so unpack it first")
+        }
+        return all
     }
 }

@@ -11,7 +11,7 @@ struct KnownCustomers {
     /// Reads the file that the user passed with `--customers`.
     init(named file: any ImportFile) throws(Refusal) {
         self.file = file.shortName
-        for table in try TableFinder.tables(of: file) { try learn(from: table) }
+        for table in try TableFinder.contents(of: file).tables { try learn(from: table) }
         if numbers.isEmpty {
             throw Refusal(
                 "--customers: \(file.shortName) does not say which address belongs to which customer: it needs a column with the customer's "
