@@ -20,7 +20,17 @@ struct UnreadableValueTests {
     }
 
     @Test(arguments: [
-        ("Currency", "Taler"), ("Währung", "Britisches Pfund"), ("Currency code", "978"), ("Currency ID", "1"),
+        "Waehrung", "Divisa", "Monnaie", "Para Birimi", "Pénznem", "Valuutta", "Munteenheid", "币别", "幣種", "貨幣", "Ccy",
+        "Cur", "Curr.", "Whg",
+    ])
+    func currencyColumnUnderAnotherName(name: String) throws {
+        let text = "Order,Date,Customer,Total,\(name)\n1,2025-09-14,ann,5.00,EUR - Euro\n"
+        #expect(amounts(try ImportResults.events(text, currency: "USD")) == ["5.00 EUR"])
+    }
+
+    @Test(arguments: [
+        ("Divisa", "Taler"), ("Currency", "Taler"), ("Währung", "Britisches Pfund"), ("Currency code", "978"),
+        ("Currency ID", "1"),
         ("Currency", "EUR/GBP"), ("Currency", "EUR cents"), ("Currency", "kr"),
     ])
     func currencyColumnThatIsNotUnderstoodIsRefused(name: String, cell: String) {

@@ -310,6 +310,9 @@ extension ColumnFinder {
                 let qualifier = ["home", "payout"].first(where: names[column].normalised.contains)
                 return qualifier.map { word in amounts.contains { names[$0].normalised.contains(word) } ? 5 : 3 } ?? 4
             }
+            // These abbreviations have other meanings too, so they count only if the values name currencies.
+            let isAbbreviation = ["cur", "curr", "whg"].contains(names[column].normalised)
+            if isAbbreviation && profiles[column].currencyWords > 0 { return 2 }
             guard profiles[column].isCurrency else { return 0 }
             // Words such as "cup" and "top" are currency codes too.
             let isOther = names[column].hasAny([.item, .name, .customer, .incidental, .status, .company, .otherParty])

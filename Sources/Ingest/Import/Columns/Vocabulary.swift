@@ -302,8 +302,10 @@ enum Vocabulary {
         (
             .currency,
             stems(
-                "νομισμ, عملة, מטבע, สกุลเงิน, tien te, mata uang, currency, wahrung, devise, moneda, valuta, moeda, waluta, =mena, 币种, 幣別, 货币, 通貨, 통화, валюта"
-            )
+                """
+                νομισμ, عملة, מטבע, สกุลเงิน, tien te, mata uang, currency, wahrung, devise, moneda, valuta, moeda, waluta, =mena, 币种, 幣別, \
+                货币, 通貨, 통화, валюта, waehrung, =divisa, =monnaie, para birimi, penznem, valuutta, munteenheid, =ccy, 币别, 幣種, 貨幣
+                """)
         ),
         (
             .status,
