@@ -73,6 +73,16 @@ import Testing
             result.outputText.contains("2 orders of 1 customer, from 2025-04-03 to 2025-04-14"), "\(result.errorText)")
     }
 
+    @Test(arguments: ["2024.xls", "2024.ODS", "2024.csv.gz"])
+    func filesOfAFolderThatAreNotReadAreListed(name: String) throws {
+        let folder = try TemporaryFolder()
+        _ = try folder.write(orders, to: "2025.csv")
+        _ = try folder.write("older orders", to: name)
+        let result = try run([folder.url.path, "--currency", "EUR"])
+        #expect(result.status == 0, "\(result.errorText)")
+        #expect(result.outputText.contains("/\(name): not read in this format"), "\(result.outputText)")
+    }
+
     @Test func zipEntriesThatAreNotReadAreListed() throws {
         let folder = try TemporaryFolder()
         let path = folder.url("all.zip").path

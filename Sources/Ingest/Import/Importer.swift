@@ -61,7 +61,7 @@ package final class Importer {
     private(set) var tables: [ParsedTable] = []
     /// The tables that contain no orders.
     private(set) var skippedTables: [SkippedTable] = []
-    /// The sheets and archive entries in which no table was found, each with the reason.
+    /// The files, sheets and archive entries in which no table was found, each with the reason.
     private(set) var unreadParts: [String] = []
     private(set) var settlement: Settlement
     /// The cancelled orders to emit. Their events stop an order from counting if an earlier export showed it as paid.
@@ -142,6 +142,11 @@ package final class Importer {
             if parsed.table.columns[parsed.columns.times[0]].has(.laterEvent) { return -1 }
             return tables.firstIndex { $0.table.hasSameColumns(parsed.table) } ?? -1
         }
+    }
+
+    /// Lists files in the report that were passed over because of their format.
+    package func addUnreadFiles(_ paths: [String]) {
+        for path in paths { unreadParts.append("\(path): not read in this format, so unpack it or save it as XLSX") }
     }
 
     package var isEmpty: Bool { settlement.orders.isEmpty }

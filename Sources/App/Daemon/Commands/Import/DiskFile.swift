@@ -9,27 +9,35 @@ final class DiskFile: ImportFile {
     let size: Int
     private let descriptor: Int32
 
-    /// Returns the importable files in a folder, or the path itself if it is not a folder.
-    static func paths(at path: String) throws(CommandFailure) -> [String] {
+    /// Returns the importable files in a folder, or the path itself if it is not a folder. `unread` has the folder's
+    /// workbooks and compressed files in formats that cannot be imported.
+    static func paths(at path: String) throws(CommandFailure) -> (tables: [String], unread: [String]) {
         var status = stat()
-        guard path != "-", stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFDIR else { return [path] }
+        guard path != "-", stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFDIR else { return ([path], []) }
         guard let folder = opendir(path) else {
             throw CommandFailure(message: "cannot open '\(path)': \(String(cString: strerror(errno)))")
         }
         defer { closedir(folder) }
         var names: [String] = []
+        var unread: [String] = []
         while let entry = readdir(folder) {
             let name = withUnsafePointer(to: &entry.pointee.d_name) {
                 $0.withMemoryRebound(to: CChar.self, capacity: 256) { String(cString: $0) }
             }
             let isTable = [".csv", ".tsv", ".txt", ".xlsx", ".zip"].contains { name.lowercased().hasSuffix($0) }
             // A name such as `~$orders.xlsx` is the lock file of an open workbook.
-            if isTable && !name.hasPrefix(".") && !name.hasPrefix("~$") { names.append(name) }
+            if name.hasPrefix(".") || name.hasPrefix("~$") { continue }
+            if isTable {
+                names.append(name)
+            } else if FileNames.isWorkbookOrArchive(name) {
+                unread.append(name)
+            }
         }
         if names.isEmpty {
             throw CommandFailure(message: "'\(path)' is a folder without CSV, TSV or XLSX files")
         }
-        return names.sorted().map { path.hasSuffix("/") ? path + $0 : "\(path)/\($0)" }
+        let prefix = path.hasSuffix("/") ? path : path + "/"
+        return (names.sorted().map { prefix + $0 }, unread.sorted().map { prefix + $0 })
     }
 
     init(_ path: String) throws(CommandFailure) {

@@ -94,7 +94,12 @@ enum ImportCommand {
         _ configuration: Configuration?, _ progress: ImportProgress
     ) throws(CommandFailure) {
         var paths: [String] = []
-        for path in invocation.operands { paths += try DiskFile.paths(at: path) }
+        var unreadPaths: [String] = []
+        for path in invocation.operands {
+            let found = try DiskFile.paths(at: path)
+            paths += found.tables
+            unreadPaths += found.unread
+        }
         let target = invocation.flags.contains("dry-run") ? nil : invocation.value("output")
         let isStream = target == "-"
         var file: AtomicFile?
@@ -111,6 +116,7 @@ enum ImportCommand {
         do throws(Refusal) { importer = try Importer(files, customers: customers, choices, environment) } catch {
             throw CommandFailure(message: error.message)
         }
+        importer.addUnreadFiles(unreadPaths)
         progress.end()
         // If the events go to standard output, print the report to standard error so that the two do not mix.
         let printReport = isStream || target == "/dev/stdout" ? printError : printOut
