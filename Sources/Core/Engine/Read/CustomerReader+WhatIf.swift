@@ -10,7 +10,8 @@ extension CustomerReader {
         /// the query's rules do not have.
         ///
         /// A downgrade counts even if it would wait for a grace period, unless it is pending already.
-        package var rungs: [(before: Int32, after: Int32)]
+        /// `selected` is the rung that the rules alone select, without a margin, a hold or a grace period.
+        package var rungs: [(before: Int32, after: Int32, selected: Int32)]
         /// The number of warnings that would be raised or resolved.
         package var warnings: Int
         package var hasOrder = false
@@ -35,7 +36,8 @@ extension CustomerReader {
             let before = features.rungStringIDs[index]
             let code = ladder.code
             var placement = code.decide(features, constants)
-            if code.delaysDowngrades,
+            let selected = code.stringID(ofRung: placement.rung)
+            if code.delaysDowngrades, selected != before,
                 let current = code.rung(withStringID: before)
             {
                 placement = self.placement(of: ordinal, on: index, from: current, features).placement
@@ -47,7 +49,7 @@ extension CustomerReader {
             let after = code.stringID(ofRung: placement.rung)
             // Later ladders may refer to this rung.
             features.rungStringIDs[index] = after
-            change.rungs.append((before, after))
+            change.rungs.append((before, after, selected))
         }
         change.hasOrder = features.ordersTotal > 0
         var warningEntries = [Entry?](repeating: nil, count: rules.warnings.count)

@@ -24,6 +24,8 @@ final class WhatIfSearch: @unchecked Sendable {
     private var moves: [Move: Int] = [:]
     /// The amount that the customers of each move spent in the last year, in minor units.
     private var yearlySpend: [Move: Int128] = [:]
+    /// The moves that a margin, a hold or a grace period changed for some customer. No rule selects their customers.
+    private var delayedMoves: Set<Move> = []
     private var incompleteCustomers = 0
     private var samples: [Move: [[UInt8]]] = [:]
     private var customers = 0
@@ -60,16 +62,23 @@ final class WhatIfSearch: @unchecked Sendable {
         var (shardMoves, shardSamples): ([Move: Int], [Move: [[UInt8]]]) = ([:], [:])
         var (movedCount, eventCount, incompleteCount) = (0, 0, 0)
         var shardSpend: [Move: Int128] = [:]
+        var shardDelayed: Set<Move> = []
         for ordinal in 0..<reader.customerCount {
             if ordinal % 8_192 == 8_191 && isDisconnected() { return }
             let change = reader.change(of: ordinal)
             eventCount += change.warnings
             var hasMoved = false
             if reader.hasIncompleteWindow(ordinal) { incompleteCount += 1 }
-            for (ladder, rungs) in change.rungs.enumerated() where rungs.before != rungs.after {
+            for (ladder, rungs) in change.rungs.enumerated() where rungs.before != rungs.selected {
                 // If the new rules lack the customer's current rung, use its name from the current rules.
                 let before = rungs.before < 0 ? reader.rung(of: ordinal, on: ladder) : texts[Int(rungs.before)]
                 let move = Move(ladder: ladder, before: before, after: texts[Int(rungs.after)])
+                if rungs.after != rungs.selected {
+                    shardDelayed.formUnion([
+                        move, Move(ladder: ladder, before: before, after: texts[Int(rungs.selected)]),
+                    ])
+                    if rungs.after == rungs.before { continue }
+                }
                 shardMoves[move, default: 0] += 1
                 shardSpend[move, default: 0] += Int128(reader.yearlySpend(of: ordinal))
                 if shardMoves[move, default: 0] <= WhatIfSearch.maxSamples {
@@ -83,6 +92,7 @@ final class WhatIfSearch: @unchecked Sendable {
         lock.withLock {
             moves.merge(shardMoves) { $0 + $1 }
             yearlySpend.merge(shardSpend) { $0 + $1 }
+            delayedMoves.formUnion(shardDelayed)
             incompleteCustomers += incompleteCount
             samples.merge(shardSamples) { Array(($0 + $1).prefix(WhatIfSearch.maxSamples)) }
             customers += reader.customerCount
@@ -139,10 +149,10 @@ final class WhatIfSearch: @unchecked Sendable {
     }
 
     /// Returns a rule that selects the customers of a move. Returns nil if one of the rules involved refers to a
-    /// ladder, because the customer's rung on that ladder may change too. Also returns nil if the ladder delays
-    /// downgrades, which its rules do not express.
+    /// ladder, because the customer's rung on that ladder may change too. Also returns nil if the ladder delays this
+    /// move for some customer, which its rules do not express.
     private func condition(_ move: Move) -> String? {
-        if query.rules.ladders[move.ladder].code.delaysDowngrades { return nil }
+        if lock.withLock({ delayedMoves.contains(move) }) { return nil }
         let ladder = query.rules.ladders[move.ladder].source
         guard let index = ladder.rungs.firstIndex(where: { $0.name == move.after }) else { return nil }
         let ladders = Set(query.rules.ladders.map(\.source.name))
