@@ -33,7 +33,8 @@ import Testing
         return try run.outputText.split(separator: "\n").compactMap { line in
             let event = try #require(JSONSerialization.jsonObject(with: Data(line.utf8)) as? [String: Any])
             let data = try #require(event["data"] as? [String: Any])
-            let key = ["rfm.tier.changed.v1": "to", "rfm.warning.raised.v1": "warning"][event["type"] as? String ?? ""]
+            let key = ["rfm.tier.changed.v1": "to", "rfm.churn.warning.raised.v1": "warning"][
+                event["type"] as? String ?? ""]
             guard let key, let name = data[key] as? String, let time = event["time"] as? String else { return nil }
             return "\(time.dropFirst(5).prefix(5)) \(event["subject"] as? String ?? "") \(name)"
         }

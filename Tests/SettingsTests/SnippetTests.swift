@@ -162,6 +162,7 @@ import Testing
     @Test func knownKeysAreListedOnce() throws {
         let errorText = try errorText("kafka: { boots: b }\ninputs: [{ topic: t }]\nwarnings: [{ nam: x }]\n")
         #expect(errorText.contains("known here: bootstrap, group, properties\n"), "\(errorText)")
-        #expect(errorText.contains("known here: cooldown, name, severity, when\n"), "\(errorText)")
+        #expect(
+            errorText.contains("known here: cooldown, hold, name, once_per_silence, severity, when\n"), "\(errorText)")
     }
 }

@@ -98,7 +98,8 @@ package struct UpgradeCheck {
         }
         try shard.checkCompatible(context.versions.configured, context.versions)
         // The same engine gets the same results.
-        if context.versions[shard.versionDigest]?.version.hasCompatibleEngine == true { return }
+        let versions = [shard.versionDigest] + shard.replayQueue.map(\.version)
+        if versions.allSatisfy({ context.versions[$0]?.version.hasCompatibleEngine == true }) { return }
         let differing: UInt64?
         do throws(TransportFailure) { differing = try firstDifferingBatch(of: shard) } catch { throw .transport(error) }
         guard let differing else { return }
