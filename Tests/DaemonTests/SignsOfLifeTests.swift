@@ -51,6 +51,23 @@ import Testing
         #expect(warnings.count { $0.hasSuffix("slipping") } == 1)
     }
 
+    @Test func twoOrdersOfOneDayAreNoRhythm() throws {
+        let records = [
+            record("click", "01-02"), purchase("01-02"), purchase("01-02").replacing("01-02\"", with: "again\""),
+        ]
+        #expect(try replay(records, until: "03-01") == ["01-02 c potential", "02-01 c ordinary"])
+    }
+
+    @Test func aBankDebitInStripeIsAPendingOrder() throws {
+        func charge(_ status: String, day: Int) -> String {
+            let time = 1_735_732_800 + day * 86_400
+            return #"{"type":"charge.\#(status)","created":\#(time),"data":{"object":{"id":"ch\#(day)","customer":"c","#
+                + #""amount":900,"amount_refunded":0,"captured":true,"currency":"usd","status":"\#(status)","created":\#(time)}}}"#
+        }
+        let records = [charge("succeeded", day: 0), charge("pending", day: 29)]
+        #expect(try replay(records, until: "03-10", format: "stripe") == ["01-01 c potential", "03-01 c ordinary"])
+    }
+
     @Test func aLostCustomerDoesNotSlip() throws {
         let records = [purchase("01-02"), purchase("01-09"), record("click", "07-01")]
         #expect(try replay(records, until: "12-31").last == "04-09 c lost")

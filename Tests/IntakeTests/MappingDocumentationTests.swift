@@ -53,6 +53,7 @@ import Testing
         let removals = [
             #"{"op":"d","before":{"id":2},"after":null}"#, row(2, #","__deleted":"true""#),
             #"{"schema":null,"payload":{"op":"d","before":{"id":2},"after":null}}"#,
+            #"{"payload":{"op":"d","before":{"id":2},"after":null}}"#, #"{"id":2,"total":"0.00","__deleted":"true"}"#,
         ]
         for removal in removals {
             #expect(try customers("debezium", "", row(1), row(2), removal) == ["7: 2 orders, 2000"])

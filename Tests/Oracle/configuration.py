@@ -27,7 +27,7 @@ FOUR_TIER = {
     ],
     "warnings": [
         {"name": "slipping", "severity": "low", "hold": "30d", "once_per_silence": True,
-         "when": "activity_trend < 0.5 && recency >= 14 && recency < 90 && since_order > 1.5 * typical_gap"},
+         "when": "activity_trend < 0.5 && recency >= 14 && recency < 90 && typical_gap >= 1d && since_order > 1.5 * typical_gap"},
         {"name": "overdue", "severity": "medium", "hold": "30d",
          "when": "orders_total >= 3 && typical_gap >= 1d && since_order > 14d && since_order > 3 * typical_gap"},
     ],

@@ -42,7 +42,7 @@ LADDERS: dict[str, list[tuple[str, dict[str, str], str | None]]] = {
     ],
 }
 WARNINGS = {
-    "slipping": ("low", "activity_trend < 0.5 && recency >= 14 && recency < 90 && since_order > 1.5 * typical_gap"),
+    "slipping": ("low", "activity_trend < 0.5 && recency >= 14 && recency < 90 && typical_gap >= 1d && since_order > 1.5 * typical_gap"),
     "overdue": (
         "medium",
         "orders_total >= 3 && typical_gap >= 1d && since_order > 14d && since_order > 3 * typical_gap",

@@ -150,6 +150,16 @@ import Testing
         #expect(again.differingBatches == [2] && again.engine.stateDigest() == shard.engine.stateDigest())
     }
 
+    /// Release 27faa4e committed to shard 1 and then refused shard 0, so neither earlier release can start.
+    @Test func aGroupThatLocksBothEarlierReleasesOutIsFreed() throws {
+        let group = try Group()
+        group.purchase(group.shards[0], differently: true)
+        var released = group.new
+        released.readsSignsOfLife = false
+        try group.install(released, on: group.shards[1])
+        #expect(group.refusal() == nil)
+    }
+
     @Test func differencesInBatchesOfThisEngineAloneRemainABug() throws {
         let group = try Group()
         try group.install(group.new, on: group.shards[0])

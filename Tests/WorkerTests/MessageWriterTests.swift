@@ -73,9 +73,11 @@ import Worker
         let sink = RecordingSink()
         let writer = MessageWriter(sink)
         let before = ObjectIdentifier(writer.bytes)
-        try writer.add(topic: writer.topicIndex("a"), partition: 0, key: nil, value: [UInt8](repeating: 7, count: 200 << 10))
+        try writer.add(
+            topic: writer.topicIndex("a"), partition: 0, key: nil, value: [UInt8](repeating: 7, count: 200 << 10))
         #expect(ObjectIdentifier(writer.bytes) == before, "a buffer of normal size is reused")
-        try writer.add(topic: writer.topicIndex("a"), partition: 0, key: nil, value: [UInt8](repeating: 7, count: 8 << 20))
+        try writer.add(
+            topic: writer.topicIndex("a"), partition: 0, key: nil, value: [UInt8](repeating: 7, count: 8 << 20))
         let now = writer.bytes
         try writer.add(topic: writer.topicIndex("a"), partition: 0, key: nil, value: [1])
         #expect(writer.bytes === now && now.count == 1)

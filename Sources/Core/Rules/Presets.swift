@@ -36,7 +36,8 @@ package enum Presets {
     package static let fourTierWarnings: [WarningSource] = [
         WarningSource(
             name: "slipping", severity: .low,
-            rule: "activity_trend < 0.5 && recency >= 14 && recency < 90 && since_order > 1.5 * typical_gap",
+            rule:
+                "activity_trend < 0.5 && recency >= 14 && recency < 90 && typical_gap >= 1d && since_order > 1.5 * typical_gap",
             hold: hold, isOncePerSilence: true),
         WarningSource(
             name: "overdue", severity: .medium,

@@ -19,13 +19,15 @@ events:
     when:
       - { record/source/table: ["*_items", "*_item", "*_lines", "*_line", items, "*_products", "*_details", "*_status_history"], /order_id: "*" }
       - { record/payload/source/table: ["*_items", "*_item", "*_lines", "*_line", items, "*_products", "*_details", "*_status_history"], /order_id: "*" }
-  # A purchase with a cancelled or refunded status removes its order. A purchase that is still unpaid is skipped.
+  # A purchase with a cancelled or refunded status removes its order. One that is still unpaid is a pending order.
   - type: order
     when: { /type: purchase, /status: [cancelled, canceled, refunded, returned, voided, void, failed, rejected, expired, deleted, removed, trash, trashed] }
     fields:
       status: { value: gone }
-  - type: skip
+  - type: order
     when: { /type: purchase, /status: [pending, "pending*payment", "awaiting*payment", unpaid, draft] }
+    fields:
+      status: { value: pending }
   - type: purchase
     when: { /type: purchase }
   # Skip refunds that are still pending or were declined.

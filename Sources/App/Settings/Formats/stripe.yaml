@@ -23,6 +23,9 @@ events:
     fields:
       amount: { at: /data/object/amount_captured, unit: minor, digits: { ISK: 2, MGA: 0, UGX: 2 } }
       returned: { value: 0 }
+  # A bank debit that is under way is a pending order.
+  - type: order
+    when: { /type: charge.pending }
   # A chargeback that the shop lost.
   - type: refund
     when: { /type: charge.dispute.closed, /data/object/status: lost }

@@ -28,7 +28,7 @@ warnings:
     severity: low
     hold: 30d
     once_per_silence: true
-    when: activity_trend < 0.5 && recency >= 14 && recency < 90 && since_order > 1.5 * typical_gap
+    when: activity_trend < 0.5 && recency >= 14 && recency < 90 && typical_gap >= 1d && since_order > 1.5 * typical_gap
   - name: overdue
     severity: medium
     hold: 30d

@@ -39,6 +39,8 @@ package struct UpgradeCheck {
         try readVersions()
         if context.versions.stored.keys.allSatisfy(isOfThisRelease) { return }
         var restores: [ShardRestore] = []
+        // Once a shard has a batch of this engine, an older engine can no longer start and write the missing snapshots.
+        var acceptsDifferences = false
         for index in 0..<count {
             // List the snapshots first, because the other build may still be running and writing newer ones.
             let listing = context.storage.list(group: context.group, shard: index)
@@ -48,6 +50,7 @@ package struct UpgradeCheck {
             // This release has committed to the group already. The other build cannot start any more, so a refusal
             // would leave the group without any build that runs.
             if isOfThisRelease(last.version) { return }
+            if storedVersion(last.version)?.hasCompatibleEngine == true { acceptsDifferences = true }
             // Without any starting point here, the snapshots may be on another host, whose process checks the shard.
             let isElsewhere =
                 journal.entries.first?.record.batch != 0 && listing.damaged.isEmpty
@@ -57,7 +60,7 @@ package struct UpgradeCheck {
         if restores.isEmpty { return }
         context.observe(.checkingUpgrade)
         try readVersions()
-        for restore in restores { try check(restore) }
+        for restore in restores { try check(restore, replaying: !acceptsDifferences) }
     }
 
     private func readJournal(of index: Int32) throws(WorkerFailure) -> JournalHistory {
@@ -75,11 +78,14 @@ package struct UpgradeCheck {
 
     /// Release 27faa4e has the same engine, but it cannot read the rules versions that this release writes.
     private func isOfThisRelease(_ digest: Digest) -> Bool {
-        let version = context.versions.stored[digest]?.withUnsafeBytes { Version(encoded: $0) }
-        return version.map { $0.hasCompatibleEngine && $0.readsSignsOfLife } ?? false
+        storedVersion(digest).map { $0.hasCompatibleEngine && $0.readsSignsOfLife } ?? false
     }
 
-    private func check(_ restore: ShardRestore) throws(WorkerFailure) {
+    private func storedVersion(_ digest: Digest) -> Version? {
+        context.versions.stored[digest]?.withUnsafeBytes { Version(encoded: $0) }
+    }
+
+    private func check(_ restore: ShardRestore, replaying: Bool) throws(WorkerFailure) {
         guard let last = restore.journal.last?.record else { return }
         var restore = restore
         let shard: Shard
@@ -97,9 +103,7 @@ package struct UpgradeCheck {
             }
         }
         try shard.checkCompatible(context.versions.configured, context.versions)
-        // The same engine gets the same results.
-        let versions = [shard.versionDigest] + shard.replayQueue.map(\.version)
-        if versions.allSatisfy({ context.versions[$0]?.version.hasCompatibleEngine == true }) { return }
+        guard replaying else { return }
         let differing: UInt64?
         do throws(TransportFailure) { differing = try firstDifferingBatch(of: shard) } catch { throw .transport(error) }
         guard let differing else { return }
