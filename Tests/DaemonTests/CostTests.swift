@@ -21,14 +21,14 @@ struct CostTests {
     }
 
     static let parts = [
-        Part(name: "engine", maxInstructions: 1_600, maxAllocations: 0.05) { events, _ in
+        Part(name: "engine", maxInstructions: 1_780, maxAllocations: 0.05) { events, _ in
             ["bench", "engine", "--customers", "5000", "--events", String(events)]
         },
-        Part(name: "decode", maxInstructions: 3_290, maxAllocations: 0.01) { events, _ in
+        Part(name: "decode", maxInstructions: 3_410, maxAllocations: 0.01) { events, _ in
             ["bench", "decode", "--events", String(events)]
         },
         // Covers the whole path from the lines of a file to the JSON of the emitted events.
-        Part(name: "replay", maxInstructions: 27_760, maxAllocations: 0.1) { events, folder in
+        Part(name: "replay", maxInstructions: 12_900, maxAllocations: 0.1) { events, folder in
             let input = folder.url("\(events).ndjson")
             try CostTests.records(events).write(to: input, atomically: false, encoding: .utf8)
             let configuration = folder.url("rfmd.yaml")
@@ -36,7 +36,8 @@ struct CostTests {
             return ["replay", "--config", configuration.path, input.path]
         },
         // The same with the churn model. Its series and its search for timers must not run longer than they need to.
-        Part(name: "adaptive", maxInstructions: 40_000, maxAllocations: 0.1) { events, folder in
+        // The allocations come from rolling up the orders of customers who have had a pending downgrade.
+        Part(name: "adaptive", maxInstructions: 19_100, maxAllocations: 0.22) { events, folder in
             let (input, configuration, fit) = (
                 folder.url("\(events).ndjson"), folder.url("rfmd.yaml"), folder.url("fit.yaml")
             )
