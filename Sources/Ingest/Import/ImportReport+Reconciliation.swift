@@ -18,7 +18,7 @@ extension Importer {
         let others: [Line] =
             [(account.refunds, "imported as refunds")] + exclusionLines
             + [(account.difference, "not accounted for: please report this bug")]
-        return "Reconciliation\n" + aligned(lines + others.filter { !$0.tally.isEmpty }) + namedOnceHint
+        return "Reconciliation\n" + aligned(lines + others.filter { !$0.tally.isEmpty }) + fillDownCustomerHint
     }
 
     private var exclusionLines: [Line] {
@@ -58,16 +58,16 @@ extension Importer {
         return "\(tables.count > 1 ? "\(parsed.table.name), " : "")row\(count > 1 ? "s" : "") \(numbers)\(suffix)"
     }
 
-    /// Mentions `--named-once` only for a table that does name each customer once. In any other table, the option would
-    /// give anonymous sales to strangers.
-    private var namedOnceHint: String {
+    /// Mentions `--named-once` only for a table that gives the customer on the first row of each group alone. In any
+    /// other table, the option would attribute anonymous sales to the customer of the previous row.
+    private var fillDownCustomerHint: String {
         let mayApply = tables.indices.contains { index in
             let profile = tables[index].table.profiles[tables[index].columns.customers[0]]
             return profile.isMostlyDistinct && profile.filledRows < profile.rows
                 && !ledger.reconciliation.exclusion(.noCustomer, table: index).tally.isEmpty
         }
         return mayApply && !choices.inheritsCustomerFromAbove
-            ? "  Only if an empty cell always means the customer above, and never an anonymous sale: --named-once\n"
+            ? "  Use --named-once to fill empty customer cells from the row above, but only if none is an anonymous sale.\n"
             : ""
     }
 }

@@ -28,7 +28,7 @@ struct MappingRule {
         for field in Field.allCases { event.fields[field] = sources(field) }
         event.fields[.status] = [.constant("gone")]
         event.fields[.occurredAt] = sources(.occurredAt) + [MappingRule.recordTime]
-        // A purchase without an order id is known by its event id.
+        // A purchase without an order id is identified by its event id.
         if kind == .purchase { event.fields[.orderID] = sources(.orderID) + sources(.eventID) }
         return MappingRule(event)
     }
@@ -105,9 +105,9 @@ final class FieldReader {
 
     private static let setFlags = ["true", "t", "yes", "y", "deleted", "是", "AQ=="].map { TextPattern($0) }
 
-    /// Returns true if the path holds a flag that is set, or a time that has come. Tables mark their live rows with
+    /// Returns true if the path holds a true flag or a past timestamp. Tables mark their live rows with
     /// false, 0, or a time far in the past or in the future.
-    func isMarked(at path: RecordPath) -> Bool {
+    func isFlagSet(at path: RecordPath) -> Bool {
         guard let text = scalar(path)?.bytes.trimmed.withoutZeroFraction else { return false }
         if text.count == 1 && (0x31...0x39).contains(text[0]) { return true }
         if FieldReader.setFlags.contains(where: { $0.matches(text) }) { return true }

@@ -1,4 +1,5 @@
-// Looks up values that a mapping does not read, so that `rfmd validate` can point out what they mean for the shop.
+// Looks up values that a mapping does not read, so that `rfmd validate` can warn about unmapped fields that affect the
+// results.
 
 extension RecordMapper {
     /// One item of the most recently read record. It is valid until the next call to `read`.
@@ -14,11 +15,11 @@ extension RecordMapper {
         /// Returns the time at a path in ms since 1970, or nil if there is none.
         package func time(at path: String) -> Int64? { read(path) { fields.anyTime(at: $0) } }
 
-        /// Returns true if the path holds a flag that is set, or a time that has come.
-        package func isMarked(at path: String) -> Bool { read(path) { fields.isMarked(at: $0) } ?? false }
+        /// Returns true if the path holds a true flag or a past timestamp, as in `deleted` or `deleted_at`.
+        package func isFlagSet(at path: String) -> Bool { read(path) { fields.isFlagSet(at: $0) } ?? false }
 
         /// True if the item has an id and nothing else, like a shop's webhook for a deleted order.
-        package var isBareID: Bool { text(at: "/id") != nil && Array(item.node.children).count == 1 }
+        package var hasOnlyID: Bool { text(at: "/id") != nil && Array(item.node.children).count == 1 }
 
         private func read<Value>(_ path: String, _ value: (RecordPath) -> Value?) -> Value? {
             fields.item = item

@@ -189,7 +189,7 @@ package final class RecordMapper {
     }
 
     /// The path that marks the current item as deleted, or nil if there is none.
-    var deletionMark: RecordPath? { mapping.deletionMarks.first { fields.isMarked(at: $0) } }
+    var deletionMark: RecordPath? { mapping.deletionMarks.first { fields.isFlagSet(at: $0) } }
 
     // MARK: Events
 

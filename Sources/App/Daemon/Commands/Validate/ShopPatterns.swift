@@ -36,7 +36,7 @@ struct ShopPatterns {
     private var parentPathByOrder: [String: String] = [:]
 
     mutating func noteSkipped(_ record: RecordMapper.Probe) {
-        if record.isBareID || ShopPatterns.deletions.contains(where: { record.text(at: $0.0) == $0.1 }) {
+        if record.hasOnlyID || ShopPatterns.deletions.contains(where: { record.text(at: $0.0) == $0.1 }) {
             hasSkippedDeletion = true
         }
     }
@@ -46,7 +46,7 @@ struct ShopPatterns {
         let event = decoder.event.pointee
         guard event.kind == .purchase || event.kind == .order && !decoder.orderState.pointee.isVoided else { return }
         if event.amount == 0 { hasFreeOrder = true }
-        if isDirect { deletionMark = deletionMark ?? ShopPatterns.deletionMarks.first { record.isMarked(at: $0) } }
+        if isDirect { deletionMark = deletionMark ?? ShopPatterns.deletionMarks.first { record.isFlagSet(at: $0) } }
         let late = event.occurredAt + ShopPatterns.lateDays * CivilTime.millisecondsPerDay
         for path in ShopPatterns.paymentTimePaths where latePaymentPath == nil {
             if let paidAt = record.time(at: path), paidAt > late { latePaymentPath = path }
