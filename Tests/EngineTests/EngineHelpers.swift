@@ -33,6 +33,9 @@ extension Change {
         case .downgradeWithdrawn: summary = "withdrawn \(name) \(text(effect.to))"
         case .tagEntered: summary = "entered \(name)"
         case .tagLeft: summary = "left \(name)"
+        case .actionDue, .actionWithdrawn, .trialEntered, .trialSkipped, .feedback:
+            let words = ["\(effect.kind)", name, text(effect.to), effect.from.map(text) ?? ""]
+            summary = words.filter { !$0.isEmpty }.joined(separator: " ")
         }
         switch effect.cause {
         case .event: cause = text(effect.event)

@@ -26,6 +26,7 @@ package final class Engine {
     var table: CustomerTable
     var store = EntryStore()
     var portraits = PortraitStore()
+    var playbookStates = PlaybookStore()
     var wheel = DeadlineWheel()
     var prefetchQueue = PrefetchQueue()
     var customerCounters = CustomerCounters()
@@ -47,7 +48,7 @@ package final class Engine {
     var pruneCursor = 0
 
     /// The time of the latest order that was rolled up, or .min if there is none. It is derived from the customers.
-    var latestRolledUpAt = Int64.min
+    package internal(set) var latestRolledUpAt = Int64.min
 
     /// The key for hashing order and event ids. It comes from the genesis.
     package let hashKey: UInt64
@@ -60,9 +61,9 @@ package final class Engine {
     /// The state limits of the current rules version.
     package internal(set) var limits: StateLimits
     /// The size of the state as counted against `limits.bytes` (see StateSize).
-    package var size: Int { sizeWithoutPortraits + portraits.size }
-    /// It is updated incrementally for every customer and entry.
-    var sizeWithoutPortraits = 0
+    package var size: Int { tableSize + portraits.size + playbookStates.size }
+    /// The part that the customers' rows and entries take. It is updated with every change.
+    var tableSize = 0
 
     /// The effects written since the caller last cleared this buffer. Effect.swift describes the format.
     package let effects = ByteBuffer(capacity: 1 << 16)
@@ -88,6 +89,8 @@ package final class Engine {
     /// True while a customer is evaluated for the first time with a fit (the model and statistics learned from the
     /// shop's customers), or while a grace period that such an evaluation started is ending.
     var isApplyingFirstFit = false
+    /// Bit n is set if the current decision has fired the trigger of playbook n.
+    var firedTriggers: UInt32 = 0
 
     var snapshot: SnapshotCursor?
     /// Customers with a lower ordinal belong to the snapshot in progress. It is 0 if there is none.
@@ -145,6 +148,7 @@ package final class Engine {
         table.deallocate()
         store.deallocate()
         portraits.deallocate()
+        playbookStates.deallocate()
         wheel.deallocate()
         prefetchQueue.deallocate()
         customerCounters.deallocate()
@@ -156,7 +160,7 @@ package final class Engine {
     package var customerCount: Int { table.count }
 
     /// The memory that the state actually occupies, in bytes.
-    package var stateBytes: Int { table.bytes + store.bytes + portraits.size }
+    package var stateBytes: Int { table.bytes + store.bytes + portraits.size + playbookStates.size }
 
     /// True if no timer is due at or before the clock, and no sweep for a new rules version is in progress.
     package var isSettled: Bool {

@@ -9,6 +9,10 @@ public enum EffectKind: UInt8, Sendable {
     /// A downgrade has begun its grace period, or was prevented during it.
     case downgradePending, downgradeWithdrawn
     case tagEntered, tagLeft
+    /// EffectTrial.swift describes the effects from here on.
+    case actionDue, actionWithdrawn, trialEntered, trialSkipped, feedback
+
+    @inline(__always) public var isAboutCampaigns: Bool { rawValue >= EffectKind.actionDue.rawValue }
 
     /// Set in the encoded kind of an effect that carries scores.
     static let hasScoresFlag: UInt8 = 0x80
@@ -45,6 +49,7 @@ public struct Effect {
     /// For a rung change, the distance to the neighbouring rungs. For a pending downgrade, `next` holds the conditions
     /// of the rule that would prevent it. It is empty for other kinds.
     public var distance: EffectDistance
+    var encodedTrial: UnsafeRawBufferPointer
 }
 
 /// The orders and spend of each window, read directly from the encoded effect.
@@ -70,6 +75,7 @@ public struct EffectWindows: RandomAccessCollection {
 // - if the kind has `hasScoresFlag`, the scores (see Score.swift)
 // - if it has `hasConsentsFlag`, the masks of the granted and the refused consents (4 each)
 // - for a rung change or a pending downgrade, the distance (see EffectDistance.swift)
+// - for an effect about campaigns, a length (4) and the trial (see EffectTrial.swift)
 
 /// The byte offsets of the fields of an encoded effect.
 private enum EffectOffsets {
@@ -147,15 +153,13 @@ extension ByteReader {
             event: try readShortString(), windows: windows,
             scores: kindAndFlag & EffectKind.hasScoresFlag == 0 ? nil : try readScores(),
             consents: kindAndFlag & EffectKind.hasConsentsFlag == 0 ? nil : try readConsents(),
-            distance: try readDistance(for: kind))
+            distance: try readDistance(for: kind),
+            encodedTrial: kind.isAboutCampaigns ? try readLengthPrefixed() : .init(start: nil, count: 0))
     }
 
     @inline(__always)
     private mutating func readDistance(for kind: EffectKind) throws(CorruptDataError) -> EffectDistance {
-        switch kind {
-        case .rungChanged, .downgradePending: return try readDistance()
-        case .warningRaised, .warningResolved, .downgradeWithdrawn, .tagEntered, .tagLeft: return .none
-        }
+        kind == .rungChanged || kind == .downgradePending ? try readDistance() : .none
     }
 
     @inline(__always)

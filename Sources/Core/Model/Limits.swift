@@ -77,6 +77,17 @@ package enum Limits {
     package static let rungsPerLadder = 64
     package static let warnings = 16
     package static let tags = 32
+    package static let playbooks = 16
+    /// The most arms of one playbook, without its holdout.
+    package static let arms = 8
+    /// The number of keys in an arm's `with`, and the bytes of all its keys and values. Those of all arms must fit into
+    /// the one Kafka record of the rules version.
+    package static let armParameters = 32
+    package static let armParameterBytes = 2_048
+    /// The longest name of a playbook, a campaign or an arm.
+    package static let campaignNameBytes = 255
+    /// The most entries that a frequency cap can allow.
+    package static let cappedEntries = 32
     package static let attributes = 32
     package static let dimensions = 8
     package static let actions = 16

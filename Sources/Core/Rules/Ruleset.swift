@@ -31,11 +31,12 @@ package struct WarningSource: Sendable, Equatable {
     }
 }
 
-/// Why a ruleset is invalid. The integers are the indexes of the ladder, rung, warning or tag in the definitions.
+/// Why a ruleset is invalid. The integers are the indexes of the ladder, rung, warning, tag or playbook in the definitions.
 package enum RulesetProblem: Error, Equatable, Sendable {
     case rung(ladder: Int, rung: Int, RuleProblem)
     case warning(Int, RuleProblem)
     case tag(Int, RuleProblem)
+    case playbook(Int, RuleProblem)
     case shape(String)
 }
 
@@ -85,10 +86,12 @@ package final class Ruleset: Sendable {
     package let ladders: [Ladder]
     package let warnings: [Warning]
     package let tags: [Tag]
+    package let playbooks: [Playbook]
+    package let contact: ContactPolicy
     package let schema: PortraitSchema
     /// The fields of the attributes that are consents.
     package let consentFields: [Int]
-    /// True if a ladder, a warning or a tag reads the customer's portrait.
+    /// True if a ladder, a warning, a tag or a playbook reads the customer's portrait.
     package let readsPortraits: Bool
     /// The ladders and warnings as raw memory, for fast evaluation. The table is valid for the lifetime of the ruleset.
     package let decisions: DecisionTable
@@ -128,7 +131,8 @@ package final class Ruleset: Sendable {
     package init(
         ladders ladderSources: [LadderSource], warnings warningSources: [WarningSource], zone: ZoneTable,
         currencyExponent: Int, halfLives: [Int64], scores: ScoreSettings? = nil, fit: Fit? = nil,
-        readsSignsOfLife: Bool = true, schema: PortraitSchema = PortraitSchema(), tags tagSources: [TagSource] = []
+        readsSignsOfLife: Bool = true, schema: PortraitSchema = PortraitSchema(), tags tagSources: [TagSource] = [],
+        playbooks playbookSources: [PlaybookSource] = [], contact: ContactPolicy = ContactPolicy()
     ) throws(RulesetProblem) {
         try Ruleset.checkShape(ladderSources, warningSources)
         if tagSources.count > Limits.tags { throw .shape("there are more than \(Limits.tags) tags") }
@@ -136,9 +140,17 @@ package final class Ruleset: Sendable {
         if !schema.isValid { throw .shape("the attributes, dimensions or actions are invalid") }
         var scope = RuleScope(halfLives: halfLives, currencyExponent: currencyExponent)
         (scope.scores, scope.fit, scope.schema) = (scores ?? ScoreSettings(), fit, schema)
-        let (ladders, warnings, tags, problems) = Ruleset.compile(ladderSources, warningSources, tagSources, &scope)
+        var (ladders, warnings, tags, problems) = Ruleset.compile(ladderSources, warningSources, tagSources, &scope)
+        let conditions = Ruleset.compileConditions(playbookSources, &scope, &problems)
         if let first = problems.first { throw first }
-        let rules = ladders.flatMap(\.compiled) + warnings.map(\.compiled) + tags.map(\.compiled)
+        try Ruleset.checkShape(playbookSources, contact, schema)
+        playbooks = try zip(playbookSources, conditions).map { source, condition throws(RulesetProblem) in
+            try Playbook(source, condition: condition, contact, ladderSources, warningSources, tagSources, schema)
+        }
+        self.contact = contact
+        let rules =
+            ladders.flatMap(\.compiled) + warnings.map(\.compiled) + tags.map(\.compiled)
+            + conditions.compactMap(\.self)
         let reads = rules.map(\.reads)
         let usesScores = scores != nil || reads.contains(where: \.scores)
         var seen: Set<Statistic> = []
@@ -154,13 +166,17 @@ package final class Ruleset: Sendable {
         self.ladders = ladders
         self.warnings = warnings
         (self.tags, self.schema, consentFields) = (tags, schema, schema.fields(of: .consent))
-        readsPortraits = reads.contains(where: \.portrait)
-        decisions = DecisionTable(ladders, warnings, tags)
+        readsPortraits =
+            reads.contains(where: \.portrait) || playbookSources.contains { $0.favourite != nil }
+            || !playbookSources.isEmpty && !consentFields.isEmpty
+        decisions = DecisionTable(ladders, warnings, tags, hasPlaybooks: !playbookSources.isEmpty)
         shared = SharedConstants(zone: zone, windows: scope.windows, halfLives: halfLives)
         constants = shared.constants
         self.currencyExponent = currencyExponent
         dependsOnClickOrder = rules.contains { $0.dependsOnClickOrder }
-        longestWindow = max(Limits.minLongestWindowDays, scope.windows.max() ?? 0)
+        // Orders must outlast a playbook's measurement even when memory is short.
+        let measuredDays = playbookSources.map { Int($0.window / CivilTime.millisecondsPerDay) + 30 }
+        longestWindow = max(Limits.minLongestWindowDays, (scope.windows + measuredDays).max() ?? 0)
         texts = scope.texts
         self.readsSignsOfLife = readsSignsOfLife
         hasHold = ladderSources.contains { $0.hold > 0 } || warningSources.contains { $0.hold > 0 }
@@ -203,11 +219,36 @@ package final class Ruleset: Sendable {
     /// Returns the problem of every invalid rule, in the order of the definitions.
     package static func problems(
         ladders: [LadderSource], warnings: [WarningSource], currencyExponent: Int, halfLives: [Int64],
-        scores: ScoreSettings? = nil, schema: PortraitSchema = PortraitSchema(), tags: [TagSource] = []
+        scores: ScoreSettings? = nil, schema: PortraitSchema = PortraitSchema(), tags: [TagSource] = [],
+        playbooks: [PlaybookSource] = []
     ) -> [RulesetProblem] {
         var scope = RuleScope(halfLives: halfLives, currencyExponent: currencyExponent)
         (scope.scores, scope.schema) = (scores ?? ScoreSettings(), schema)
-        return compile(ladders, warnings, tags, &scope).problems
+        var problems = compile(ladders, warnings, tags, &scope).problems
+        _ = compileConditions(playbooks, &scope, &problems)
+        return problems
+    }
+
+    private static func compileConditions(
+        _ playbooks: [PlaybookSource], _ scope: inout RuleScope, _ problems: inout [RulesetProblem]
+    ) -> [CompiledRule?] {
+        playbooks.enumerated().map { index, playbook in
+            guard let text = playbook.condition else { return nil }
+            do throws(RuleProblem) { return try CompiledRule(text, scope: &scope) } catch {
+                problems.append(.playbook(index, error))
+                return nil
+            }
+        }
+    }
+
+    private static func checkShape(_ playbooks: [PlaybookSource], _ contact: ContactPolicy, _ schema: PortraitSchema)
+        throws(RulesetProblem)
+    {
+        if playbooks.count > Limits.playbooks { throw .shape("there are more than \(Limits.playbooks) playbooks") }
+        if Set(playbooks.map(\.name)).count != playbooks.count { throw .shape("two playbooks have the same name") }
+        if !contact.isValid || contact.consentFields(in: schema) == nil {
+            throw .shape("the contact policy is invalid")
+        }
     }
 
     private static func compile(
@@ -284,7 +325,7 @@ package final class Ruleset: Sendable {
         if Set(warnings.map(\.name)).count != warnings.count { throw .shape("two warnings have the same name") }
     }
 
-    /// Returns the names of the rungs, warnings and tags whose rules read a window longer than `days`. Messages about orders
+    /// Returns the names of the rungs, warnings, tags and playbooks whose rules read a window longer than `days`. Messages about orders
     /// that are no longer kept list them.
     package func ruleNames(withWindowsLongerThan days: Int) -> [String] {
         let longWindows = constants.windows.enumerated().reduce(UInt32(0)) {
@@ -298,6 +339,9 @@ package final class Ruleset: Sendable {
         }
         for warning in warnings where warning.compiled.windows & longWindows != 0 { names.append(warning.source.name) }
         for tag in tags where tag.compiled.windows & longWindows != 0 { names.append(tag.source.name) }
+        for playbook in playbooks where (playbook.condition?.windows ?? 0) & longWindows != 0 {
+            names.append(playbook.source.name)
+        }
         return names
     }
 }

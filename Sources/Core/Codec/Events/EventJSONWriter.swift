@@ -10,7 +10,7 @@ struct EventJSONWriter {
     let out: ByteBuffer
 
     @inline(__always)
-    private func append(_ piece: JSONFragments.Piece) { out.append(contentsOf: fragments[piece]) }
+    func append(_ piece: JSONFragments.Piece) { out.append(contentsOf: fragments[piece]) }
 
     func appendStructured(_ effect: Effect, _ templateIndex: Int, _ idPrefix: [UInt8], _ position: Int) {
         out.append(contentsOf: "{\"specversion\":\"1.0\",\"id\":\"")
@@ -49,6 +49,8 @@ struct EventJSONWriter {
         case .downgradeWithdrawn: encoder.templates.downgrade.withdrawnHead
         case .tagEntered: encoder.templates.tag.enteredHead
         case .tagLeft: encoder.templates.tag.leftHead
+        case .actionDue, .actionWithdrawn, .trialEntered, .trialSkipped, .feedback:
+            encoder.templates.campaign.heads[kind] ?? .none
         }
     }
 
@@ -65,13 +67,14 @@ struct EventJSONWriter {
         case .warningRaised, .warningResolved:
             append(encoder.templates.warnings[templateIndex - encoder.templates.ladders.count].severity)
             out.appendJSON(effect.to)
-            appendEpisode(effect)
+            appendDigest("episode", of: effect)
             out.append(contentsOf: ",\"raised_at\":")
             out.appendTimestamp(effect.raisedAt)
         case .downgradePending, .downgradeWithdrawn: appendDowngrade(effect)
         case .tagEntered, .tagLeft:
             out.append(contentsOf: ",\"tag\":")
             out.appendJSON(effect.name)
+        case .actionDue, .actionWithdrawn, .trialEntered, .trialSkipped, .feedback: appendCampaignFields(effect)
         }
         if let consents = effect.consents { appendConsents(consents) }
         if let scores = effect.scores {
@@ -89,8 +92,11 @@ struct EventJSONWriter {
         case .downgradePending, .downgradeWithdrawn:
             out.append(contentsOf: "}")
             if effect.kind == .downgradePending { appendPrevention(effect) }
-            append(encoder.templates.downgrade.end)
+            append(encoder.templates.end)
         case .tagEntered, .tagLeft: appendRule(ofTag: effect.name)
+        case .actionDue, .actionWithdrawn, .trialEntered, .trialSkipped, .feedback:
+            out.append(contentsOf: "}")
+            append(encoder.templates.end)
         }
         appendDecisionTime(effect, decidedAt)
         out.append(contentsOf: "}")
@@ -112,7 +118,7 @@ struct EventJSONWriter {
         let known = encoder.templates.tag.rules.first { $0.tag.elementsEqual(name) }
         if let known { append(known.rule) } else { out.append(contentsOf: "null") }
         out.append(contentsOf: "}")
-        append(encoder.templates.tag.end)
+        append(encoder.templates.end)
     }
 
     private func appendDowngrade(_ effect: Effect) {
@@ -122,7 +128,7 @@ struct EventJSONWriter {
         if let from = effect.from { out.appendJSON(from) } else { out.append(contentsOf: "null") }
         out.append(contentsOf: ",\"to\":")
         out.appendJSON(effect.to)
-        appendEpisode(effect)
+        appendDigest("episode", of: effect)
         out.append(contentsOf: ",\"effective_at\":")
         out.appendTimestamp(effect.raisedAt)
     }
@@ -157,9 +163,9 @@ struct EventJSONWriter {
         if let range { out.appendCopy(range) } else { out.appendTimestamp(effect.decidedAt) }
     }
 
-    /// Appends the episode id, which links the events about one occurrence of a warning or downgrade. It is a digest of
-    /// the customer, the warning or ladder, and `Effect.raisedAt`.
-    private func appendEpisode(_ effect: Effect) {
+    /// Appends the id that links the events about one occurrence of a warning, a downgrade or a trial. It is a digest of
+    /// the customer, `Effect.name` and `Effect.raisedAt`.
+    func appendDigest(_ key: StaticString, of effect: Effect) {
         // Use the end of the buffer as scratch space for the digest's input, and then overwrite it.
         let start = out.count
         out.appendLengthPrefixed(effect.customer)
@@ -167,7 +173,9 @@ struct EventJSONWriter {
         out.append(effect.raisedAt)
         let episode = Digest(of: UnsafeRawBufferPointer(rebasing: out.bytes[start...]))
         out.truncate(to: start)
-        out.append(contentsOf: ",\"episode\":\"")
+        out.append(contentsOf: ",\"")
+        out.append(contentsOf: key)
+        out.append(contentsOf: "\":\"")
         episode.append(to: out)
         out.append(contentsOf: "\"")
     }

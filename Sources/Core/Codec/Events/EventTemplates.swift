@@ -23,8 +23,6 @@ struct LadderTemplate {
 struct DowngradeTemplate {
     var pendingHead = JSONFragments.Piece.none
     var withdrawnHead = JSONFragments.Piece.none
-    /// The JSON that comes directly before the decision time.
-    var end = JSONFragments.Piece.none
 
     static let pendingType = "rfm.downgrade.pending.v1"
     static let withdrawnType = "rfm.downgrade.withdrawn.v1"
@@ -76,8 +74,6 @@ struct TagTemplate {
     var leftHead = JSONFragments.Piece.none
     /// For each tag, its name as it appears in effects and its rule as JSON.
     var rules: [(tag: [UInt8], rule: JSONFragments.Piece)] = []
-    /// The JSON that comes directly before the decision time.
-    var end = JSONFragments.Piece.none
 
     static let enteredType = "rfm.tag.entered.v1"
     static let leftType = "rfm.tag.left.v1"
@@ -92,6 +88,7 @@ struct EventTemplates {
     private(set) var warnings: [WarningTemplate] = []
     private(set) var downgrade = DowngradeTemplate()
     private(set) var tag = TagTemplate()
+    private(set) var campaign = CampaignTemplate()
     /// The field and the JSON key of each consent. Each key includes the punctuation before it.
     private(set) var consents: [(field: Int, key: JSONFragments.Piece)] = []
     /// The strings that rules compare, as JSON, by their index in `Ruleset.texts`.
@@ -100,7 +97,8 @@ struct EventTemplates {
     private(set) var windows: [(number: Int, key: JSONFragments.Piece)] = []
     /// The short digest of the rules version, as JSON.
     private(set) var version = JSONFragments.Piece.none
-    /// The JSON that comes directly before the decision time.
+    /// The JSON that comes directly before the decision time, as a piece and as a string.
+    private(set) var end = JSONFragments.Piece.none
     private let beforeDecisionTime: String
     private let source: String
 
@@ -109,18 +107,20 @@ struct EventTemplates {
         let name = JSONFragments.json(version.short)
         beforeDecisionTime = ",\"rules_version\":\(name),\"decided_at\":"
         self.version = fragments.add(name)
+        end = fragments.add(beforeDecisionTime)
         comparedStrings = rules.texts.map { fragments.add(JSONFragments.json($0)) }
         windows = WindowKeys(rules).keys.map { number, key in
             (number, fragments.add(String(decoding: key, as: UTF8.self)))
         }
         downgrade = DowngradeTemplate(
             pendingHead: fragments.add(head(DowngradeTemplate.pendingType)),
-            withdrawnHead: fragments.add(head(DowngradeTemplate.withdrawnType)), end: fragments.add(beforeDecisionTime))
+            withdrawnHead: fragments.add(head(DowngradeTemplate.withdrawnType)))
         tag = TagTemplate(
             enteredHead: fragments.add(head(TagTemplate.enteredType)),
             leftHead: fragments.add(head(TagTemplate.leftType)),
-            rules: rules.tags.map { (Array($0.source.name.utf8), fragments.add(JSONFragments.json($0.source.rule))) },
-            end: downgrade.end)
+            rules: rules.tags.map { (Array($0.source.name.utf8), fragments.add(JSONFragments.json($0.source.rule))) })
+        for (kind, type) in CampaignTemplate.types { campaign.heads[kind] = fragments.add(head(type)) }
+        for playbook in rules.playbooks { campaign.playbooks.append(.init(playbook.source, &fragments)) }
         consents = rules.consentFields.enumerated().map { position, field in
             let name = JSONFragments.json(rules.schema.attributes[field].name)
             return (field, fragments.add((position == 0 ? ",\"consents\":{" : ",") + name + ":"))

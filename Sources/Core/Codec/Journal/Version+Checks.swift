@@ -43,7 +43,8 @@ extension Mapping {
         var pointers = skipPointers + backfillPointers
         for source in sources { if case .pointers(let more) = source { pointers += more } }
         return pointers.count <= Mapping.maxPointers && portrait.pointers.count <= PortraitMapping.maxPointers
-            && (pointers + portrait.pointers).allSatisfy(Mapping.isPointer)
+            && feedback.pointers.count <= Mapping.maxPointers
+            && (pointers + portrait.pointers + feedback.pointers).allSatisfy(Mapping.isPointer)
             && (0...36_500 * CivilTime.millisecondsPerDay).contains(clickDeduplicationMilliseconds)
     }
 

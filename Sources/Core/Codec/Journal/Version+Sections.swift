@@ -16,11 +16,20 @@ extension Version {
         case holds
         /// The declared attributes, dimensions and actions, the tags, and where each mapping finds portrait data.
         case portraits
+        /// The contact policy and the playbooks.
+        case playbooks
+        /// Where each mapping finds the fields of feedback.
+        case feedback
     }
 
     var hasSections: Bool {
         hasLadderSection || scores != nil || fit != nil || readsSignsOfLife || hasHoldSection || hasPortraitSection
+            || hasPlaybookSection || hasFeedbackSection
     }
+
+    private var hasFeedbackSection: Bool { mappings.contains { !$0.feedback.isEmpty } }
+
+    private var hasPlaybookSection: Bool { !playbooks.isEmpty || contact != ContactPolicy() }
 
     private var hasPortraitSection: Bool {
         !schema.isEmpty || !tags.isEmpty || mappings.contains { !$0.portrait.isEmpty }
@@ -81,6 +90,10 @@ extension Version {
                 for mapping in mappings { mapping.portrait.append(to: buffer) }
             }
         }
+        if hasPlaybookSection { buffer.appendSection(Section.playbooks) { appendPlaybooks(to: buffer) } }
+        if hasFeedbackSection {
+            buffer.appendSection(Section.feedback) { for mapping in mappings { mapping.feedback.append(to: buffer) } }
+        }
     }
 
     mutating func readSections(_ reader: inout ByteReader) throws(ByteReader.CorruptDataError) {
@@ -128,6 +141,8 @@ extension Version {
                     tags.append(TagSource(name: name, rule: try reader.readString()))
                 }
                 for mapping in mappings.indices { mappings[mapping].portrait = try PortraitMapping(&reader) }
+            case .playbooks: try readPlaybooks(&reader)
+            case .feedback: for index in mappings.indices { mappings[index].feedback = try FeedbackMapping(&reader) }
             }
         }
     }

@@ -33,6 +33,8 @@ package struct Version: Sendable, Equatable {
     package var readsSignsOfLife = true
     package var schema = PortraitSchema()
     package var tags: [TagSource] = []
+    package var playbooks: [PlaybookSource] = []
+    package var contact = ContactPolicy()
 
     package init(
         engineNumber: UInt32, ladders: [LadderSource], warnings: [WarningSource], halfLives: [Int64], zone: ZoneTable,
@@ -56,7 +58,8 @@ package struct Version: Sendable, Equatable {
     package func ruleset() throws(RulesetProblem) -> Ruleset {
         try Ruleset(
             ladders: ladders, warnings: warnings, zone: zone, currencyExponent: money.exponent, halfLives: halfLives,
-            scores: scores, fit: fit, readsSignsOfLife: readsSignsOfLife, schema: schema, tags: tags)
+            scores: scores, fit: fit, readsSignsOfLife: readsSignsOfLife, schema: schema, tags: tags,
+            playbooks: playbooks, contact: contact)
     }
 
     /// Returns this version with another fit.

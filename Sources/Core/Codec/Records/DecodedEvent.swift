@@ -12,7 +12,7 @@ package struct DecodedEvent {
     /// True if `RecordDecoder.paid` holds the amount in a foreign currency, or in the currency of the refunded order.
     package var isForeignCurrency: Bool
     package var isBackfill: Bool
-    /// The attributes, dimensions and action, as a `PortraitUpdate`.
+    /// The attributes, dimensions and action, or the contents of feedback, as a `PortraitUpdate`.
     package var portrait = UnsafeRawBufferPointer(start: nil, count: 0)
 }
 

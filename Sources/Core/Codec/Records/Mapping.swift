@@ -38,6 +38,8 @@ package struct Mapping: Sendable, Equatable {
         case order
         /// An event that only carries attributes of the customer.
         case profile
+        /// What a marketing system reports about a customer and a campaign.
+        case feedback
 
         package var name: String {
             switch self {
@@ -46,8 +48,11 @@ package struct Mapping: Sendable, Equatable {
             case .click: "click"
             case .order: "order"
             case .profile: "profile"
+            case .feedback: "feedback"
             }
         }
+
+        package var concernsOrder: Bool { self == .purchase || self == .refund || self == .order }
 
         package init?(name: String) {
             guard let kind = Kind.allCases.first(where: { $0.name == name }) else { return nil }
@@ -85,6 +90,7 @@ package struct Mapping: Sendable, Equatable {
     /// data.
     package var readsCloudEventHeaders = false
     package var portrait = PortraitMapping()
+    package var feedback = FeedbackMapping()
 
     package init(
         topic: String, kindSource: Source, kinds: [String: Kind], fields: [Field: Source],

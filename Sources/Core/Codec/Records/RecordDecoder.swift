@@ -3,6 +3,7 @@
 // one call. A slot is the index of one pointer's value in the result.
 import CSimdJSON
 import Model
+import Rules
 
 /// Decodes the records of one topic. It is not thread-safe.
 package final class RecordDecoder {
@@ -44,9 +45,9 @@ package final class RecordDecoder {
     /// For each field, the slot of its CloudEvents attribute, or -1 if it has none.
     private let attributeSlots: [Int]
     /// For each field, the value of its attribute's header in binary mode.
-    private var attributes: [UnsafeRawBufferPointer?]
+    private(set) var attributes: [UnsafeRawBufferPointer?]
     private let attributeBytes = ByteBuffer()
-    private var isBinary = false
+    private(set) var isBinary = false
     /// The first few kind names that were seen but are not in the mapping, each truncated to `skippedKindBytes`.
     package private(set) var skippedKinds: [[UInt8]] = []
     package static let maxSkippedKinds = 8
@@ -61,11 +62,17 @@ package final class RecordDecoder {
     /// The slots of a refund's product list, and the parser that sums it. It is nil if the mapping has no product list.
     let products: (slots: SlotRange, list: ProductList)?
     private let portraits: PortraitDecoder?
+    let feedback: FeedbackDecoder?
+    /// True if the feedback that was decoded last is an unsubscribe.
+    var isUnsubscribe = false
     private let slotCount: Int
 
     /// The pointers in `mapping` must be valid JSON pointers. The configuration checks this. Portraits are read only as
-    /// far as `schema` declares them.
-    package init(_ mapping: Mapping, money: MoneyRules, schema: PortraitSchema = PortraitSchema()) {
+    /// far as `schema` declares them. `contact` selects the consents that an unsubscribe withdraws.
+    package init(
+        _ mapping: Mapping, money: MoneyRules, schema: PortraitSchema = PortraitSchema(),
+        contact: ContactPolicy = ContactPolicy()
+    ) {
         self.mapping = mapping
         self.money = money
         let plan: OpaquePointer = csj_plan_new()
@@ -91,7 +98,11 @@ package final class RecordDecoder {
         precondition(numbers.count <= RecordDecoder.maxSlots, "more pointers than slots")
         portraits =
             schema.isEmpty || mapping.portrait.isEmpty ? nil : PortraitDecoder(mapping.portrait, schema, plan: plan)
-        slotCount = RecordDecoder.maxSlots + mapping.portrait.pointers.count
+        feedback =
+            mapping.feedback.isEmpty
+            ? nil
+            : FeedbackDecoder(mapping.feedback, consentFields: contact.consentFields(in: schema) ?? [], plan: plan)
+        slotCount = RecordDecoder.maxSlots + mapping.portrait.pointers.count + mapping.feedback.pointers.count
         slots = RecordDecoder.allocateCopy(numbers)
         fieldSlots = RecordDecoder.allocateCopy(fields)
         attributeSlots = Field.allCases.map { field in
@@ -218,15 +229,15 @@ package final class RecordDecoder {
         if isBinary || headers != nil { storeAttributes(headers) }
         do throws(Rejection) {
             guard let kind = try kind(headers?.type) else { return .skipped }
+            if kind == .feedback { return try readFeedback(values) }
             if kind == .order, try !readStatus() { return readPendingOrder() }
             try readIDsAndTime(kind)
-            writableEvent.pointee.amount =
-                kind == .click || kind == .profile ? nil : try amount(ofRefund: kind == .refund)
+            writableEvent.pointee.amount = kind.concernsOrder ? try amount(ofRefund: kind == .refund) : nil
             if kind == .order {
                 writableOrderState.pointee.updatedAt = try time(.updatedAt)
                 writableOrderState.pointee.returned = try refundedAmount()
             }
-            if let portraits { writableEvent.pointee.portrait = portraits.decode(kind, values) }
+            writableEvent.pointee.portrait = portraits?.decode(kind, values) ?? .init(start: nil, count: 0)
             return .event
         } catch {
             return .rejected(withIntakeAdvice(error, value))
@@ -292,8 +303,11 @@ package final class RecordDecoder {
         return nil
     }
 
-    private func readIDsAndTime(_ kind: Mapping.Kind) throws(Rejection) {
+    /// Begins an event of this kind.
+    @inline(__always)
+    func readCustomer(_ kind: Mapping.Kind) throws(Rejection) {
         writableEvent.pointee.kind = kind
+        writableEvent.pointee.isForeignCurrency = false
         writableEvent.pointee.isBackfill = isBackfill
         var customer = try identifier(.customerID, required: true)
         if namesNobody(customer) { customer = try fallbackCustomerID(customer) }
@@ -301,11 +315,14 @@ package final class RecordDecoder {
             throw Rejection(.customerIDLength, field: Field.customerID.name)
         }
         writableEvent.pointee.customer = customer
+    }
+
+    func readIDsAndTime(_ kind: Mapping.Kind) throws(Rejection) {
+        try readCustomer(kind)
         let id = try eventIdentifier(.eventID, required: true)
         writableEvent.pointee.event = id
         let order =
-            kind == .click || kind == .profile
-            ? id : try eventIdentifier(.orderID, required: kind == .refund || kind == .order)
+            kind.concernsOrder ? try eventIdentifier(.orderID, required: kind == .refund || kind == .order) : id
         // Producers also write placeholders such as 0 or undefined for a missing order id. Taking them as ids would
         // merge all of a customer's orders into one.
         let hasOrderID = order.count > 0 && !order.isPlaceholderID
@@ -319,7 +336,6 @@ package final class RecordDecoder {
             throw Rejection(.missingField, field: Field.occurredAt.name)
         }
         writableEvent.pointee.occurredAt = occurredAt
-        writableEvent.pointee.isForeignCurrency = false
     }
 
     /// An unpaid basket may lack any field, so it is never rejected.
@@ -439,53 +455,12 @@ package final class RecordDecoder {
         mapping.ignoresPlaceholderAddresses ? customer.isPlaceholderCustomer : customer.isPlaceholderID
     }
 
-    private func eventIdentifier(_ field: Field, required: Bool) throws(Rejection) -> UnsafeRawBufferPointer {
+    func eventIdentifier(_ field: Field, required: Bool) throws(Rejection) -> UnsafeRawBufferPointer {
         let text = try identifier(field, required: required)
         if text.baseAddress == nil && !required { return text }
         guard text.count >= 1, text.count <= Limits.eventIDBytes else {
             throw Rejection(.eventIDLength, field: field.name)
         }
         return text
-    }
-
-    /// Reads a timestamp in ms, or returns nil if the field is absent.
-    @inline(__always)
-    private func time(_ field: Field) throws(Rejection) -> Int64? {
-        guard let (text, isNumber) = try scalar(field) else { return nil }
-        let timestamp: Int64?
-        // The CloudEvents `time` attribute is always RFC 3339.
-        let isAttribute = isBinary && text.baseAddress == attributes[field.rawValue]?.baseAddress
-        let isText = mapping.timeUnit == .rfc3339 || mapping.timeUnit == .utc || isAttribute
-        if isText {
-            timestamp = isNumber ? nil : CivilTime.parse(text, assumingUTC: mapping.timeUnit == .utc)
-        } else {
-            timestamp = mapping.timeUnit.timestamp(text)
-        }
-        guard let timestamp else { throw invalidField(field) }
-        // A time in January 1970 means that the unit is wrong: seconds were read as milliseconds, or milliseconds as
-        // microseconds.
-        if !isText && timestamp >= 0 && timestamp < 31 * CivilTime.millisecondsPerDay {
-            throw Rejection(
-                .wrongField, field: field.name,
-                expected:
-                    "a time in '\(mapping.timeUnit.rawValue)', but this would be in January 1970: check the time unit")
-        }
-        guard timestamp >= Limits.earliestTime, timestamp < Limits.latestTime else {
-            throw Rejection(.timeOutOfRange, field: field.name)
-        }
-        if RecordDecoder.isPlaceholderDate(timestamp) {
-            if field == .updatedAt { return nil }
-            throw Rejection(
-                .missingField, field: field.name,
-                expected: "a time, but found a placeholder for a missing date (1970-01-01 or 1900-01-01)")
-        }
-        return timestamp
-    }
-
-    /// Returns true for 1970-01-01 and 1900-01-01 in any time zone, which systems write for a missing date.
-    @inline(__always)
-    private static func isPlaceholderDate(_ timestamp: Int64) -> Bool {
-        let day = CivilTime.millisecondsPerDay
-        return timestamp.magnitude <= UInt64(day) || timestamp <= Limits.earliestTime + day
     }
 }

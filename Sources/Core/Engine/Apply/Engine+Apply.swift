@@ -36,7 +36,7 @@ extension Engine {
             if exceedsBudget(input, nil, at: now) { return .refused(.bytes) }
             clock = now
             ordinal = table.add(input.customer, hash: hash)
-            sizeWithoutPortraits += StateSize.customer(idLength: input.customer.count)
+            tableSize += StateSize.customer(idLength: input.customer.count)
             wheel.grow(toHold: table.count)
             initializeRow(table.row(ordinal), input)
             if input.kind == .profile { portraits.insert(PortraitItem(.onlyProfiles), at: 0, of: ordinal) }
@@ -70,6 +70,7 @@ extension Engine {
         if outcome != .duplicate || changesPortrait && rules.readsPortraits {
             decide(ordinal, row, at: now, cause: .event, mute: input.mute, event: input.event)
         }
+        if input.kind == .profile && rules.contact.readsFeedback { emitFeedback(input, ordinal, at: now) }
         store.close(row, savedBlock)
         wheel.update(ordinal, table.rows)
         if horizon.isWindowsOnly && size > sizeBefore { pruneOtherCustomers(horizon) }
@@ -217,7 +218,7 @@ extension Engine {
         let count = Int(row.pointee.entryCount)
         store.append(entry, row)
         store.summary(of: row)?.add(entry, at: count, windows: rules.constants.windows)
-        if count & (count - 1) == 0 { sizeWithoutPortraits += StateSize.slot * max(1, count) }
+        if count & (count - 1) == 0 { tableSize += StateSize.slot * max(1, count) }
     }
 
     func remove(_ index: Int, _ row: UnsafeMutablePointer<CustomerRow>) {
@@ -229,7 +230,7 @@ extension Engine {
         }
         entries[index] = entries[last]
         store.removeLast(row)
-        if last & (last - 1) == 0 { sizeWithoutPortraits -= StateSize.slot * max(1, last) }
+        if last & (last - 1) == 0 { tableSize -= StateSize.slot * max(1, last) }
     }
 
     func entry(_ kind: Entry.Kind, key: UInt64, time: Int64, value: Int64, flags: Entry.Flags = []) -> Entry {

@@ -7,7 +7,7 @@ public struct EngineInput {
         case purchase, refund, click, order
         /// An order that is not paid yet. It is refused if the customer is unknown.
         case pendingOrder
-        /// An event that only carries attributes.
+        /// An event that only carries attributes, or a campaign's feedback.
         case profile
     }
 

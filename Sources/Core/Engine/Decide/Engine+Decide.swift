@@ -4,7 +4,7 @@ import Model
 import Rules
 
 extension Engine {
-    /// Evaluates all ladders, warnings and tags for one customer at `now`, and sets the customer's next timer (`due`). The
+    /// Evaluates all ladders, warnings, tags and playbooks for one customer at `now`, and sets the customer's next timer (`due`). The
     /// customer's earlier timers must already have fired.
     func decide(
         _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at now: Int64, cause: Cause, mute: Mute,
@@ -37,6 +37,7 @@ extension Engine {
                 row.pointee.setRung(ladder, UInt8(rung))
                 inheritedCauses.recordMove(on: ladder, decision)
                 customerCounters.move(on: ladder, from: before, to: UInt8(rung))
+                if table.hasPlaybooks { noteTriggers(decision) { $0.isTriggered(on: ladder, from: before, to: rung) } }
                 if decision.mute == .none {
                     emit(
                         decision, .rungChanged, name: names.ladders[ladder], from: rungName(ladder, before),
@@ -55,6 +56,10 @@ extension Engine {
         if !table.tags.isEmpty {
             let result = decideTags(features, decision, inheritedCauses)
             (nextTimer, dependsOnClicks) = (min(nextTimer, result.until), dependsOnClicks || result.dependsOnClicks)
+        }
+        // A customer can still have a state after the last playbook was removed.
+        if table.hasPlaybooks || playbookStates.hasState(ordinal) {
+            nextTimer = min(nextTimer, decidePlaybooks(features, decision))
         }
         customerCounters.moveDeadline(from: row.pointee.due, to: nextTimer)
         row.pointee.due = nextTimer

@@ -41,6 +41,7 @@ extension Engine {
                 value: warning.isOncePerSilence ? Entry.lastOrderMarker(of: features) : 0,
                 flags: isMuted ? [.open, .muted] : .open)
             if let entry { entry.pointee = raise } else { append(raise, row) }
+            if rules.decisions.hasPlaybooks && !isMuted { noteTriggers(decision) { $0.trigger == .warning(index) } }
             if decision.mute == .none && !isMuted {
                 emitWarning(index, .warningRaised, decision, raisedAt: decision.decidedAt)
             }

@@ -36,6 +36,7 @@ extension Engine {
                     addValue(value, to: order, ordinal)
                 }
                 hasChanged = true
+            case .campaign, .arm: continue
             case .action:
                 guard input.kind == .click, outcome != .duplicate, value.field < rules.schema.actions.count else {
                     continue

@@ -3,8 +3,8 @@ import Model
 import Rules
 
 extension Engine {
-    /// Returns the time at which a tag can next change, and whether a click could change one sooner. It must come last
-    /// in a decision, because storing the tags can move the items that `features` points to.
+    /// Returns the time at which a tag can next change, and whether a click could change one sooner. Storing the tags
+    /// can move the items that `features` points to.
     @inline(never)
     func decideTags(_ features: Features, _ decision: Decision, _ causes: InheritedCauses) -> (
         until: Int64, dependsOnClicks: Bool
@@ -20,6 +20,7 @@ extension Engine {
             if (tags ^ before) >> tag & 1 == 0 { continue }
             let decision = causes.decision(forRulesNaming: code.namedLadders, decision)
             emitTag(result.holds ? .tagEntered : .tagLeft, name: names.tags[tag], decision)
+            if result.holds { noteTriggers(decision) { $0.trigger == .tag(tag) } }
         }
         let item = PortraitItem(.tags, value: tags)
         if let index {

@@ -40,6 +40,8 @@ struct EncodedCustomerHeader: BitwiseCopyable {
         case rolledUpDays = 1
         /// The items of the portrait, if there are any.
         case portrait
+        /// The `PlaybookState`, unless it is empty.
+        case playbooks
     }
 
     /// Creates the header for a customer's row. `epoch` is the base time of the entries if they are packed.
@@ -93,6 +95,7 @@ struct EncodedCustomer {
     /// The number of days with a rolled-up order, if a section states it.
     fileprivate var rolledUpDays: UInt32?
     fileprivate(set) var portrait: UnsafeRawBufferPointer?
+    fileprivate(set) var playbooks: UnsafeRawBufferPointer?
 
     private var rolledUpOffset: Int { EncodedCustomerHeader.bytes + Int(header.idLength) }
     private var entriesOffset: Int { rolledUpOffset + header.rolledUpBytes + header.activityBytes }
@@ -127,11 +130,12 @@ struct EncodedCustomer {
                 switch section {
                 case .rolledUpDays: rolledUpDays = try reader.read(UInt32.self)
                 case .portrait: portrait = try reader.readBytes(reader.remaining)
+                case .playbooks: playbooks = try reader.readBytes(reader.remaining)
                 }
             }
         } catch { return false }
         if portrait?.isEmpty == true { return false }
-        return rolledUpDays == nil ? portrait != nil : estimate != nil && rolledUpDays != estimate
+        return rolledUpDays == nil ? portrait != nil || playbooks != nil : estimate != nil && rolledUpDays != estimate
     }
 
     var activity: Activity? {

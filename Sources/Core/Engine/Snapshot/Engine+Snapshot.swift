@@ -139,7 +139,7 @@ extension Engine {
         let rolledUp = row.pointee.contents.contains(.rolledUp) ? table.rolledUpOrders(ordinal).pointee : nil
         let rolledUpDays = rolledUp?.days == rolledUp?.estimatedDays ? nil : rolledUp?.days
         let hasPortrait = !portraits.items(ordinal).isEmpty
-        let hasSections = rolledUpDays != nil || hasPortrait
+        let hasSections = rolledUpDays != nil || hasPortrait || playbookStates.hasState(ordinal)
         store.withStoredEntries(of: row) { entries, epoch in
             withUnsafeBytes(
                 of: EncodedCustomerHeader(
@@ -166,6 +166,9 @@ extension Engine {
         }
         if hasPortrait {
             buffer.appendSection(EncodedCustomerHeader.Section.portrait) { appendPortrait(ordinal, to: buffer) }
+        }
+        if playbookStates.hasState(ordinal) {
+            buffer.appendSection(EncodedCustomerHeader.Section.playbooks) { playbookStates[ordinal].append(to: buffer) }
         }
         buffer.replace(at: lengthOffset, with: UInt32(buffer.count - lengthOffset - 4))
     }
@@ -294,11 +297,15 @@ extension Engine {
         guard row.pointee.contents.contains(.packed) == (customer.epoch != nil) else {
             throw Engine.invalidCustomer(ordinal)
         }
-        sizeWithoutPortraits +=
+        tableSize +=
             StateSize.customer(idLength: customer.id.count) + StateSize.slot
             * StateSize.slots(for: Int(customer.header.entryCount))
         if let portrait = customer.portrait {
             do { try restorePortrait(portrait, of: ordinal) } catch { throw Engine.invalidCustomer(ordinal) }
+        }
+        if let encoded = customer.playbooks {
+            guard let state = try? PlaybookState(encoded: encoded) else { throw Engine.invalidCustomer(ordinal) }
+            playbookStates[ordinal] = state
         }
         row.pointee.queued = CustomerRow.never
         wheel.schedule(ordinal, table.rows)

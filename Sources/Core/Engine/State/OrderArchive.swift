@@ -14,7 +14,9 @@ package final class OrderArchive {
         orders[ordinal].append((time, netAmount))
     }
 
-    func orders(of ordinal: Int) -> [(at: Int64, netAmount: Int64)] { ordinal < orders.count ? orders[ordinal] : [] }
+    package func orders(of ordinal: Int) -> [(at: Int64, netAmount: Int64)] {
+        ordinal < orders.count ? orders[ordinal] : []
+    }
 }
 
 extension CustomerReader {

@@ -33,6 +33,11 @@ package enum StateSize {
     /// Returns the bytes of a text in portraits: its slot and its allocation, and for a shared text its index entry.
     package static func text(length: Int, isShared: Bool) -> Int { length + (isShared ? 96 : 48) }
 
+    /// Returns the bytes of a customer's playbook state: its object and two arrays, and each element with room to grow into.
+    package static func playbooks(_ state: PlaybookState) -> Int {
+        state.isEmpty ? 0 : 160 + 48 * state.entries.count + 128 * state.steps.count
+    }
+
     /// Returns the number of slots that `entries` entries count as, rounded up to a power of two.
     package static func slots(for entries: Int) -> Int {
         entries == 0 ? 0 : 1 << (Int.bitWidth - (entries - 1).leadingZeroBitCount)

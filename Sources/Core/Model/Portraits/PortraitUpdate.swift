@@ -10,6 +10,8 @@ package struct PortraitUpdate: Sequence, IteratorProtocol {
         /// One text of a dimension. The values of one dimension follow each other.
         case dimension
         case action
+        /// The campaign of a feedback event, whose field is the index of its `FeedbackKind`, and the arm if it names one.
+        case campaign, arm
     }
 
     package struct Value {

@@ -124,8 +124,10 @@ package struct DecisionTable: @unchecked Sendable {
     package let ladders: UnsafeMutableBufferPointer<LadderCode>
     package let warnings: UnsafeMutableBufferPointer<WarningCode>
     package let tags: UnsafeMutableBufferPointer<TagCode>
+    package let hasPlaybooks: Bool
 
-    init(_ ladders: [Ladder], _ warnings: [Warning], _ tags: [Tag]) {
+    init(_ ladders: [Ladder], _ warnings: [Warning], _ tags: [Tag], hasPlaybooks: Bool) {
+        self.hasPlaybooks = hasPlaybooks
         self.tags = .allocate(capacity: tags.count)
         _ = self.tags.initialize(
             from: tags.map { TagCode(rule: $0.compiled.code, namedLadders: $0.compiled.reads.ladders) })

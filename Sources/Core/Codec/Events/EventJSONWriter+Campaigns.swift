@@ -1,0 +1,105 @@
+// Writes the fields that only the events about actions, trials and feedback have (docs/events.md).
+import Model
+import Rules
+
+/// The constant parts of these events.
+struct CampaignTemplate {
+    struct Playbook {
+        var source: PlaybookSource
+        /// The members that an entry and a due action share, and those that only an entry has.
+        var common: JSONFragments.Piece
+        var shares: JSONFragments.Piece
+        /// For each arm, its member `with`.
+        var parameters: [JSONFragments.Piece]
+    }
+
+    var heads: [EffectKind: JSONFragments.Piece] = [:]
+    var playbooks: [Playbook] = []
+
+    static let types: [EffectKind: String] = [
+        .actionDue: "rfm.action.due.v1", .actionWithdrawn: "rfm.action.withdrawn.v1",
+        .trialEntered: "rfm.trial.entered.v1", .trialSkipped: "rfm.trial.skipped.v1",
+        .feedback: "rfm.trial.feedback.v1",
+    ]
+}
+
+extension CampaignTemplate.Playbook {
+    init(_ source: PlaybookSource, _ fragments: inout JSONFragments) {
+        func object(_ members: [(String, String)]) -> String {
+            "{" + members.map { "\(JSONFragments.json($0)):\($1)" }.joined(separator: ",") + "}"
+        }
+        let trigger =
+            switch source.trigger {
+            case .warning(let name): ("warning", JSONFragments.json(name))
+            case .tag(let name): ("tag", JSONFragments.json(name))
+            case .ladder(let name, _, _): ("ladder", JSONFragments.json(name))
+            }
+        let holdout = ByteBuffer()
+        holdout.appendMillionths(Int64(source.holdout * 1_000_000 / Assignment.buckets))
+        self.init(
+            source: source, common: fragments.add(",\"phase\":\"\(source.phase)\",\"trigger\":\(object([trigger]))"),
+            shares: fragments.add(
+                ",\"holdout\":\(String(decoding: holdout.bytes, as: UTF8.self)),\"weights\":"
+                    + object(source.arms.map { ($0.name, String($0.weight)) })),
+            parameters: source.arms.map { arm in
+                let members = arm.parameters.sorted { $0.key < $1.key }.map { ($0.key, JSONFragments.json($0.value)) }
+                return fragments.add(",\"with\":" + object(members))
+            })
+    }
+}
+
+extension EventJSONWriter {
+    @inline(never)
+    func appendCampaignFields(_ effect: Effect) {
+        guard let trial = effect.trial else { preconditionFailure("an effect about campaigns has no trial") }
+        append(effect.kind == .feedback ? "campaign" : "playbook", effect.name)
+        if effect.kind != .trialSkipped { append("arm", effect.to) }
+        switch effect.kind {
+        case .feedback:
+            append("feedback", effect.from)
+            append("occurred_at", time: effect.raisedAt)
+            append("rung", trial.rung)
+        case .trialSkipped:
+            append("reason", effect.from)
+            append("triggered_at", time: trial.triggeredAt)
+        case .actionWithdrawn:
+            appendDigest("trial", of: effect)
+            append("reason", effect.from)
+        default: appendEntry(effect, trial)
+        }
+    }
+
+    /// Appends the fields of an entry or a due action.
+    private func appendEntry(_ effect: Effect, _ trial: EffectTrial) {
+        let playbooks = encoder.templates.campaign.playbooks
+        guard let playbook = playbooks.first(where: { $0.source.name.utf8.elementsEqual(effect.name) }) else {
+            preconditionFailure("the playbook is not in this rules version")
+        }
+        appendDigest("trial", of: effect)
+        append(playbook.common)
+        append("triggered_at", time: trial.triggeredAt)
+        append("rung", trial.rung)
+        if effect.kind == .trialEntered {
+            append(playbook.shares)
+            append("ends_at", time: effect.decidedAt + playbook.source.window)
+            out.append(contentsOf: ",\"spend_total\":")
+            return out.appendMoney(trial.spendTotal, exponent: encoder.exponent)
+        }
+        if let arm = playbook.source.arms.firstIndex(where: { $0.name.utf8.elementsEqual(effect.to) }) {
+            append(playbook.parameters[arm])
+        }
+        if playbook.source.favourite != nil { append("favourite", trial.favourite) }
+        append("expires_at", time: effect.decidedAt + playbook.source.expires)
+    }
+
+    /// An empty text is written as null.
+    private func append(_ key: String, _ text: UnsafeRawBufferPointer?) {
+        out.append(text: ",\"\(key)\":")
+        if let text, !text.isEmpty { out.appendJSON(text) } else { out.append(contentsOf: "null") }
+    }
+
+    private func append(_ key: String, time: Int64) {
+        out.append(text: ",\"\(key)\":")
+        out.appendTimestamp(time)
+    }
+}

@@ -1,0 +1,71 @@
+// Describes where the feedback events of a topic hold their campaign, their kind and their arm (docs/inputs.md).
+import Model
+
+/// The fields that only feedback has.
+package enum FeedbackField: String, CaseIterable, Sendable {
+    case campaign, feedback, arm
+
+    /// The rejection of a record that lacks this field or has an unusable value in it. `paths` follows the message.
+    package func rejection(isMissing: Bool, paths: String = "") -> Rejection {
+        let expected =
+            self == .feedback
+            ? "one of \(FeedbackKind.allCases.map(\.rawValue).joined(separator: ", "))"
+            : "the name of the \(rawValue), as a string of at most \(Limits.portraitTextBytes) bytes"
+        return Rejection(isMissing ? .missingField : .wrongField, field: rawValue, expected: expected + paths)
+    }
+}
+
+extension FeedbackKind {
+    /// Looks up a kind by its name, ignoring case.
+    package init?(named text: UnsafeRawBufferPointer) {
+        let kind = FeedbackKind.allCases.first { PortraitValue.matches(text, lowercase: Array($0.rawValue.utf8)) }
+        guard let kind else { return nil }
+        self = kind
+    }
+}
+
+/// It is empty for a topic whose feedback is not read.
+package struct FeedbackMapping: Sendable, Equatable {
+    package var sources: [FeedbackField: Mapping.Source] = [:]
+    /// The kind that each of these lower-case words stands for. The name of a kind also stands for itself.
+    package var words: [String: FeedbackKind] = [:]
+
+    package init() {}
+
+    /// Creates the mapping for the native field names under each of the prefixes.
+    package init(under prefixes: [String]) {
+        for field in FeedbackField.allCases { sources[field] = .pointers(prefixes.map { "\($0)/\(field.rawValue)" }) }
+    }
+
+    package var isEmpty: Bool { self == FeedbackMapping() }
+
+    var pointers: [String] {
+        sources.values.flatMap { source -> [String] in if case .pointers(let pointers) = source { pointers } else { [] }
+        }
+    }
+
+    func append(to buffer: ByteBuffer) {
+        for field in FeedbackField.allCases { buffer.appendSource(sources[field] ?? .pointers([])) }
+        buffer.appendStrings(words.sorted { $0.key < $1.key }.flatMap { [$0.key, $0.value.rawValue] })
+    }
+
+    init(_ reader: inout ByteReader) throws(ByteReader.CorruptDataError) {
+        for field in FeedbackField.allCases {
+            let source = try reader.readSource()
+            if source != .pointers([]) { sources[field] = source }
+        }
+        let texts = try reader.readStrings()
+        for index in stride(from: 0, to: texts.count - 1, by: 2) {
+            words[texts[index]] = FeedbackKind(rawValue: texts[index + 1])
+        }
+    }
+}
+
+extension Mapping {
+    /// Returns this mapping with feedback events in the native format.
+    package func readingNativeFeedback() -> Mapping {
+        var mapping = self
+        (mapping.kinds["feedback"], mapping.feedback) = (.feedback, FeedbackMapping(under: [""]))
+        return mapping
+    }
+}

@@ -1,0 +1,204 @@
+// Takes a customer from a playbook's trigger to their entry, and withdraws actions that have become pointless
+// (docs/playbooks.md).
+import Model
+import Rules
+
+extension Engine {
+    /// Notes the playbooks whose trigger a change fires, for `decidePlaybooks` at the end of the same decision. Changes
+    /// that a rebuild repeats count too, so that it arrives at the same entries.
+    @inline(never)
+    func noteTriggers(_ decision: Decision, where isFired: (Playbook) -> Bool) {
+        if decision.cause == .version || decision.mute == .backfill { return }
+        for (index, playbook) in rules.playbooks.enumerated() where isFired(playbook) { firedTriggers |= 1 << index }
+    }
+
+    /// Returns the time at which the customer's next wait ends.
+    @inline(never)
+    func decidePlaybooks(_ features: Features, _ decision: Decision) -> Int64 {
+        let (ordinal, fired) = (decision.ordinal, exchange(&firedTriggers, with: 0))
+        if fired == 0 && !playbookStates.hasState(ordinal) { return .max }
+        var features = features
+        // Storing the tags may have moved the portrait's items.
+        if portrait != nil { loadPortrait(ordinal, into: &features) }
+        let before = playbookStates[ordinal]
+        var pass = PlaybookPass(engine: self, features: features, decision: decision, state: before)
+        pass.forgetExpired()
+        pass.endRemoved()
+        for (index, playbook) in rules.playbooks.enumerated() {
+            pass.checkAction(of: playbook)
+            pass.checkWait(of: playbook)
+            if fired >> index & 1 == 1 { pass.beginWait(of: playbook) }
+        }
+        if pass.state != before { playbookStates[ordinal] = pass.state }
+        return pass.state.steps.reduce(.max) { $1.isAction ? $0 : min($0, $1.until) }
+    }
+
+    /// Passes a campaign's feedback on to the topic of trials. Backfill is passed on too, so that past campaigns can be measured.
+    @inline(never)
+    func emitFeedback(_ input: EngineInput, _ ordinal: Int, at now: Int64) {
+        var (campaign, arm) = (nil as (kind: FeedbackKind, name: String)?, "")
+        for value in PortraitUpdate(input.portrait) {
+            if value.kind == .campaign {
+                campaign = (FeedbackKind.allCases[value.field], String(decoding: value.bytes, as: UTF8.self))
+            }
+            if value.kind == .arm { arm = String(decoding: value.bytes, as: UTF8.self) }
+        }
+        guard let campaign else { return }
+        let features = features(ordinal, table.row(ordinal), at: now)
+        let decision = Decision(
+            ordinal: ordinal, decidedAt: now, cause: .event, mute: input.mute, event: input.event,
+            recency: features.ordersTotal == 0 ? -1 : Int32(truncatingIfNeeded: features.recency))
+        emitTrial(
+            .feedback, campaign.name, arm: arm, word: campaign.kind.rawValue, at: input.occurredAt, features, decision)
+    }
+
+    /// EffectTrial.swift describes the arguments. Backfill does not mute these effects: it starts nothing, and a
+    /// withdrawal must reach whoever got the action.
+    fileprivate func emitTrial(
+        _ kind: EffectKind, _ name: String, arm: String = "", word: String = "", at time: Int64, triggeredAt: Int64 = 0,
+        favourite: [UInt8] = [], _ features: Features, _ decision: Decision
+    ) {
+        if decision.mute == .rebuild { return }
+        Array(name.utf8).withUnsafeBytes { name in
+            Array(word.utf8).withUnsafeBytes { word in
+                Array(arm.utf8).withUnsafeBytes { arm in
+                    emit(decision, kind, name: name, from: word, to: arm, rung: 0, raisedAt: time)
+                }
+            }
+        }
+        effects.appendTrial(
+            triggeredAt: triggeredAt, spendTotal: features.spendTotal,
+            rung: rungName(0, table.row(decision.ordinal).pointee.rung(0)), favourite: favourite)
+    }
+}
+
+/// One decision about one customer's playbooks.
+private struct PlaybookPass {
+    let engine: Engine
+    let features: Features
+    let decision: Engine.Decision
+    var state: PlaybookState
+
+    private var now: Int64 { decision.decidedAt }
+    private var lastOrder: Int64 { features.ordersTotal == 0 ? .min : features.lastOrder }
+
+    mutating func forgetExpired() {
+        // `removeAll` would copy the shared arrays even if nothing has expired.
+        while let index = state.steps.firstIndex(where: { [now] in $0.isAction && $0.until <= now }) {
+            state.steps.remove(at: index)
+        }
+        while let oldest = state.entries.first, now - oldest.time >= PlaybookSource.delays.upperBound {
+            state.entries.removeFirst()
+        }
+    }
+
+    mutating func endRemoved() {
+        let playbooks = engine.rules.playbooks
+        func isRemoved(_ step: PlaybookState.Step) -> Bool {
+            guard let playbook = playbooks.first(where: { $0.source.name == step.playbook }) else { return true }
+            return step.isAction && !playbook.source.arms.contains { $0.name == step.arm }
+        }
+        while let index = state.steps.firstIndex(where: isRemoved) { end(index, .removed) }
+    }
+
+    mutating func checkAction(of playbook: Playbook) {
+        guard let index = state.step(of: playbook.source.name, isAction: true) else { return }
+        if let reason = reasonToEnd(state.steps[index], playbook) ?? (mayContact(playbook) ? nil : .consent) {
+            end(index, reason)
+        }
+    }
+
+    mutating func checkWait(of playbook: Playbook) {
+        guard let index = state.step(of: playbook.source.name, isAction: false) else { return }
+        if let reason = reasonToEnd(state.steps[index], playbook) { return end(index, reason) }
+        if now < state.steps[index].until { return }
+        // The quiet hours may have changed during the wait.
+        if engine.rules.contact.quiet?.contain(now, in: engine.rules.zone) == true {
+            state.steps[index].until = entryTime(playbook, from: now)
+        } else if let reason = reasonToSkip(playbook) {
+            end(index, reason)
+        } else {
+            enter(playbook, after: state.steps.remove(at: index))
+        }
+    }
+
+    mutating func beginWait(of playbook: Playbook) {
+        guard state.step(of: playbook.source.name, isAction: false) == nil else { return }
+        let until = entryTime(playbook, from: now + max(1, playbook.source.wait))
+        state.steps.append(
+            .init(playbook: playbook.source.name, arm: "", since: now, until: until, lastOrder: lastOrder))
+    }
+
+    private func entryTime(_ playbook: Playbook, from earliest: Int64) -> Int64 {
+        engine.table.withID(decision.ordinal) { playbook.entryTime(of: $0, from: earliest, in: engine.rules.zone) }
+    }
+
+    private func reasonToEnd(_ step: PlaybookState.Step, _ playbook: Playbook) -> PlaybookReason? {
+        lastOrder > step.lastOrder ? .ordered : stands(playbook.trigger) ? nil : .ended
+    }
+
+    private func stands(_ trigger: Playbook.Trigger) -> Bool {
+        let row = engine.table.row(decision.ordinal)
+        switch trigger {
+        case .warning(let index):
+            return engine.find(.warning, engine.rules.warnings[index].key, row)?.pointee.flags.contains(.open) == true
+        case .tag(let index):
+            let items = engine.portraits.items(decision.ordinal)
+            return items.index(of: .tags).map { items[$0].value >> index & 1 == 1 } ?? false
+        case .ladder(let ladder, let from, let to):
+            let rung = row.pointee.rung(ladder)
+            return to == 0 ? from >> rung & 1 == 0 : to >> rung & 1 == 1
+        }
+    }
+
+    private func mayContact(_ playbook: Playbook) -> Bool { playbook.mayContact(engine.consents(of: decision.ordinal)) }
+
+    private func reasonToSkip(_ playbook: Playbook) -> PlaybookReason? {
+        let (source, rules) = (playbook.source, engine.rules)
+        if playbook.condition?.code.evaluate(features, rules.constants).holds == false { return .condition }
+        if !mayContact(playbook) { return .consent }
+        if state.step(of: source.name, isAction: true) != nil
+            || state.entries.contains(where: { $0.playbook == source.name && now - $0.time < source.again })
+        {
+            return .again
+        }
+        guard let cap = rules.contact.cap else { return nil }
+        return state.entries.count { now - $0.time < cap.period } >= cap.times ? .cap : nil
+    }
+
+    private mutating func end(_ index: Int, _ reason: PlaybookReason) {
+        let step = state.steps.remove(at: index)
+        engine.emitTrial(
+            step.isAction ? .actionWithdrawn : .trialSkipped, step.playbook, arm: step.arm, word: reason.rawValue,
+            at: step.since, triggeredAt: step.isAction ? 0 : step.since, features, decision)
+    }
+
+    private mutating func enter(_ playbook: Playbook, after wait: PlaybookState.Step) {
+        let source = playbook.source
+        let arm = engine.table.withID(decision.ordinal) { source.arm(of: $0) }
+        state.enter(source.name, at: now)
+        engine.emitTrial(
+            .trialEntered, source.name, arm: arm?.name ?? Assignment.holdoutName, at: now, triggeredAt: wait.since,
+            features, decision)
+        guard let arm else { return }
+        state.steps.append(
+            .init(
+                playbook: source.name, arm: arm.name, since: now, until: now + source.expires, lastOrder: wait.lastOrder
+            ))
+        engine.emitTrial(
+            .actionDue, source.name, arm: arm.name, at: now, triggeredAt: wait.since, favourite: favourite(playbook),
+            features, decision)
+    }
+
+    private func favourite(_ playbook: Playbook) -> [UInt8] {
+        guard let dimension = playbook.favourite, let portrait = engine.portrait,
+            let code = portrait.top(dimension, days: Int64(Limits.orderRetentionDays))
+        else { return [] }
+        return Array(portrait.text(withCode: code))
+    }
+}
+
+extension CustomerReader {
+    /// Returns a customer's remembered entries, and their waits and actions. An action may have expired since.
+    package func playbooks(of ordinal: Int) -> PlaybookState { engine.playbookStates[ordinal] }
+}

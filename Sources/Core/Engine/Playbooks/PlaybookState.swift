@@ -1,0 +1,81 @@
+// What the engine remembers about one customer and the playbooks. Playbooks and arms are stored by name, so a new rules
+// version needs no translation.
+import Model
+
+package struct PlaybookState: Equatable, Sendable {
+    /// A customer's entry into a playbook, also into its holdout.
+    package struct Entry: Equatable, Sendable {
+        package var playbook: String
+        package var time: Int64
+    }
+
+    /// A wait before an entry, or an action that can still be withdrawn.
+    package struct Step: Equatable, Sendable {
+        package var playbook: String
+        /// The arm of an action. It is empty for a wait.
+        package var arm: String
+        /// When the trigger fired and the customer is to enter, or for an action when they entered and it expires.
+        package var since: Int64
+        package var until: Int64
+        /// The time of the customer's latest order when the trigger fired, or .min if they had none.
+        var lastOrder: Int64
+
+        package var isAction: Bool { !arm.isEmpty }
+    }
+
+    /// The oldest entry comes first.
+    package var entries: [Entry] = []
+    /// Each playbook has at most one wait and one action.
+    package var steps: [Step] = []
+
+    package var isEmpty: Bool { entries.isEmpty && steps.isEmpty }
+
+    func step(of playbook: String, isAction: Bool) -> Int? {
+        steps.firstIndex { $0.isAction == isAction && $0.playbook == playbook }
+    }
+
+    /// Adds an entry, and forgets those that neither a cap nor `again` can depend on.
+    mutating func enter(_ playbook: String, at time: Int64) {
+        entries.append(Entry(playbook: playbook, time: time))
+        for index in entries.indices.dropLast(Limits.cappedEntries).reversed()
+        where entries[(index + 1)...].contains(where: { $0.playbook == entries[index].playbook }) {
+            entries.remove(at: index)
+        }
+    }
+}
+
+/// Holds the states of a shard's customers. It allocates nothing until a trigger fires.
+struct PlaybookStore {
+    private final class Box {
+        var state = PlaybookState()
+    }
+
+    private var boxes = SegmentedArray<Unmanaged<Box>?>(shift: 18)
+    /// Only the customers below this ordinal can have a state.
+    private(set) var ordinalLimit = 0
+    /// The size of all states according to `StateSize`.
+    private(set) var size = 0
+
+    @inline(__always)
+    func hasState(_ ordinal: Int) -> Bool { ordinal < ordinalLimit && boxes.pointer(ordinal).pointee != nil }
+
+    subscript(ordinal: Int) -> PlaybookState {
+        get { hasState(ordinal) ? boxes.pointer(ordinal).pointee?.takeUnretainedValue().state ?? .init() : .init() }
+        set {
+            size += StateSize.playbooks(newValue) - StateSize.playbooks(self[ordinal])
+            if ordinal >= ordinalLimit {
+                ordinalLimit = ordinal + 1
+                boxes.grow(toHold: ordinalLimit)
+            }
+            let slot = boxes.pointer(ordinal)
+            if newValue.isEmpty { return exchange(&slot.pointee, with: nil)?.release() ?? () }
+            if slot.pointee == nil { slot.pointee = .passRetained(Box()) }
+            slot.pointee?.takeUnretainedValue().state = newValue
+        }
+    }
+
+    func deallocate() {
+        for ordinal in 0..<ordinalLimit { boxes.pointer(ordinal).pointee?.release() }
+        boxes.deallocate()
+    }
+}

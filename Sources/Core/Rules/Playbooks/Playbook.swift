@@ -1,0 +1,74 @@
+// A playbook whose names have been resolved against the ladders, warnings, tags and attributes of its rules.
+import Model
+
+package final class Playbook: Sendable {
+    package enum Trigger: Sendable, Equatable {
+        case warning(Int)
+        case tag(Int)
+        /// Bit n of a mask stands for rung n. An empty mask stands for any rung.
+        case ladder(Int, from: UInt64, to: UInt64)
+    }
+
+    package let source: PlaybookSource
+    package let trigger: Trigger
+    package let condition: CompiledRule?
+    /// The field of the dimension in `source.favourite`.
+    package let favourite: Int?
+    /// Bit n is set if the attribute with the field n is a consent that this playbook respects.
+    private let consents: UInt32
+    private let policy: ContactPolicy
+
+    init(
+        _ source: PlaybookSource, condition: CompiledRule?, _ policy: ContactPolicy, _ ladders: [LadderSource],
+        _ warnings: [WarningSource], _ tags: [TagSource], _ schema: PortraitSchema
+    ) throws(RulesetProblem) {
+        func index(of name: String, in names: [String], _ noun: String) throws(RulesetProblem) -> Int {
+            if let index = names.firstIndex(of: name) { return index }
+            throw .shape("the playbook '\(source.name)' names the \(noun) '\(name)', which does not exist")
+        }
+        guard source.isValid else { throw .shape("the playbook '\(source.name)' has a value that is out of range") }
+        switch source.trigger {
+        case .warning(let name): trigger = .warning(try index(of: name, in: warnings.map(\.name), "warning"))
+        case .tag(let name): trigger = .tag(try index(of: name, in: tags.map(\.name), "tag"))
+        case .ladder(let name, let from, let to):
+            let ladder = try index(of: name, in: ladders.map(\.name), "ladder")
+            func mask(_ rungs: [String]) throws(RulesetProblem) -> UInt64 {
+                var mask: UInt64 = 0
+                for rung in rungs { mask |= 1 << (try index(of: rung, in: ladders[ladder].rungs.map(\.name), "rung")) }
+                return mask
+            }
+            if from.isEmpty && to.isEmpty { throw .shape("the trigger of the playbook '\(source.name)' names no rung") }
+            trigger = .ladder(ladder, from: try mask(from), to: try mask(to))
+        }
+        guard let fields = policy.consentFields(named: source.consent, in: schema) else {
+            throw .shape("the playbook '\(source.name)' respects a consent that is not declared")
+        }
+        consents = fields.reduce(0) { $0 | 1 << $1 }
+        favourite = try source.favourite.map { name throws(RulesetProblem) in
+            try index(of: name, in: schema.dimensions, "dimension")
+        }
+        (self.source, self.condition, self.policy) = (source, condition, policy)
+    }
+
+    /// Returns true if this move fires the trigger. `before` need not be a valid rung.
+    package func isTriggered(on ladder: Int, from before: UInt8, to rung: Int) -> Bool {
+        guard case .ladder(ladder, let from, let to) = trigger else { return false }
+        func leaves(_ mask: UInt64, _ old: Int, _ new: Int) -> Bool { mask >> old & 1 == 1 && mask >> new & 1 == 0 }
+        return (from == 0 || leaves(from, Int(before), rung)) && (to == 0 || leaves(to, rung, Int(before)))
+    }
+
+    package func mayContact(_ customer: EffectConsents) -> Bool {
+        customer.refused & consents == 0 && (!policy.requiresConsent || customer.granted & consents != 0)
+    }
+
+    /// Returns the first time from `earliest` on at which the customer may enter. It lies at a fixed offset into the
+    /// hour, so that a rebuild, whose clock differs by moments, arrives at the same time.
+    package func entryTime(of customer: UnsafeRawBufferPointer, from earliest: Int64, in zone: ZoneTable) -> Int64 {
+        let hour: Int64 = 3_600_000
+        let offset =
+            Int64(Assignment.bucket(.spread, salt: source.salt, customer: customer)) * hour / Int64(Assignment.buckets)
+        var time = CivilTime.floorDivide(earliest - offset + hour - 1, hour) * hour + offset
+        while policy.quiet?.contain(time, in: zone) == true { time += hour }
+        return time
+    }
+}
