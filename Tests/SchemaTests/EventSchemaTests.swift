@@ -33,7 +33,9 @@ import Testing
         """
 
     /// Returns the events that `rfmd replay` emits for `input`.
-    private static func replay() throws -> [String] {
+    private static func replay(_ configuration: String = Self.configuration, _ input: String = Self.input) throws
+        -> [String]
+    {
         let folder = try TemporaryFolder()
         let result = try Command.run(
             try Repository.binary(),
@@ -83,6 +85,52 @@ import Testing
         #expect(causes == ["event", "deadline"])
     }
 
+    private static let playbooks = """
+        attributes: { marketing: consent }
+        dimensions: [category]
+        tags: [{ name: recent, when: "recency < 10" }]
+        campaigns: { feedback: true }
+        playbooks:
+          - { name: thanks, trigger: { tag: recent }, favourite: category, with: { text: 'a "gift"', percent: 10 } }
+          - { name: picky, trigger: { tag: recent }, when: "spend_total > 1000" }
+          - { name: win_back, trigger: { tag: recent }, holdout: 50% }
+        """
+
+    /// The second order withdraws the action of `thanks`. `win_back` holds this customer out.
+    private static let campaignInput = """
+        {"type":"purchase","event_id":"e1","customer_id":"c7","occurred_at":"2026-01-01T10:00:00Z","amount":"80","category":"tea"}
+        {"type":"purchase","event_id":"e2","customer_id":"c7","occurred_at":"2026-01-02T10:00:00Z","amount":"20"}
+        {"type":"feedback","event_id":"f1","customer_id":"c7","occurred_at":"2026-01-03T10:00:00Z","campaign":"春 sale","feedback":"sent","arm":"a"}
+        {"type":"feedback","event_id":"f2","customer_id":"c7","occurred_at":"2026-01-04T10:00:00Z","feedback":"unsubscribed"}
+        """
+
+    @Test func realActionsAndTrialsAreValidAndEveryFieldIsChecked() throws {
+        let lines = try Self.replay(Self.playbooks, Self.campaignInput).filter {
+            $0.contains(#""type":"rfm.action."#) || $0.contains(#""type":"rfm.trial."#)
+        }
+        let verdicts = try Self.validate(lines, closed: true)
+        for (line, verdict) in zip(lines, verdicts) { #expect(verdict.errors == [], "\(line)") }
+        #expect(
+            Set(verdicts.map(\.schema)) == [
+                "rfm.action.due.v1", "rfm.action.withdrawn.v1", "rfm.trial.entered.v1", "rfm.trial.skipped.v1",
+                "rfm.trial.feedback.v1",
+            ])
+        for part in [#""arm":"holdout""#, #""favourite":"tea""#, #""percent":"10""#] {
+            #expect(lines.contains { $0.contains(part) }, "\(part)")
+        }
+        var mutated: [String] = []
+        for event in try lines.map(Self.object) {
+            for key in try #require(event["data"] as? [String: Any]).keys {
+                let isOptional = ["consents", "scores", "favourite"].contains(key)
+                let changed = [event.replacing(["data", key], -1), event.replacing(["data", key], nil)]
+                for object in changed.prefix(isOptional ? 1 : 2) {
+                    mutated.append(String(decoding: try JSONSerialization.data(withJSONObject: object), as: UTF8.self))
+                }
+            }
+        }
+        for (line, verdict) in zip(mutated, try Self.validate(mutated)) { #expect(verdict.errors != [], "\(line)") }
+    }
+
     @Test func eventStringsSurviveARoundTrip() throws {
         for line in try EventSchemaTests.replay() {
             let event = try EventSchemaTests.object(line)
@@ -95,7 +143,7 @@ import Testing
 
     @Test func theExamplesOfTheDocumentationAreValid() throws {
         let examples = try EventSchemaTests.examples()
-        #expect(examples.count == 10)
+        #expect(examples.count == 12)
         let verdicts = try EventSchemaTests.validate(examples, closed: true)
         for (example, verdict) in zip(examples, verdicts) { #expect(verdict.errors == [], "\(example)") }
         #expect(verdicts.contains { $0.schema == "dead-letter-truncated.v1" })

@@ -85,6 +85,6 @@ private final class NoMembership: Membership {}
         #expect(topics.eventTopics(of: tagged.version) == ["w", "rfm.tags"])
         #expect(topics.eventTopics(of: untagged.version) == ["w"])
         #expect(
-            topics.partitions(shards: [3], ladders: [], hasTags: true).contains(.init(topic: "rfm.tags", partition: 3)))
+            topics.partitions(shards: [3], ladders: [], using: .tags).contains(.init(topic: "rfm.tags", partition: 3)))
     }
 }

@@ -9,20 +9,21 @@ final class MappingRule: Sendable {
     let when: [[SourceMapping.Condition]]
     let excluded: [SourceMapping.Source]
     let portrait: PortraitRule
+    let feedback: [FeedbackField: [SourceMapping.Source]]
     let isOptional: Bool
     private let sources: [[SourceMapping.Source]]
 
     init(_ event: SourceMapping.Event, schema: PortraitSchema = PortraitSchema()) {
         kind = event.kind == .profile && schema.attributes.isEmpty ? .skip : event.kind
         (addsToOrder, when, excluded) = (event.addsToOrder, event.when, event.excluded)
-        (portrait, isOptional) = (PortraitRule(event, schema), event.isOptional)
+        (portrait, feedback, isOptional) = (PortraitRule(event, schema), event.feedback, event.isOptional)
         sources = Field.allCases.map { event.fields[$0] ?? [] }
     }
 
     /// True if the event modifies an order that an earlier record created.
     var modifiesOrder: Bool { kind == .refund || addsToOrder }
 
-    var concernsOrder: Bool { kind != .click && kind != .profile }
+    var concernsOrder: Bool { kind == .purchase || kind == .refund || kind == .order }
 
     func sources(_ field: Field) -> [SourceMapping.Source] { sources[field.rawValue] }
 
@@ -406,18 +407,18 @@ final class FieldReader {
     // MARK: Rejections
 
     func missing(_ rule: MappingRule, _ field: Field) -> Rejection {
-        Rejection(.missingField, field: field.name, expected: "a value\(FieldReader.pathList(rule, field))")
+        Rejection(.missingField, field: field.name, expected: "a value\(FieldReader.pathList(rule.sources(field)))")
     }
 
     func invalid(_ rule: MappingRule, _ field: Field, _ expected: String) -> Rejection {
-        Rejection(.wrongField, field: field.name, expected: expected + FieldReader.pathList(rule, field))
+        Rejection(.wrongField, field: field.name, expected: expected + FieldReader.pathList(rule.sources(field)))
     }
 
     /// Lists a field's paths for an error message, as in ` (at /total or /amount)`.
-    private static func pathList(_ rule: MappingRule, _ field: Field) -> String {
+    static func pathList(_ sources: [Source]) -> String {
         var pathList: [String] = []
         // An input's own mapping may repeat a path of the built-in mapping that it extends (`format`).
-        for path in rule.sources(field).flatMap(\.paths).map(\.text) where !pathList.contains(path) {
+        for path in sources.flatMap(\.paths).map(\.text) where !pathList.contains(path) {
             pathList.append(path)
         }
         return pathList.isEmpty ? ", but the mapping has no path for it" : " (at \(pathList.joined(separator: " or ")))"

@@ -173,11 +173,7 @@ final class PortraitWriter {
         let bytes = scalar.bytes.trimmed
         if bytes.isEmpty { return false }
         if !options.words.isEmpty {
-            let value = bytes.withoutZeroFraction
-            let word =
-                options.words.first { $0.patterns.contains { !$0.matchesAny && $0.matches(value) } }
-                ?? options.words.first { $0.patterns.contains(where: \.matchesAny) }
-            if let word { text.append(text: word.text) }
+            if let word = options.word(for: bytes) { text.append(text: word) }
         } else if isDate, let midnight = PortraitWriter.date(scalar, options) {
             text.append(text: String(CivilTime.text(midnight).prefix(10)))
         } else if scalar.kind == .text, let decimal = fields.binaryDecimal(scalar, options)?.value {

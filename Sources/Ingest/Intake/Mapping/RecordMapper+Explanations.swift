@@ -18,6 +18,7 @@ extension RecordMapper {
         package var decidingValues: [PathValue]
         /// The path from which each field was read.
         package var paths: [Field: String]
+        package var feedbackPaths: [FeedbackField: String] = [:]
         /// The value that determined the order's status.
         package var status: PathValue?
         /// A value that looks like a status but that the mapping does not read. It is set only if `status` is nil.
@@ -48,6 +49,11 @@ extension RecordMapper {
             var explanation = Explanation(
                 kind: rule.kind, decidingValues: (matched ?? []).map(pathValue), paths: paths(rule),
                 status: status(rule))
+            explanation.feedbackPaths = rule.feedback.compactMapValues { sources in
+                fields.text(of: sources).map { found in
+                    found.source.paths.first { fields.scalar($0) != nil }?.text ?? "the mapping"
+                }
+            }
             if let mark = deletionMark.flatMap(pathValue) {
                 (explanation.status, explanation.paths[.status]) = (mark, mark.path)
             }
@@ -82,7 +88,7 @@ extension RecordMapper {
     /// names in databases.
     private func unusedMembers(of item: TypedNode) -> [String] {
         let conditions = (mapping.testConditions + mapping.backfillConditions + rules.flatMap(\.when)).joined()
-        let sources = rules.flatMap { Field.allCases.flatMap($0.sources) + $0.excluded }
+        let sources = rules.flatMap { Field.allCases.flatMap($0.sources) + $0.excluded + $0.feedback.values.joined() }
         let usedByMapping =
             conditions.flatMap(\.allPaths) + sources.flatMap(\.paths) + mapping.deletionMarks
             + rules.flatMap(\.portrait.paths)

@@ -14,7 +14,7 @@ package final class RecordMapper {
         package var isBackfill: Bool
         /// True if a purchase is an additional line of a known order, rather than a duplicate.
         package var addsToOrder: Bool
-        /// The event time, in ms since 1970.
+        /// The event time, in ms since 1970. It is 0 for an unsubscribe, which must not be rejected for its time.
         package var occurredAt: Int64
         /// The zero-based index of the event within its record.
         package var index: Int
@@ -65,7 +65,7 @@ package final class RecordMapper {
         var occurredAt: Int64
         var index: Int
         var item: TypedNode
-        /// The rule whose portrait data belongs to the event. It is nil for an unpaid order, which carries none.
+        /// The rule whose portrait data belongs to the event. It is nil for feedback and unpaid orders, which carry none.
         var portraitRule: MappingRule?
         var portraitPaths: PortraitPaths?
     }
@@ -237,6 +237,7 @@ package final class RecordMapper {
             guard let removingOrder = rule.removingOrder, try !wasNeverPaid(rule) else { return .deleted }
             rule = removingOrder
         }
+        if rule.kind == .feedback { return try writeFeedback(rule, index, of: count) }
         let status = rule.kind == .order ? try fields.status(rule) : nil
         do throws(Rejection) { return try write(rule, status, index, of: count) } catch {
             if rule.isOptional { return .unusableProfile }
@@ -317,6 +318,36 @@ package final class RecordMapper {
                 occurredAt: occurredAt, index: index, item: fields.item, portraitRule: status == "pending" ? nil : rule)
         )
         if let order { addOwner(customer, of: order, rule, status) }
+        return nil
+    }
+
+    /// An unsubscribe needs only its customer. Its event id is derived if it is unusable, and its time is then left to
+    /// the shard.
+    private func writeFeedback(_ rule: MappingRule, _ index: Int, of count: Int) throws(Rejection) -> SkipReason? {
+        guard let customer = try customer(rule, nil) else { return .anonymousCustomer }
+        let feedback = try fields.feedback(rule)
+        let isUnsubscribe = feedback.kind == .unsubscribed
+        let occurredAt: Int64? =
+            if isUnsubscribe { try? fields.time(rule, .occurredAt) } else { try fields.time(rule, .occurredAt) }
+        if occurredAt == nil && !isUnsubscribe { throw fields.missing(rule, .occurredAt) }
+        let start = json.count
+        json.append(contentsOf: "{\"type\":\"feedback\",\"event_id\":")
+        do throws(Rejection) { try writeEventID(rule, nil, nil, index, of: count) } catch {
+            guard isUnsubscribe else { throw error }
+            try writeEventID(MappingRule(SourceMapping.Event(kind: .feedback)), nil, nil, index, of: count)
+        }
+        json.append(contentsOf: ",\"customer_id\":")
+        json.appendJSON(fields.bytes(customer))
+        if let occurredAt {
+            json.append(contentsOf: ",\"occurred_at\":")
+            json.appendTimestamp(occurredAt)
+        }
+        feedback.append(to: json)
+        json.append(UInt8(ascii: "}"))
+        pendingEvents.append(
+            PendingEvent(
+                customer: customer, json: start..<json.count, isBackfill: isBackfill, addsToOrder: false,
+                occurredAt: isUnsubscribe ? 0 : occurredAt ?? 0, index: index, item: fields.item))
         return nil
     }
 

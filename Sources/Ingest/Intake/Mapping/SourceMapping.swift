@@ -4,7 +4,7 @@ import Model
 
 package struct SourceMapping: Sendable {
     /// The kinds of native event, plus `skip` for records to ignore.
-    package enum Kind: String, CaseIterable, Sendable { case purchase, refund, order, click, profile, skip }
+    package enum Kind: String, CaseIterable, Sendable { case purchase, refund, order, click, profile, feedback, skip }
 
     /// A condition that a record must meet for a rule to match.
     package struct Condition: Sendable {
@@ -143,6 +143,8 @@ package struct SourceMapping: Sendable {
         package var excluded: [Source] = []
         /// The sources of attributes, dimensions and the action, in order of precedence.
         package var portrait: [PortraitSource] = []
+        /// The sources of the fields that only feedback has.
+        package var feedback: [FeedbackField: [Source]] = [:]
         /// True for a format's rule for customer records. It exists only while an attribute is declared, and it skips a
         /// record that it cannot read, so that declaring an attribute causes no dead letters.
         package var isOptional = false

@@ -145,6 +145,8 @@ final class BatchWriter: TransactionWriter {
         case .warningRaised, .warningResolved: topics.warnings
         case .downgradePending, .downgradeWithdrawn: topics.downgrades
         case .tagEntered, .tagLeft: topics.tags
+        case .actionDue, .actionWithdrawn: topics.actions
+        case .trialEntered, .trialSkipped, .feedback: topics.trials
         }
     }
 

@@ -11,7 +11,8 @@ package struct SentCounts: Sendable, Equatable {
         /// The name of the warning or of the ladder (a customer segmentation, such as tiers).
         package var name: String
         /// The old and the new rung (segment) of the ladder. `from` is empty for a new customer. For a warning, `to` is
-        /// the severity.
+        /// the severity. For a playbook, `name` is its name, `from` the reason and `to` the arm. Feedback has only its
+        /// kind, in `from`.
         package var from: String
         package var to: String
     }
@@ -42,6 +43,8 @@ struct EffectTally {
         let index = groups.firstIndex {
             $0.templateIndex == templateIndex && $0.first.rung == effect.rung && $0.first.kind == effect.kind
                 && ($0.first.from ?? none).hasSameBytes(as: effect.from ?? none)
+                && (!effect.kind.isAboutCampaigns || effect.kind == .feedback
+                    || $0.first.name.hasSameBytes(as: effect.name) && $0.first.to.hasSameBytes(as: effect.to))
         }
         if let index { groups[index].count += 1 } else { groups.append((templateIndex, effect, 1)) }
     }
@@ -51,9 +54,11 @@ struct EffectTally {
             bytes.map { String(decoding: $0, as: UTF8.self) } ?? ""
         }
         for (_, effect, count) in groups {
-            let change = SentCounts.Change(
+            var change = SentCounts.Change(
                 kind: effect.kind, type: encoder.type(of: effect), name: text(effect.name), from: text(effect.from),
                 to: text(effect.to))
+            // Records can name any number of campaigns and arms.
+            if effect.kind == .feedback { (change.name, change.to) = ("", "") }
             sent.events[change, default: 0] += count
         }
     }

@@ -24,7 +24,7 @@ package struct ShardView {
     /// customer yet.
     package let asOf: Int64?
     /// How far the state lags behind the daemon's, in ms.
-    package let lagMilliseconds: Int64
+    package var lagMilliseconds: Int64
 
     package init(
         index: Int32, engine: Engine, version: Version, digest: Digest, chain: Digest? = nil, batch: UInt64 = 0,

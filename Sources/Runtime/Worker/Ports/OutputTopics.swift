@@ -10,6 +10,10 @@ package struct OutputTopics: Sendable {
     package var downgrades = "rfm.pending-downgrades"
     /// The topic of customers who enter or leave a tag. It is used while there are tags, and when the last is removed.
     package var tags = "rfm.tags"
+    /// The topics of due and withdrawn actions, and of entries, skips and feedback. Both are used while there are
+    /// playbooks, and when the last is removed. Feedback needs only the second.
+    package var actions = "rfm.actions"
+    package var trials = "rfm.trials"
     package var deadLetters: String
     package var journal: String
     package var versions: String
@@ -33,38 +37,66 @@ package struct OutputTopics: Sendable {
 
     /// Returns every output that carries events, with its key in `outputs.topics`. Topic creation, transactions,
     /// recovery, reload and the cockpit's initial load all derive their lists from it.
-    package func eventOutputs(ladders: [LadderSource], hasTags: Bool) -> [(key: String, topic: String)] {
-        ladders.map { ($0.name, topic(ofLadder: $0.name)) } + [("warnings", warnings)]
-            + (ladders.contains { $0.grace > 0 } ? [("downgrades", downgrades)] : [])
-            + (hasTags ? [("tags", tags)] : [])
+    package func eventOutputs(ladders: [LadderSource], using optional: OptionalOutputs) -> [(
+        key: String, topic: String
+    )] {
+        var outputs = ladders.map { ($0.name, topic(ofLadder: $0.name)) } + [("warnings", warnings)]
+        if ladders.contains(where: { $0.grace > 0 }) { outputs.append(("downgrades", downgrades)) }
+        if optional.contains(.tags) { outputs.append(("tags", tags)) }
+        if optional.contains(.actions) { outputs.append(("actions", actions)) }
+        if optional.contains(.trials) { outputs.append(("trials", trials)) }
+        return outputs
     }
 
     /// Returns the topics of `eventOutputs` in the same order, without repeats.
-    package func eventTopics(ladders: [LadderSource], hasTags: Bool) -> [String] {
+    package func eventTopics(ladders: [LadderSource], using optional: OptionalOutputs) -> [String] {
         var seen: Set<String> = []
-        return eventOutputs(ladders: ladders, hasTags: hasTags).map(\.topic).filter { seen.insert($0).inserted }
+        return eventOutputs(ladders: ladders, using: optional).map(\.topic).filter { seen.insert($0).inserted }
     }
 
     package func eventTopics(of version: Version) -> [String] {
-        eventTopics(ladders: version.ladders, hasTags: version.hasTags)
+        eventTopics(ladders: version.ladders, using: version.optionalOutputs)
     }
 
     /// Returns every output that a configuration can name, with its key in `outputs.topics`.
-    package func allOutputs(ladders: [LadderSource], hasTags: Bool, hasIntake: Bool) -> [(key: String, topic: String)] {
-        eventOutputs(ladders: ladders, hasTags: hasTags) + [
+    package func allOutputs(ladders: [LadderSource], using optional: OptionalOutputs, hasIntake: Bool) -> [(
+        key: String, topic: String
+    )] {
+        eventOutputs(ladders: ladders, using: optional) + [
             ("dead_letters", deadLetters), ("journal", journal), ("versions", versions),
         ]
             + (hasIntake ? [("events", events), ("intake", intake)] : [])
     }
 
     /// Returns every partition that a batch of these shards may write to, given these ladders.
-    package func partitions(shards: [Int32], ladders: [LadderSource], hasTags: Bool) -> [TopicPartition] {
-        let topics = Set(eventTopics(ladders: ladders, hasTags: hasTags) + [deadLetters, journal]).sorted()
+    package func partitions(shards: [Int32], ladders: [LadderSource], using optional: OptionalOutputs)
+        -> [TopicPartition]
+    {
+        let topics = Set(eventTopics(ladders: ladders, using: optional) + [deadLetters, journal]).sorted()
         return topics.flatMap { topic in shards.map { TopicPartition(topic: topic, partition: $0) } }
             + [TopicPartition(topic: versions, partition: 0)]
     }
 }
 
+/// The outputs that only some rules need. They are still written for a moment after those rules have been removed.
+package struct OptionalOutputs: OptionSet, Sendable {
+    package let rawValue: UInt8
+
+    package static let tags = OptionalOutputs(rawValue: 1)
+    package static let actions = OptionalOutputs(rawValue: 2)
+    package static let trials = OptionalOutputs(rawValue: 4)
+    package static let all: OptionalOutputs = [.tags, .actions, .trials]
+
+    package init(rawValue: UInt8) { self.rawValue = rawValue }
+
+    package init(hasTags: Bool, hasPlaybooks: Bool, readsFeedback: Bool) {
+        self = hasPlaybooks ? [.actions, .trials] : readsFeedback ? [.trials] : []
+        if hasTags { insert(.tags) }
+    }
+}
+
 extension Version {
-    package var hasTags: Bool { !tags.isEmpty }
+    package var optionalOutputs: OptionalOutputs {
+        OptionalOutputs(hasTags: !tags.isEmpty, hasPlaybooks: !playbooks.isEmpty, readsFeedback: contact.readsFeedback)
+    }
 }

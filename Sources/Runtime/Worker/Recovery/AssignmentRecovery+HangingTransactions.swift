@@ -26,10 +26,10 @@ extension AssignmentRecovery {
     ///
     /// Once the offsets are stable, recovery also proceeds if the brokers cannot say whether a transaction is open, or
     /// if one is still open after the last abort. Reading the journal waits for its open transactions in any case.
-    func stableOffsets(hasTags: Bool) throws(WorkerFailure) -> [TopicPartition: Int64] {
+    func stableOffsets(using optional: OptionalOutputs) throws(WorkerFailure) -> [TopicPartition: Int64] {
         if inputs.isEmpty { return [:] }
         let ladders = session.configuredVersion.version.ladders
-        let outputs = session.options.topics.partitions(shards: shards, ladders: ladders, hasTags: hasTags)
+        let outputs = session.options.topics.partitions(shards: shards, ladders: ladders, using: optional)
         let clock = session.ports.clock
         var since = clock.elapsed()
         var checks = 0

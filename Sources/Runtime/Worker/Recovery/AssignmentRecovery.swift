@@ -43,8 +43,8 @@ struct AssignmentRecovery {
     /// Recovers every assigned shard. `retained` holds the shards that are still in memory from the previous
     /// assignment.
     func recover(_ retained: [Int32: Shard]) throws(WorkerFailure) -> [RecoveredShard] {
-        let hasTags = session.configuredVersion.version.hasTags
-        let committed = try stableOffsets(hasTags: hasTags)
+        let configured = session.configuredVersion.version.optionalOutputs
+        let committed = try stableOffsets(using: configured)
         var journals: [JournalHistory] = []
         for index in shards { journals.append(try journal(of: index)) }
         do throws(TransportFailure) {
@@ -52,10 +52,9 @@ struct AssignmentRecovery {
                 options.topics.versions, group: options.group, session.reader, progress: context.progress)
             session.ports.fits.updateIfNewer(fits)
         } catch { throw .transport(error) }
-        // Customers leave a removed tag with an event, so its topic may still hold a transaction of an earlier session.
-        if !hasTags && journals.contains(where: { $0.hasVersionWithTags(in: session.versions.stored) }) {
-            _ = try stableOffsets(hasTags: true)
-        }
+        // Removing a tag or a playbook emits events, so its topics may still hold a transaction of an earlier session.
+        let used = journals.reduce(configured) { $0.union($1.optionalOutputs(in: session.versions.stored)) }
+        if used != configured { _ = try stableOffsets(using: used) }
         // Any fit (the statistics that rules use) in these journals was published before they were read, so no shard
         // goes back to an older one.
         session.versions.refreshFit(from: session.ports.fits)

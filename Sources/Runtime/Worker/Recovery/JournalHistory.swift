@@ -24,10 +24,11 @@ struct JournalHistory {
     /// The offset of each record, by batch.
     var offsets: [UInt64: Int64] { Dictionary(entries.map { ($0.record.batch, $0.offset) }) { $1 } }
 
-    /// Returns true if a batch ended with a rules version that has tags. `versions` holds the encoded versions.
-    func hasVersionWithTags(in versions: [Digest: [UInt8]]) -> Bool {
-        Set(entries.lazy.map(\.record.version)).contains {
-            versions[$0]?.withUnsafeBytes { Version(encoded: $0) }?.hasTags == true
+    /// Returns the optional outputs of the rules versions with which batches ended. `versions` holds the encoded
+    /// versions.
+    func optionalOutputs(in versions: [Digest: [UInt8]]) -> OptionalOutputs {
+        Set(entries.lazy.map(\.record.version)).reduce([]) { outputs, digest in
+            outputs.union(versions[digest]?.withUnsafeBytes { Version(encoded: $0) }?.optionalOutputs ?? [])
         }
     }
 

@@ -60,6 +60,8 @@ package final class RecordApplier {
     package let decoders: [RecordDecoder]
     private let usesWallClock: Bool
     private let maxFuture: Int64
+    /// The time of the latest event that was passed to a collector. It stands in for the engine's clock.
+    private var latestCollectedTime: Int64?
     /// How far the local clock may be behind before it causes a record to be rejected, in ms. One day is more than any
     /// time zone error.
     static let clockTolerance: Int64 = 86_400_000
@@ -67,7 +69,9 @@ package final class RecordApplier {
     package init(engine: Engine, version: Version) {
         self.engine = engine
         self.version = version
-        decoders = version.mappings.map { RecordDecoder($0, money: version.money, schema: version.schema) }
+        decoders = version.mappings.map {
+            RecordDecoder($0, money: version.money, schema: version.schema, contact: version.contact)
+        }
         usesWallClock = version.clockMode == .wall
         maxFuture = version.maxFuture
     }
@@ -110,7 +114,9 @@ package final class RecordApplier {
         // (docs/development/decisions/0026).
         let latest =
             usesWallClock ? min(timestamp, context.wallTime + RecordApplier.clockTolerance) : timestamp
-        if event.pointee.occurredAt > latest + maxFuture {
+        if event.pointee.occurredAt > latest + maxFuture,
+            !decoder.redateUnsubscribe(to: usesWallClock ? knownAt : engine.clock ?? knownAt)
+        {
             return .rejected(Rejection(.tooFarInFuture, field: Field.occurredAt.name))
         }
         if usesWallClock && isUpdated(decoder, after: context.wallTime + RecordApplier.clockTolerance + maxFuture) {
@@ -148,11 +154,14 @@ package final class RecordApplier {
             if collector?.backdatesImportedOrders == true || cutoff.map({ isUpdated(decoder, after: $0) }) == true {
                 decoder.backdateImportedOrder()
             }
+            let latest = context.wallTime + maxFuture
+            if event.pointee.occurredAt > latest {
+                _ = decoder.redateUnsubscribe(to: latestCollectedTime ?? engine.clock ?? context.wallTime)
+            }
             if let cutoff, event.pointee.occurredAt > cutoff || isUpdated(decoder, after: cutoff) { return .skipped }
             if isKeyed, context.key?.hasSameBytes(as: event.pointee.customer) != true {
                 return .rejected(Rejection(.keyMismatch, field: Field.customerID.name))
             }
-            let latest = context.wallTime + maxFuture
             if event.pointee.occurredAt > latest {
                 return .rejected(Rejection(.tooFarInFuture, field: Field.occurredAt.name))
             }
@@ -160,6 +169,7 @@ package final class RecordApplier {
             let isMuted = mutesBackfill && (context.isBackfill || event.pointee.isBackfill)
             let input = input(decoder, isPending: isPending, mute: isMuted ? .backfill : .none, context)
             guard let collector else { return self.apply(input, at: event.pointee.occurredAt) }
+            latestCollectedTime = max(latestCollectedTime ?? .min, input.occurredAt)
             collector.receive(input)
             return .accepted
         }
@@ -213,7 +223,7 @@ package final class RecordApplier {
         case .refund: .refund
         case .click: .click
         case .order: .order
-        case .profile: .profile
+        case .profile, .feedback: .profile
         }
     }
 }

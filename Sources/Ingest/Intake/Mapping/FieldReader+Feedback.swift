@@ -1,0 +1,85 @@
+// Reads the campaign, the kind and the arm of a feedback event from a record.
+import Codec
+import Model
+
+extension FieldReader {
+    struct Feedback {
+        var kind: FeedbackKind
+        var campaign: String?
+        var arm: String?
+
+        /// Appends the members of a native event, each after a comma.
+        func append(to json: ByteBuffer) {
+            for (field, text) in [(FeedbackField.campaign, campaign), (.feedback, kind.rawValue), (.arm, arm)] {
+                guard let text else { continue }
+                json.append(text: ",\"\(field.rawValue)\":")
+                json.appendJSON(text)
+            }
+        }
+    }
+
+    /// An unsubscribe is never rejected: it is returned without a campaign or an arm that is unusable.
+    func feedback(_ rule: MappingRule) throws(Rejection) -> Feedback {
+        let name = try text(.feedback, rule)
+        guard let kind = Array((name ?? "").utf8).withUnsafeBytes({ FeedbackKind(named: $0) }) else {
+            let paths = (rule.feedback[.feedback] ?? []).flatMap(\.paths)
+            throw rejection(.feedback, rule, isMissing: name == nil && scalar(paths) == nil)
+        }
+        var feedback = Feedback(kind: kind)
+        do throws(Rejection) {
+            feedback.campaign = try text(.campaign, rule)
+            if feedback.campaign == nil { throw rejection(.campaign, rule, isMissing: true) }
+            feedback.arm = try text(.arm, rule)
+        } catch { if kind != .unsubscribed { throw error } }
+        return feedback
+    }
+
+    /// Returns the text of the first source that has one.
+    func text(of sources: [Source]) -> (text: String, source: Source)? {
+        for source in sources {
+            let text: String? =
+                switch source {
+                case .at(let paths, let options): scalar(paths).flatMap { options.text(for: $0.bytes.trimmed) }
+                case .constant(let text): text
+                case .join(let paths):
+                    paths.compactMap { scalar($0) }.map { String(decoding: $0.bytes.trimmed, as: UTF8.self) }
+                        .joined(separator: " ")
+                case .sum, .customerOfOrder, .anonymous: nil
+                }
+            if let text, !text.isEmpty { return (text, source) }
+        }
+        return nil
+    }
+
+    private func text(_ field: FeedbackField, _ rule: MappingRule) throws(Rejection) -> String? {
+        let sources = rule.feedback[field] ?? []
+        let found = text(of: sources)?.text
+        let isContainer =
+            found == nil && sources.flatMap(\.paths).contains { view.first($0, in: item)?.node.isContainer == true }
+        if isContainer || (found?.utf8.count ?? 0) > Limits.portraitTextBytes {
+            throw rejection(field, rule, isMissing: false)
+        }
+        return found
+    }
+
+    private func rejection(_ field: FeedbackField, _ rule: MappingRule, isMissing: Bool) -> Rejection {
+        let sources = rule.feedback[field] ?? []
+        let advice = field == .feedback && !isMissing ? ": list the source's own words under 'values'" : ""
+        return field.rejection(isMissing: isMissing, paths: FieldReader.pathList(sources) + advice)
+    }
+}
+
+extension SourceMapping.ReadOptions {
+    /// Returns the text for which `words` list the value, or nil if they do not. `*` applies only if no other pattern matches.
+    func word(for value: UnsafeRawBufferPointer) -> String? {
+        let value = value.withoutZeroFraction
+        let word =
+            words.first { $0.patterns.contains { !$0.matchesAny && $0.matches(value) } }
+            ?? words.first { $0.patterns.contains(where: \.matchesAny) }
+        return word?.text
+    }
+
+    fileprivate func text(for value: UnsafeRawBufferPointer) -> String? {
+        words.isEmpty ? String(decoding: value, as: UTF8.self) : word(for: value)
+    }
+}
