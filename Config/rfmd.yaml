@@ -34,6 +34,10 @@ preset: adaptive                     # tiers and warnings fitted to your custome
 # actions: [view, cart]              # what clicks are counted by
 # tags:
 #   - { name: night_owl, when: "orders(90d, hour >= 22) >= 2" }
+# contact: { at_most: { times: 2, in: 7d }, quiet: "21:00-09:00" }   # applies to all playbooks together
+# playbooks:                         # actions whose effect is measured against a holdout; see docs/playbooks.md
+#   - { name: win_back, trigger: { warning: overdue }, holdout: 20%, to: erp, with: { code: BACK10 }, cost: 0.02 }
+# campaigns: { feedback: true, margin: 40% }   # reads feedback from marketing systems; see docs/campaigns.md
 # fit: { every: 30d, max_moved: 20% }   # how often to refit, and how many customers a refit may move
 activity: { half_lives: [7d, 28d] }
 outputs:

@@ -174,7 +174,9 @@ import Testing
             "limits: { bytes_per_shard: 1GB }", "warnings: [{ name: quiet }]", "cockpit: { ticks: never }",
             "attributes: { born: datum }", "attributes: { Region: text }", "attributes: [region]",
             "actions: [cart, cart]",
-            "dimensions: [Category]", "tags: [{ name: big }]", "tags: [big]",
+            "dimensions: [Category]", "tags: [{ name: big }]", "tags: [big]", "playbooks: [{ name: p }]",
+            "playbooks: [{ name: p, trigger: overdue }]", "contact: { at_most: { times: 2 } }",
+            "playbooks: [{ name: p, trigger: { warning: overdue }, holdout: 20 }]", "contact: { quiet: night }",
         ]
         let documents = try mistakes.map { try value(yaml: $0) }
         for (index, errors) in try errors(documents).enumerated() {

@@ -27,6 +27,9 @@ package struct Settings: Sendable {
     /// The attributes, dimensions, actions and tags of the presets, merged with the file's own.
     package var schema = PortraitSchema()
     package var tags: [TagSettings] = []
+    package var playbooks: [PlaybookSettings] = []
+    package var contact = ContactSettings()
+    package var campaigns = CampaignsSettings()
     package var scores: ScoringSettings?
     package var fit = FitSettings()
     /// The two half-lives with which click activity decays, in milliseconds.

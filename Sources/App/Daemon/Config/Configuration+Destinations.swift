@@ -1,7 +1,9 @@
 // Converts the `destinations` section into what the sender uses. Only this step reads the destinations' secrets.
+import Codec
 import Delivery
 import Glibc
 import HTTPClient
+import Rules
 import Settings
 import Worker
 
@@ -45,7 +47,8 @@ extension Configuration {
         return DestinationTopics(
             events: chosen.ladders.map(outputs.topic(ofLadder:)) + others.filter(\.0).map(\.1),
             ladders: settings.ladders.map { outputs.topic(ofLadder: $0.name.value) }
-                + (settings.tags.isEmpty ? [] : [outputs.tags]))
+                + (settings.tags.isEmpty ? [] : [outputs.tags]),
+            actions: chosen.routes.isEmpty ? nil : outputs.actions)
     }
 
     /// Warns of each destination that would wait for alerts that nobody publishes.
@@ -127,6 +130,10 @@ extension Configuration {
         destination.filter.warnings = values(.warnings)
         destination.filter.tags = values(.tags)
         destination.filter.causes = values(.causes)
+        destination.actions.routes = ChosenEvents(written, settings).routes
+        if !destination.actions.routes.isEmpty {
+            (destination.actions.quiet, destination.actions.zone) = (version.contact.quiet, version.zone)
+        }
         for ladder in settings.ladders {
             let labels = ladder.rungs.map { ($0.name, $0.labels[destination.language.rawValue] ?? $0.name) }
             destination.rungLabels[ladder.name.value] = Dictionary(labels) { first, _ in first }

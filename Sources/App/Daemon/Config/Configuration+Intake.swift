@@ -12,16 +12,17 @@ extension Configuration {
     /// Returns the mappings of the topics that shards read. These are the direct inputs, plus the intake's events topic
     /// if any input uses the intake.
     static func mappings(_ settings: Settings, _ sources: [SourceMapping]) -> [Mapping] {
+        let readsFeedback = settings.campaigns.feedback != nil
         let direct = settings.inputs.filter { $0.intake == nil }.map {
-            mapping($0).readingPortraits(settings.schema, of: $0)
+            mapping($0).readingPortraits(settings.schema, of: $0).readingFeedback(of: $0, isEnabled: readsFeedback)
         }
         let events = Mapping.native(topic: eventsTopic(settings)).readingNativePortraits(settings.schema)
-        return sources.isEmpty ? direct : direct + [events]
+        return sources.isEmpty ? direct : direct + [readsFeedback ? events.readingNativeFeedback() : events]
     }
 
     /// Groups the sources into shops. Orders and refunds may arrive in separate topics, so the sources of one shop
     /// share the index of which customer placed which order. That customer is the order's owner. Each source also gets
-    /// the declared names of portraits.
+    /// the declared names of portraits, and skips feedback unless that is read.
     static func connectShops(_ sources: [SourceMapping], _ settings: Settings, _ problems: Problems) -> [SourceMapping]
     {
         let shopsTrackingOwners = Set(sources.filter(\.tracksOwners).map(\.shop))
@@ -52,6 +53,9 @@ extension Configuration {
         return sources.map {
             var source = $0
             source.schema = settings.schema
+            if settings.campaigns.feedback == nil {
+                source.events = source.events.map { $0.kind == .feedback ? .init(kind: .skip, when: $0.when) : $0 }
+            }
             source.providesOwners = shopsTrackingOwners.contains(source.shop)
             if standaloneTopics.contains(source.topic) { source.shop = source.topic }
             return source

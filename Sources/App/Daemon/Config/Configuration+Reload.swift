@@ -31,10 +31,10 @@ extension Configuration {
             [$0.directInputs.sorted(), $0.sources.map(\.topic).sorted()]
         }
         let ladders = version.ladders + running.version.ladders
-        // A version that removes the last tag still writes to the topic of tags.
-        let hasTags = version.hasTags || running.version.hasTags
+        // A version that removes the last tag or playbook still writes to their topics.
+        let optional = version.optionalOutputs.union(running.version.optionalOutputs)
         func topics(_ outputs: OutputTopics) -> [String] {
-            outputs.allOutputs(ladders: ladders, hasTags: hasTags, hasIntake: true).map(\.topic)
+            outputs.allOutputs(ladders: ladders, using: optional, hasIntake: true).map(\.topic)
         }
         if topics(outputs) != topics(started ?? running.outputs) { keys.append("outputs.topics") }
         compare("outputs.format") { $0.settings.outputs.format }

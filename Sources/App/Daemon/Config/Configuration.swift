@@ -97,6 +97,7 @@ package struct Configuration {
         }
         validator.names(settings)
         DestinationCheck(settings: settings, problems: problems).run()
+        PlaybookCheck(settings: settings, exponent: money.exponent, problems: problems).run()
         validator.rules(ladders, warnings, scores, money, settings)
         let emitFrom = validator.emitFrom(settings)
         guard problems.list.isEmpty else { return nil }
@@ -109,6 +110,7 @@ package struct Configuration {
                 bytes: settings.limits.bytesPerShard), money: money,
             mappings: Configuration.mappings(settings, sources))
         (version.scores, version.schema, version.tags) = (scores, settings.schema, settings.tags.map(TagSource.init))
+        (version.playbooks, version.contact) = (settings.playbooks.map(PlaybookSource.init), ContactPolicy(settings))
         do throws(RulesetProblem) { rules = try version.ruleset() } catch {
             problems.add(FileLocation(line: 1, column: 1), "ladders", "\(error)")
             return nil
@@ -159,7 +161,9 @@ package struct Configuration {
                 }
             }
         var noRulesWarnings: [(location: FileLocation, key: String, message: String)] = []
-        if let preset = settings.preset, version.ladders.isEmpty && version.warnings.isEmpty && !version.hasTags {
+        if let preset = settings.preset,
+            version.ladders.isEmpty && version.warnings.isEmpty && version.optionalOutputs.isEmpty
+        {
             noRulesWarnings = [
                 (
                     preset.location, "preset",
@@ -175,7 +179,7 @@ package struct Configuration {
                 )
             }
         return clientWarnings + cleartextPasswordWarnings + credentialWarnings + noRulesWarnings
-            + unreachableRungWarnings + unpublishedAlertWarnings + deletionWarnings
+            + unreachableRungWarnings + unpublishedAlertWarnings + deletionWarnings + playbookWarnings
             + EnvironmentCheck.warnings(settings.snapshots.folder)
     }
 

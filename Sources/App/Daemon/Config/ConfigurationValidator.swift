@@ -105,15 +105,17 @@ struct ConfigurationValidator {
     }
 
     func topics(_ settings: Settings, _ ladders: [LadderSource]) {
-        // Without an intake, a grace period, tags or alerts, these keys are free to be used as ladder names. They
-        // are harmless if no such ladder exists.
-        let optionalKeys = ["events", "intake", "downgrades", "tags", "alerts"]
+        // Without an intake, a grace period, tags, playbooks or alerts, these keys are free to be used as ladder names.
+        // They are harmless if no such ladder exists.
+        let optionalKeys = ["events", "intake", "downgrades", "tags", "actions", "trials", "alerts"]
         let hasIntake = settings.inputs.contains { $0.intake != nil }
         let outputs = OutputTopics(settings.outputs.topics.mapValues(\.value), ladders: ladders.map(\.name))
         let alerts = settings.usesAlerts ? [(key: "alerts", topic: outputs.alerts)] : []
-        let own = (outputs.allOutputs(ladders: [], hasTags: false, hasIntake: hasIntake) + alerts).map(\.key)
-        let hasTags = !settings.tags.isEmpty
-        let keys = own + ladders.map(\.name) + (hasTags ? ["tags"] : [])
+        let own = (outputs.allOutputs(ladders: [], using: [], hasIntake: hasIntake) + alerts).map(\.key)
+        let optional = OptionalOutputs(
+            hasTags: !settings.tags.isEmpty, hasPlaybooks: !settings.playbooks.isEmpty,
+            readsFeedback: settings.campaigns.feedback != nil)
+        let keys = Set(own + outputs.eventOutputs(ladders: ladders, using: optional).map(\.key))
         for (key, topic) in settings.outputs.topics where !keys.contains(key) && !optionalKeys.contains(key) {
             add(
                 topic.location, "outputs.topics.\(key)",
@@ -125,7 +127,7 @@ struct ConfigurationValidator {
         }
         var topicUses: [String: String] = [:]
         // Topics that are not configured get default names, and other topics must not collide with those either.
-        let defaults = outputs.allOutputs(ladders: ladders, hasTags: hasTags, hasIntake: hasIntake) + alerts
+        let defaults = outputs.allOutputs(ladders: ladders, using: optional, hasIntake: hasIntake) + alerts
         for (key, topic) in defaults where settings.outputs.topics[key] == nil {
             topicUses[topic] = "the topic of \(key)"
         }
@@ -153,6 +155,8 @@ struct ConfigurationValidator {
             owners["pending_downgrades"] = "the pending downgrades in a customer's state"
         }
         if !rules.tags.isEmpty { owners["tags"] = "the topic of tags" }
+        if !rules.playbooks.isEmpty { owners["actions"] = "the topic of actions" }
+        if !rules.playbooks.isEmpty || rules.contact.readsFeedback { owners["trials"] = "the topic of trials" }
         for name in settings.ladders.map(\.name) {
             guard let owner = owners[name.value] else { continue }
             add(name.location, name.key, "the name '\(name.value)' is taken by \(owner): rename this ladder")
@@ -201,7 +205,8 @@ struct ConfigurationValidator {
     ) {
         let found = Ruleset.problems(
             ladders: ladders, warnings: warnings, currencyExponent: money.exponent, halfLives: settings.halfLives,
-            scores: scores, schema: settings.schema, tags: settings.tags.map(TagSource.init))
+            scores: scores, schema: settings.schema, tags: settings.tags.map(TagSource.init),
+            playbooks: settings.playbooks.map(PlaybookSource.init))
         for problem in found {
             switch problem {
             case .shape: preconditionFailure("Ruleset.problems does not check the shape of ladders")
@@ -212,6 +217,9 @@ struct ConfigurationValidator {
                 add(settings.warnings[index].when, problem, of: "warning '\(warnings[index].name)'")
             case .tag(let index, let problem):
                 add(settings.tags[index].when, problem, of: "tag '\(settings.tags[index].name.value)'")
+            case .playbook(let index, let problem):
+                guard let when = settings.playbooks[index].when else { continue }
+                add(when, problem, of: "playbook '\(settings.playbooks[index].name.value)'")
             }
         }
     }

@@ -11,11 +11,17 @@ struct ChosenEvents {
     var hasDowngrades = false
     var hasTags = false
     var hasAlerts = false
+    /// The arms whose actions the destination receives.
+    var routes: Set<ActionPolicy.Route>
 
     init(_ destination: DestinationSettings, _ settings: Settings) {
         let (names, words) = (settings.ladders.map(\.name.value), destination.events.map(\.value))
-        ladders = words.isEmpty ? Array(names.prefix(1)) : names.filter(words.contains)
-        if words.isEmpty { return }
+        let routed = settings.actionRoutes.filter { $0.destination == destination.name.value }
+        routes = Set(routed.map { ActionPolicy.Route(playbook: $0.playbook, arm: $0.arm) })
+        // A destination of actions has no default events, because those would also be about the holdout.
+        let usesDefault = words.isEmpty && routed.isEmpty
+        ladders = usesDefault ? Array(names.prefix(1)) : names.filter(words.contains)
+        if usesDefault { return }
         hasWarnings = words.contains("warnings")
         // Without a grace period, a ladder may have this name.
         hasDowngrades = words.contains("downgrades") && !names.contains("downgrades")
@@ -138,6 +144,12 @@ struct DestinationCheck {
             return failing.isEmpty
         }
         let chosen = ChosenEvents(destination, settings)
+        if destination.events.isEmpty && !chosen.routes.isEmpty {
+            let reason =
+                "filters do not apply to actions, and a playbook's destination gets no other events unless 'events' lists them"
+            for filter in DestinationSettings.Filter.allCases { _ = require(filter, because: reason) { _ in false } }
+            return
+        }
         var types = chosen.ladders.map(Self.type(ofLadder:))
         if chosen.hasWarnings { types += Self.warningTypes }
         if chosen.hasDowngrades { types += Self.downgradeTypes }

@@ -16,8 +16,7 @@ struct KafkaRequirements {
         self.configuration = configuration
         topics = OwnTopics(
             outputs: configuration.outputs, ladders: configuration.version.ladders,
-            hasTags: configuration.writesTagEvents,
-            hasIntake: !configuration.sources.isEmpty)
+            optionalOutputs: configuration.optionalOutputs, hasIntake: !configuration.sources.isEmpty)
     }
 
     var text: String {

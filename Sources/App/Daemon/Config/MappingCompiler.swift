@@ -157,18 +157,22 @@ final class MappingCompiler {
                 (layer[name] ?? []).compactMap { source(resolvingUnit($0, field, layer), field) }
             }
         }
-        for field in kind == .profile ? [.eventID, .customerID, .occurredAt] : Field.allCases {
+        for field in kind == .profile || kind == .feedback ? [.eventID, .customerID, .occurredAt] : Field.allCases {
             let found = sources(named: field.name, like: field)
             if !found.isEmpty { event.fields[field] = found }
         }
         event.excluded = sources(named: Written.excludedField, like: .returned)
-        event.portrait = layers.flatMap(portraitSources)
+        if kind == .feedback {
+            event.feedback = feedbackSources(layers, location, key)
+        } else {
+            event.portrait = layers.flatMap(portraitSources)
+        }
         var required: [Field] = [.customerID, .occurredAt]
         switch kind {
         case .purchase: required += [.amount]
         case .refund: required += [.orderID]
         case .order: required += [.orderID, .amount]
-        case .click, .profile, .skip: break
+        case .click, .profile, .feedback, .skip: break
         }
         for field in required where !layers.contains(where: { $0[field.name]?.isEmpty == false }) {
             add(
@@ -180,10 +184,27 @@ final class MappingCompiler {
 
     // MARK: Fields
 
+    private func feedbackSources(_ layers: [[String: [Written.Source]]], _ location: FileLocation, _ key: String)
+        -> [FeedbackField: [SourceMapping.Source]]
+    {
+        var sources: [FeedbackField: [SourceMapping.Source]] = [:]
+        for field in FeedbackField.allCases {
+            let written = layers.flatMap { $0[Written.feedbackPrefix + field.rawValue] ?? [] }
+            if field == .feedback && written.isEmpty {
+                add(location, key, "an event of type feedback needs the field 'feedback': set its path under 'fields'")
+            }
+            sources[field] = written.compactMap { source($0, nil) }
+        }
+        return sources
+    }
+
     /// Returns the portrait sources of one layer. A source for one name precedes those for any name.
     private func portraitSources(_ layer: [String: [Written.Source]]) -> [SourceMapping.PortraitSource] {
         let general = [Written.anyAttributeField, Written.anyDimensionField]
-        let keys = layer.keys.filter { !Written.fieldNames.contains($0) && !general.contains($0) }.sorted() + general
+        let keys =
+            layer.keys.filter {
+                !Written.fieldNames.contains($0) && !general.contains($0) && !$0.hasPrefix(Written.feedbackPrefix)
+            }.sorted() + general
         return keys.flatMap { key -> [SourceMapping.PortraitSource] in
             let target: SourceMapping.PortraitSource.Target =
                 switch key {
@@ -222,7 +243,7 @@ final class MappingCompiler {
             "the amount is in 'unit: minor': set 'unit: minor' or 'unit: major' here too")
     }
 
-    /// `field` is nil for portrait data.
+    /// `field` is nil for portrait data and feedback.
     private func source(_ written: Written.Source, _ field: Field?) -> SourceMapping.Source? {
         var options = SourceMapping.ReadOptions()
         options.timeUnit = written.unit.flatMap(TimeScale.init(rawValue:))

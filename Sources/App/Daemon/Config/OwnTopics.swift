@@ -9,7 +9,7 @@ import Worker
 struct OwnTopics {
     let outputs: OutputTopics
     let ladders: [LadderSource]
-    let hasTags: Bool
+    let optionalOutputs: OptionalOutputs
     /// Whether any input goes through the intake.
     let hasIntake: Bool
 
@@ -19,7 +19,7 @@ struct OwnTopics {
         partitions: Int32, maxInputMessageBytes: Int, _ brokers: [String: String]
     ) -> [TopicSpecification] {
         let baseSettings = [("message.timestamp.type", "LogAppendTime"), ("cleanup.policy", "delete")]
-        let events = outputs.eventTopics(ladders: ladders, hasTags: hasTags).sorted()
+        let events = outputs.eventTopics(ladders: ladders, using: optionalOutputs).sorted()
         return events.map { TopicSpecification(name: $0, partitions: partitions, configuration: baseSettings) } + [
             TopicSpecification(
                 name: outputs.deadLetters, partitions: partitions,

@@ -1,4 +1,4 @@
-// The attributes, dimensions, actions and tags of a rules version, and how they differ from those of another.
+// The attributes, dimensions, actions, tags and playbooks of a rules version, and how they differ from those of another.
 //
 // The daemon saves them in a text file beside its snapshots. Without contacting a broker, `rfmd validate` and the next
 // start can then warn that a configuration deletes stored values. No decision about a customer depends on the file.
@@ -10,15 +10,15 @@ import Settings
 import Worker
 
 struct PortraitNames: Equatable {
-    enum Kind: String { case attribute, dimension, action, tag }
+    enum Kind: String { case attribute, dimension, action, tag, playbook }
 
     private struct Entry: Equatable {
         var kind: Kind
         var name: String
-        /// The type of an attribute.
+        /// The type of an attribute, or the phase of a playbook.
         var type: String?
 
-        var text: String { "the \(type.map { "\($0) " } ?? "")\(kind) '\(name)'" }
+        var text: String { "the \(kind == .attribute ? "\(type ?? "") " : "")\(kind) '\(name)'" }
     }
 
     struct Change {
@@ -34,9 +34,15 @@ struct PortraitNames: Equatable {
         entries += version.schema.dimensions.map { Entry(kind: .dimension, name: $0) }
         entries += version.schema.actions.map { Entry(kind: .action, name: $0) }
         entries += version.tags.map { Entry(kind: .tag, name: $0.name) }
+        entries += version.playbooks.map { Entry(kind: .playbook, name: $0.name, type: $0.phase) }
     }
 
-    var hasTags: Bool { entries.contains { $0.kind == .tag } }
+    /// The outputs that are written when these names are removed.
+    var optionalOutputs: OptionalOutputs {
+        OptionalOutputs(
+            hasTags: entries.contains { $0.kind == .tag }, hasPlaybooks: entries.contains { $0.kind == .playbook },
+            readsFeedback: false)
+    }
 
     /// Returns what was removed or has another type, followed by what was added.
     func changes(since old: PortraitNames) -> [Change] {
@@ -46,6 +52,12 @@ struct PortraitNames: Equatable {
         let lost = old.entries.filter { !entries.contains($0) }.map { entry in
             if entry.kind == .tag {
                 return Change(kind: .tag, text: "\(entry.text) is removed, so its customers leave it")
+            }
+            if entry.kind == .playbook {
+                let change =
+                    match(entry, in: self) == nil
+                    ? "is removed, so its actions are withdrawn" : "begins a new phase, which is measured separately"
+                return Change(kind: .playbook, text: "\(entry.text) \(change)")
             }
             let change = match(entry, in: self)?.type.map { "becomes a \($0)" } ?? "is removed"
             let refusals =
@@ -60,7 +72,7 @@ struct PortraitNames: Equatable {
 
     // MARK: The file
 
-    /// Returns nil if the file cannot be read. Each line has a kind, a name and, for an attribute, a type.
+    /// Returns nil if the file cannot be read. Each line has a kind, a name and perhaps a type or a phase.
     init?(file path: String) {
         guard let text = MemoryLimit.contents(of: path) else { return nil }
         entries = text.split(separator: "\n").compactMap { line in
@@ -98,8 +110,8 @@ extension Configuration {
     /// What this configuration changes in the names with which the daemon last ran, as far as they are known.
     var portraitChanges: [PortraitNames.Change] { savedPortraitNames.map(PortraitNames(version).changes) ?? [] }
 
-    /// True if there are tags, or if this configuration removes the last ones, which their customers then leave.
-    var writesTagEvents: Bool { version.hasTags || savedPortraitNames?.hasTags == true }
+    /// The optional outputs of these rules, and those of the tags and playbooks that this configuration removes.
+    var optionalOutputs: OptionalOutputs { version.optionalOutputs.union(savedPortraitNames?.optionalOutputs ?? []) }
 
     var deletionWarnings: [(location: FileLocation, key: String, message: String)] {
         portraitChanges.filter(\.deletesValues).map { (FileLocation(line: 1, column: 1), "\($0.kind)s", $0.text) }

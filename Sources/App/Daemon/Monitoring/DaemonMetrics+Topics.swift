@@ -38,9 +38,11 @@ extension DaemonMetrics {
         topics.add(intake?.intake?.unused ?? [:])
         for worker in workers { topics.add(worker.topics) }
         var (received, rejected) = (Series("topic", "type"), Series("topic", "reason"))
-        let hasProfiles = !settings.schema.attributes.isEmpty
+        let isRead: [Mapping.Kind: Bool] = [
+            .profile: !settings.schema.attributes.isEmpty, .feedback: settings.readsFeedback,
+        ]
         for (topic, counts) in topics {
-            for kind in Mapping.Kind.allCases where kind != .profile || hasProfiles || counts[kind] > 0 {
+            for kind in Mapping.Kind.allCases where isRead[kind] != false || counts[kind] > 0 {
                 received.add(counts[kind], to: topic, kind.name)
             }
             received.add(counts.records.skipped + counts.records.rejected, to: topic, DaemonMetrics.none)
@@ -113,6 +115,7 @@ extension DaemonMetrics {
                 changes.add(count, to: change.from.isEmpty ? DaemonMetrics.none : change.from, change.to)
             case .warningRaised: warnings.add(count, to: change.to)
             case .warningResolved, .downgradePending, .downgradeWithdrawn, .tagEntered, .tagLeft: break
+            case .actionDue, .actionWithdrawn, .trialEntered, .trialSkipped, .feedback: break
             }
         }
         var errors = Series("sink", "reason")
@@ -124,5 +127,31 @@ extension DaemonMetrics {
         metrics.add(
             "rfmd_dlq_records_total", .counter, "Dead letters that were sent, including the intake's.",
             byReason { totals.sent.deadLetters[$0] ?? 0 })
+        addPlaybooks(totals.sent, to: &metrics)
+    }
+
+    private func addPlaybooks(_ sent: SentCounts, to metrics: inout MetricsText) {
+        func known(_ values: (PlaybookSource) -> [String]) -> [[String]] {
+            settings.playbooks.flatMap { playbook in values(playbook).map { [playbook.name, $0] } }
+        }
+        let withdrawals: [PlaybookReason] = [.removed, .ordered, .ended, .consent]
+        let groups = known { $0.arms.map(\.name) + ($0.holdout > 0 ? [Assignment.holdoutName] : []) }
+        var entries = Series("playbook", "arm", known: groups)
+        var skips = Series("playbook", "reason", known: known { _ in PlaybookReason.allCases.map(\.rawValue) })
+        var due = Series("playbook", "arm", known: known { $0.arms.map(\.name) })
+        var withdrawn = Series("playbook", "reason", known: known { _ in withdrawals.map(\.rawValue) })
+        for (change, count) in sent.events {
+            switch change.kind {
+            case .trialEntered: entries.add(count, to: change.name, change.to)
+            case .trialSkipped: skips.add(count, to: change.name, change.from)
+            case .actionDue: due.add(count, to: change.name, change.to)
+            case .actionWithdrawn: withdrawn.add(count, to: change.name, change.from)
+            default: break
+            }
+        }
+        metrics.add("rfmd_playbook_entries_total", .counter, "Entries into playbooks.", entries.samples)
+        metrics.add("rfmd_playbook_skips_total", .counter, "Triggers that led to no entry.", skips.samples)
+        metrics.add("rfmd_actions_due_total", .counter, "Actions that were emitted.", due.samples)
+        metrics.add("rfmd_actions_withdrawn_total", .counter, "Actions that were withdrawn.", withdrawn.samples)
     }
 }

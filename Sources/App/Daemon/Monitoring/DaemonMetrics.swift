@@ -4,6 +4,7 @@
 import Codec
 import Engine
 import Model
+import Rules
 import Settings
 import Telemetry
 import Worker
@@ -18,6 +19,8 @@ struct DaemonMetrics {
         /// The snapshot interval in milliseconds.
         var snapshotIntervalMilliseconds: Int64
         var schema = PortraitSchema()
+        var playbooks: [PlaybookSource] = []
+        var readsFeedback = false
         /// When the configuration was loaded, in milliseconds since the Unix epoch.
         var loadedAt = TrustedClock.systemClocks().real
         /// Whether a newer configuration was rejected.
@@ -227,6 +230,7 @@ extension DaemonMetrics.Settings {
         self.init(
             memoryLimit: MemoryLimit.bytes(), bytesPerShard: configuration.version.limits.bytes,
             snapshotIntervalMilliseconds: configuration.settings.snapshots.interval,
-            schema: configuration.version.schema)
+            schema: configuration.version.schema, playbooks: configuration.version.playbooks,
+            readsFeedback: configuration.version.contact.readsFeedback)
     }
 }

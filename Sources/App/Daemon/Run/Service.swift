@@ -230,6 +230,8 @@ extension OutputTopics {
             versions: settings["versions"] ?? "rfm.versions")
         if let name = settings["downgrades"] { downgrades = name }
         if let name = settings["tags"], !ladders.contains("tags") { tags = name }
+        if let name = settings["actions"], !ladders.contains("actions") { actions = name }
+        if let name = settings["trials"], !ladders.contains("trials") { trials = name }
         if let name = settings["events"] { events = name }
         if let name = settings["intake"] { intake = name }
         if let name = settings["alerts"], !ladders.contains("alerts") { alerts = name }

@@ -55,7 +55,7 @@ struct TopicPreparation: Sendable {
     let eventPartitions: Int32?
     let outputs: OutputTopics
     let ladders: [LadderSource]
-    let hasTags: Bool
+    let optionalOutputs: OptionalOutputs
     /// The snapshot interval in milliseconds.
     let snapshotIntervalMilliseconds: Int64
     let admin: KafkaAdmin
@@ -261,8 +261,9 @@ struct TopicPreparation: Sendable {
     }
 
     func specifications(_ result: Result, _ brokers: [String: String]) -> [TopicSpecification] {
-        OwnTopics(outputs: outputs, ladders: ladders, hasTags: hasTags, hasIntake: !sources.isEmpty).specifications(
-            partitions: result.partitions, maxInputMessageBytes: result.maxInputMessageBytes, brokers)
+        OwnTopics(outputs: outputs, ladders: ladders, optionalOutputs: optionalOutputs, hasIntake: !sources.isEmpty)
+            .specifications(
+                partitions: result.partitions, maxInputMessageBytes: result.maxInputMessageBytes, brokers)
     }
 }
 
@@ -271,7 +272,7 @@ extension TopicPreparation {
         self.init(
             inputs: configuration.directInputs, sources: configuration.sources.map(\.topic),
             eventPartitions: configuration.eventPartitions, outputs: configuration.outputs,
-            ladders: configuration.version.ladders, hasTags: configuration.writesTagEvents,
+            ladders: configuration.version.ladders, optionalOutputs: configuration.optionalOutputs,
             snapshotIntervalMilliseconds: configuration.settings.snapshots.interval, admin: admin)
     }
 }

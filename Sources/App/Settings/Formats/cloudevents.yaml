@@ -6,6 +6,7 @@ kind:
   order: [order, "*.order", "*.order.v*"]
   click: [click, "*.click", "*.click.v*"]
   profile: [profile, "*.profile", "*.profile.v*"]
+  feedback: [feedback, "*.feedback", "*.feedback.v*"]
 fields:
   event_id: [/data/event_id, /data_base64/event_id, /event_id, header/ce_id, /id]
   customer_id: [/data/customer_id, /data_base64/customer_id, /customer_id, header/ce_subject, /subject]
@@ -19,3 +20,6 @@ fields:
   attributes_in: { at: [/data/attributes, /data_base64/attributes, /attributes] }
   dimensions_in: { at: [/data, /data_base64, /] }
   action: [/data/action, /data_base64/action, /action]
+  campaign: [/data/campaign, /data_base64/campaign, /campaign]
+  feedback: [/data/feedback, /data_base64/feedback, /feedback]
+  arm: [/data/arm, /data_base64/arm, /arm]

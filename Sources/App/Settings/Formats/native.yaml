@@ -1,5 +1,5 @@
 # Flat JSON with rfmd's own field names (docs/inputs.md).
-kind: { at: /type, purchase: [purchase], refund: [refund], order: [order], click: [click], profile: [profile] }
+kind: { at: /type, purchase: [purchase], refund: [refund], order: [order], click: [click], profile: [profile], feedback: [feedback] }
 fields:
   event_id: /event_id
   customer_id: /customer_id
@@ -13,3 +13,6 @@ fields:
   attributes_in: /attributes
   dimensions_in: /
   action: /action
+  campaign: /campaign
+  feedback: /feedback
+  arm: /arm

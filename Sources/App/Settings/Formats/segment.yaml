@@ -18,6 +18,13 @@ events:
     when: { /event: order refunded }
     fields:
       amount: [/properties/total, /properties/revenue, { sum: /properties/products/*/price, times: quantity }]
+  - type: feedback
+    when: { /event: [email delivered, email opened, email link clicked, unsubscribed] }
+    fields:
+      campaign: [/properties/campaign_name, /properties/campaign_id]
+      feedback:
+        at: /event
+        values: { sent: email delivered, opened: email opened, clicked: email link clicked, unsubscribed: unsubscribed }
 kind:
   at: /event
   click:

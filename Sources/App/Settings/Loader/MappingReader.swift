@@ -144,8 +144,33 @@ struct MappingReader {
             if let node = section.node(name) { fields[name] = sources(node, section.fullKey(name), name, section) }
         }
         readPortraitFields(&section, into: &fields)
+        for name in MappingSettings.feedbackFields {
+            guard let node = section.node(name) else { continue }
+            // If a dimension has this name, the key has been read already, and its words need not be kinds of feedback.
+            fields[MappingSettings.feedbackPrefix + name] = fields[name] ?? feedbackSources(node, name, section)
+        }
         section.finish()
         return fields
+    }
+
+    private func feedbackSources(_ node: YAMLNode, _ name: String, _ section: Section) -> [MappingSettings.Source] {
+        let found = sources(node, section.fullKey(name), "feedback", section)
+        guard name == "feedback" else { return found }
+        for source in found {
+            var kinds = source.words.map(\.text)
+            if case .constant(let kind) = source.origin { kinds.append(kind.value) }
+            for kind in kinds { MappingReader.checkFeedbackKind(kind, in: section) }
+        }
+        return found
+    }
+
+    /// Reports a word in the key `feedback` of these `fields` that is not a kind of feedback.
+    static func checkFeedbackKind(_ word: String, in fields: Section) {
+        let kinds = FeedbackKind.allCases.map(\.rawValue)
+        if kinds.contains(word) { return }
+        fields.problems.add(
+            fields.locationOfKey("feedback"), fields.fullKey("feedback"),
+            "'\(word)' is not one of \(kinds.joined(separator: ", "))\(Spelling.hint(word, among: kinds))")
     }
 
     /// A user's mapping keeps only declared names, because a path that is never read must not stop the file from loading.
@@ -254,7 +279,7 @@ struct MappingReader {
                 source.statuses[name] = values(section.items(name), section.fullKey(name), section)
             }
             source.fallsThrough = section.checked("else") { $0 == "next" ? nil : "expected next" } != nil
-        case "attribute", "dimension", "action":
+        case "attribute", "dimension", "action", "feedback":
             if field == "attribute" { source.unit = unit(&section, ["s", "ms", "us", "ns", "d"]) }
             if var words = section.section("values") {
                 for text in words.namesWithValue {

@@ -54,13 +54,15 @@ extension SettingsLoader {
         input.format = directFormat(&section)
         if var kind = section.section("kind") {
             input.kindAt = fieldSource(&kind, "at")
-            for name in ["purchase", "refund", "click", "order", "profile"] {
+            for name in ["purchase", "refund", "click", "order", "profile", "feedback"] {
                 if kind.node(name) == nil { continue }
                 input.kinds[name] = kind.items(name).compactMap { kind.text(of: $0, key: kind.fullKey(name)) }
             }
-            // A constant kind must be one of the input's names, and the formats have none for profiles.
-            if case .constant(let name)? = input.kindAt, name.value == "profile", input.kinds["profile"] == nil {
-                input.kinds["profile"] = [name]
+            // A constant kind must be one of the input's names, and the formats have none for these.
+            if case .constant(let name)? = input.kindAt, ["profile", "feedback"].contains(name.value),
+                input.kinds[name.value] == nil
+            {
+                input.kinds[name.value] = [name]
             }
             kind.finish()
         }
@@ -81,6 +83,12 @@ extension SettingsLoader {
                 }
             }
             readPortraitFields(&fields, schema, into: &input)
+            for name in MappingSettings.feedbackFields where !schema.dimensions.contains(name) {
+                input.fields[name] = fieldSource(&fields, name)
+                if name == "feedback", case .constant(let kind)? = input.fields[name] {
+                    MappingReader.checkFeedbackKind(kind.value, in: fields)
+                }
+            }
             fields.finish()
         }
         input.addsToOrder = section.choice("same_order", SameOrder.self) == .add
@@ -117,6 +125,11 @@ extension SettingsLoader {
             problems.add(
                 node.location, "\(path).fields.\(name)",
                 "is required for format mapped: a JSON pointer such as /\(name)")
+        }
+        if hasKind("feedback") && input.fields["feedback"] == nil {
+            problems.add(
+                node.location, "\(path).fields.feedback",
+                "is required for an input with feedback: a JSON pointer such as /feedback, or { value: unsubscribed }")
         }
         if (hasKind("purchase") || hasKind("order")) && input.fields["amount"] == nil {
             problems.add(
@@ -224,8 +237,8 @@ extension SettingsLoader {
         return LadderSettings(name: name, rungs: rungs, grace: grace, margin: margin, hold: hold)
     }
 
-    /// The valid lengths of a grace period or a hold, in milliseconds.
-    private static let delayRange: ClosedRange<Int64> = 0...86_400_000 * 400
+    /// The valid lengths of a grace period, a hold or a playbook's delays, in milliseconds.
+    static let delayRange: ClosedRange<Int64> = 0...86_400_000 * 400
 
     private static func checkRanks(_ rungs: [LadderSettings.Rung], _ path: String, _ problems: Problems) {
         guard rungs.contains(where: { $0.rank != nil }) else { return }
@@ -284,7 +297,7 @@ extension SettingsLoader {
     }
 
     /// Restricts the characters and the length of a name, because names appear in topics, rules and events.
-    private static func checkName(_ name: Located<String>, _ problems: Problems) {
+    static func checkName(_ name: Located<String>, _ problems: Problems) {
         let hasValidCharacters = name.value.utf8.allSatisfy {
             ($0 >= 0x61 && $0 <= 0x7A) || ($0 >= 0x41 && $0 <= 0x5A) || ($0 >= 0x30 && $0 <= 0x39) || $0 == 0x5F
                 || $0 == 0x2D

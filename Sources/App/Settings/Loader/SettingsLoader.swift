@@ -104,6 +104,9 @@ package enum SettingsLoader {
         // The fields of an input depend on what is declared.
         readRules(&root, into: &settings)
         settings.inputs = inputs(&root, settings.schema, isRequired: needsKafka)
+        settings.playbooks = playbooks(&root)
+        settings.contact = contact(&root)
+        settings.campaigns = campaigns(&root)
         settings.time = time(&root)
         settings.money = money(&root)
         settings.scores = scores(&root)

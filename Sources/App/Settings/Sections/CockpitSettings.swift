@@ -23,6 +23,7 @@ package struct CockpitSettings: Sendable {
     /// Whether this cockpit publishes its alerts to Kafka. Only one cockpit of a consumer group should.
     package var publishesAlerts = false
     package var lists: [ListSettings] = []
+    package var report = ReportSettings()
 
     package static let placeholder = "{customer_id}"
 }
@@ -67,6 +68,7 @@ extension SettingsLoader {
         where cockpit.lists[..<index].contains(where: { $0.name == list.name }) && !list.name.isEmpty {
             section.problems.add(section.location, "cockpit.lists[\(index)].name", "duplicate list name '\(list.name)'")
         }
+        cockpit.report = report(&section)
         section.finish()
         return cockpit
     }
@@ -93,18 +95,7 @@ extension SettingsLoader {
         list.folder = section.checked("folder") {
             $0.hasPrefix("/") ? nil : "expected an absolute path, such as /srv/lists"
         }
-        list.mail = section.items("mail").compactMap { section.text(of: $0, key: section.fullKey("mail")) }
-        for address in list.mail {
-            let parts = address.value.split(separator: "@", omittingEmptySubsequences: false)
-            let isAddress =
-                parts.count == 2 && parts.allSatisfy { !$0.isEmpty } && address.value.first != "-"
-                && !address.value.utf8.contains { $0 <= 0x20 || $0 == 0x7F || Array("<>,;:\"".utf8).contains($0) }
-            if !isAddress {
-                section.problems.add(
-                    address.location, section.fullKey("mail"),
-                    "'\(address.value)' is not an email address such as anna@shop.example")
-            }
-        }
+        list.mail = mailAddresses(&section)
         section.finish()
         return list
     }

@@ -131,7 +131,7 @@ extension Section {
         return node.asList
     }
 
-    fileprivate mutating func words(_ key: String) -> [Located<String>] {
+    mutating func words(_ key: String) -> [Located<String>] {
         oneOrMore(key).compactMap { text(of: $0, key: fullKey(key)) }
     }
 

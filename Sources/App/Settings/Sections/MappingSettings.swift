@@ -94,7 +94,7 @@ package struct MappingSettings: Sendable {
     package var fields: [String: [Source]] = [:]
     package var location = FileLocation(line: 1, column: 1)
 
-    package static let eventKinds = ["purchase", "refund", "order", "click", "profile", "skip"]
+    package static let eventKinds = ["purchase", "refund", "order", "click", "profile", "feedback", "skip"]
     package static let fieldNames = [
         "event_id", "customer_id", "order_id", "amount", "currency", "status", "occurred_at", "updated_at", "returned",
         excludedField,
@@ -103,6 +103,9 @@ package struct MappingSettings: Sendable {
     package static let excludedField = "excluded"
     /// In `fields`, an attribute has this prefix before its name. A dimension has its name alone.
     package static let attributePrefix = "attributes."
+    /// In `fields`, these have a prefix before their name, because a dimension may have the same name.
+    package static let feedbackFields = ["campaign", "feedback", "arm"]
+    package static let feedbackPrefix = "feedback."
     /// The fields that lead to an object with a member for each declared attribute or dimension.
     package static let anyAttributeField = "attributes_in"
     package static let anyDimensionField = "dimensions_in"

@@ -1,0 +1,79 @@
+// Warns of playbooks that run, but may contact the wrong customers or give results that cannot be trusted.
+import Codec
+import Delivery
+import Model
+import Rules
+import Settings
+
+extension Configuration {
+    var playbookWarnings: [(location: FileLocation, key: String, message: String)] {
+        var warnings: [(location: FileLocation, key: String, message: String)] = []
+        if let first = settings.playbooks.first, version.schema.fields(of: .consent).isEmpty {
+            warnings.append(
+                (
+                    first.name.location, "playbooks",
+                    "no consent is declared, so playbooks also act on customers who have opted out: declare one, as in attributes: { marketing: consent }"
+                ))
+        }
+        let day = CivilTime.millisecondsPerDay
+        let tooShort = "orders count for less than a day: 'm' means minutes, so write 30d for a month"
+        if let location = settings.campaigns.windowLocation, let window = settings.campaigns.window, window < day {
+            warnings.append((location, "campaigns.for", tooShort))
+        }
+        for (index, playbook) in rules.playbooks.enumerated() {
+            let source = playbook.source
+            func warn(_ key: String, _ message: String) {
+                warnings.append((settings.playbooks[index].name.location, "playbooks[\(index)].\(key)", message))
+            }
+            if let window = settings.playbooks[index].window, window < day { warn("measure.for", tooShort) }
+            if source.again < source.window {
+                warn(
+                    "again",
+                    "it is shorter than measure.for, so a customer can enter '\(source.name)' again while their orders are still being measured"
+                )
+            }
+            guard source.holdout > 0 else {
+                warn(
+                    "holdout",
+                    "'\(source.name)' holds nobody out, so rfmd cannot judge whether it pays: set holdout: 20%")
+                continue
+            }
+            for destination in settings.destinations
+            where destination.kind.isMarketing && sendsTrigger(of: playbook, to: destination) {
+                warn(
+                    "trigger",
+                    "the destination '\(destination.name.value)' also receives the events that trigger '\(source.name)', including those of held-out customers: leave them out of its 'events', or make sure that no campaign there reacts to them"
+                )
+            }
+        }
+        return warnings
+    }
+
+    /// Returns true if the destination's events and filters let through an event that fires the playbook's trigger.
+    private func sendsTrigger(of playbook: Playbook, to destination: DestinationSettings) -> Bool {
+        func passes(_ filter: DestinationSettings.Filter, _ values: String...) -> Bool {
+            let allowed = destination.filters[filter] ?? []
+            return allowed.isEmpty || allowed.contains { values.contains($0.value) }
+        }
+        let chosen = ChosenEvents(destination, settings)
+        switch playbook.trigger {
+        case .warning(let index):
+            return chosen.hasWarnings && passes(.warnings, version.warnings[index].name)
+                && passes(.types, "rfm.churn.warning.raised.v1")
+        case .tag(let index):
+            return chosen.hasTags && passes(.tags, version.tags[index].name) && passes(.types, "rfm.tag.entered.v1")
+        case .ladder(let index, _, _):
+            let (name, rungs) = (version.ladders[index].name, version.ladders[index].rungs.map(\.name))
+            guard chosen.ladders.contains(name), passes(.ladders, name), passes(.types, "rfm.\(name).changed.v1") else {
+                return false
+            }
+            // A new customer comes from no rung.
+            return (rungs + [""]).enumerated().contains { before, from in
+                rungs.enumerated().contains { after, to in
+                    playbook.isTriggered(on: index, from: UInt8(before), to: after) && passes(.from, from)
+                        && passes(.to, to) && passes(.rungs, from, to)
+                }
+            }
+        }
+    }
+}

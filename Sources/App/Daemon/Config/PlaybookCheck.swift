@@ -1,0 +1,67 @@
+// Checks the names that playbooks and the contact policy refer to against what the configuration declares.
+import Model
+import Settings
+
+struct PlaybookCheck {
+    let settings: Settings
+    /// The number of decimal places of the base currency.
+    let exponent: Int
+    let problems: Problems
+
+    func run() {
+        let consents = settings.schema.attributes.filter { $0.type == .consent }.map(\.name)
+        check(settings.contact.consent, is: "consent", among: consents)
+        if consents.isEmpty {
+            let advice = "declare one, as in attributes: { marketing: consent }"
+            if let location = settings.contact.requiresConsent {
+                problems.add(location, "contact.requires_consent", "there is no consent to require: \(advice)")
+            }
+            if let location = settings.campaigns.feedback {
+                problems.add(location, "campaigns.feedback", "an unsubscribe needs a consent to withdraw: \(advice)")
+            }
+        }
+        for playbook in settings.playbooks {
+            if let trigger = playbook.trigger { check(trigger) }
+            check(playbook.consent, is: "consent", among: consents)
+            check(playbook.favourite, is: "dimension", among: settings.schema.dimensions)
+            // Several arms can inherit the same `to`, which is reported once.
+            var keys: Set<String> = []
+            for name in playbook.arms.compactMap(\.action.destination) where keys.insert(name.key).inserted {
+                check(name, is: "destination", among: settings.destinations.map(\.name.value))
+            }
+            if let limit = playbook.spendLimit, (try? Decimal(limit.value).minorUnits(exponent: exponent)) ?? 0 <= 0 {
+                problems.add(
+                    limit.location, limit.key,
+                    "expected an amount above 0 with at most \(exponent) decimal places, such as 500")
+            }
+        }
+    }
+
+    private func check(_ trigger: PlaybookSettings.Trigger) {
+        switch trigger {
+        case .warning(let name): check(name, is: "warning", among: settings.warnings.map(\.name.value))
+        case .tag(let name): check(name, is: "tag", among: settings.tags.map(\.name.value))
+        case .ladder(let name, let from, let to):
+            check(name, is: "ladder", among: settings.ladders.map(\.name.value))
+            guard let rungs = settings.ladders.first(where: { $0.name.value == name.value })?.rungs.map(\.name) else {
+                return
+            }
+            for rung in from + to { check(rung, is: "rung", among: rungs) }
+            guard let first = from.first else { return }
+            let (left, reached) = (Set(from.map(\.value)), Set(to.isEmpty ? rungs : to.map(\.value)))
+            if reached.isSubset(of: left) || !to.isEmpty && left.isSubset(of: reached) {
+                problems.add(
+                    first.location, first.key,
+                    "this trigger can never fire, because a move between two rungs of the same list does not count")
+            }
+        }
+    }
+
+    private func check(_ name: Located<String>?, is noun: String, among known: [String]) {
+        guard let name, !known.contains(name.value) else { return }
+        let others = known.isEmpty ? "the configuration has none" : "known: \(known.joined(separator: ", "))"
+        problems.add(
+            name.location, name.key,
+            "there is no \(noun) '\(name.value)'\(Spelling.hint(name.value, among: known)); \(others)")
+    }
+}

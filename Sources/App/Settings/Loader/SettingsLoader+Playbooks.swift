@@ -1,0 +1,232 @@
+// Reads `playbooks`, `contact` and `campaigns`. The Daemon target checks the names that they refer to.
+import Model
+
+extension SettingsLoader {
+    /// The valid values of `expires` and of the time for which a campaign is measured, in milliseconds.
+    private static let lifetimeRange: ClosedRange<Int64> = 60_000...86_400_000 * 365
+
+    static func playbooks(_ root: inout Section) -> [PlaybookSettings] {
+        let (items, problems) = (root.items("playbooks"), root.problems)
+        if items.count > Limits.playbooks {
+            problems.add(
+                items[Limits.playbooks].location, "playbooks",
+                "there are \(items.count) playbooks; at most \(Limits.playbooks) are allowed")
+        }
+        var names: Set<String> = []
+        return items.enumerated().compactMap { index, item in
+            var section = Section(item, path: "playbooks[\(index)]", problems: problems)
+            guard case .mapping = item.content else { return nil }
+            let name = section.uniqueName(among: &names, "there is already a playbook")
+            return playbook(&section, name ?? Located("", location: item.location, key: section.fullKey("name")))
+        }
+    }
+
+    private static func playbook(_ section: inout Section, _ name: Located<String>) -> PlaybookSettings {
+        var playbook = PlaybookSettings(name: name, trigger: trigger(&section))
+        playbook.wait = section.duration("wait", in: delayRange)
+        playbook.when = section.nonEmpty("when")
+        playbook.again = section.duration("again", in: delayRange)
+        playbook.expires = section.duration("expires", in: lifetimeRange)
+        playbook.holdout = section.share(
+            "holdout", in: 0...Assignment.buckets - 1, "below 100%, such as 20% or 0.2")
+        playbook.salt =
+            section.checked("salt") {
+                $0.utf8.count > Limits.campaignNameBytes ? "must have at most \(Limits.campaignNameBytes) bytes" : nil
+            }?.value
+        (playbook.favourite, playbook.consent) = (section.nonEmpty("favourite"), section.nonEmpty("consent"))
+        playbook.arms = arms(&section)
+        if var measure = section.section("measure") {
+            playbook.window = measure.duration("for", in: lifetimeRange)
+            (playbook.margin, playbook.spendLimit) = (measure.margin(), measure.nonEmpty("limit"))
+            measure.finish()
+        }
+        section.finish(advice: [
+            "margin": "write measure: { margin: 40% }", "cooldown": "use 'again', as in again: 60d",
+            "quiet": "set it under 'contact', for all playbooks",
+            "at_most": "set it under 'contact', for all playbooks",
+        ])
+        return playbook
+    }
+
+    private static func trigger(_ playbook: inout Section) -> PlaybookSettings.Trigger? {
+        let (key, problems) = (playbook.fullKey("trigger"), playbook.problems)
+        let forms = "{ warning: NAME }, { tag: NAME } or { ladder: NAME, from: RUNG, to: RUNG }"
+        guard let node = playbook.node("trigger") else {
+            problems.add(playbook.location, key, "is required: \(forms)")
+            return nil
+        }
+        guard case .mapping = node.content else {
+            problems.add(node.location, key, "expected \(forms)")
+            return nil
+        }
+        let problemsBefore = problems.list.count
+        var section = Section(node, path: key, problems: problems)
+        let (warning, tag) = (section.nonEmpty("warning"), section.nonEmpty("tag"))
+        let (ladder, from, to) = (section.nonEmpty("ladder"), section.words("from"), section.words("to"))
+        section.finish()
+        guard problems.list.count == problemsBefore else { return nil }
+        switch (warning, tag, ladder, (from + to).first) {
+        case (let warning?, nil, nil, nil): return .warning(warning)
+        case (nil, let tag?, nil, nil): return .tag(tag)
+        case (nil, nil, let ladder?, _?): return .ladder(ladder, from: from, to: to)
+        case (nil, nil, _?, nil): problems.add(node.location, key, "name a rung of the ladder in 'from', 'to' or both")
+        case (_, _, nil, let rung?):
+            problems.add(
+                rung.location, rung.key,
+                "here, 'from' and 'to' name rungs, and need 'ladder'; the 'to' that names a destination goes beside 'trigger'"
+            )
+        default: problems.add(node.location, key, "expected exactly one of \(forms)")
+        }
+        return nil
+    }
+
+    /// The playbook's own `to`, `with` and costs describe its only arm, or are the defaults of the arms that it lists.
+    private static func arms(_ playbook: inout Section) -> [PlaybookSettings.Arm] {
+        let (key, problems) = (playbook.fullKey("arms"), playbook.problems)
+        let common = action(&playbook, defaults: .init())
+        let items = playbook.items("arms")
+        if items.isEmpty { return [.init(action: common)] }
+        if items.count > Limits.arms {
+            problems.add(
+                items[Limits.arms].location, key, "there are \(items.count) arms; at most \(Limits.arms) are allowed")
+        }
+        var names: Set<String> = []
+        return items.enumerated().compactMap { index, item in
+            var section = Section(item, path: "\(key)[\(index)]", problems: problems)
+            guard case .mapping = item.content else { return nil }
+            let name = section.uniqueName(among: &names, "the playbook already has an arm")
+            if let name, name.value == Assignment.holdoutName {
+                problems.add(
+                    name.location, name.key,
+                    "the name '\(name.value)' is taken: to hold customers out, write holdout: 20% beside 'arms'")
+            }
+            let arm = PlaybookSettings.Arm(
+                name: name?.value, weight: section.integer("weight", in: 1...10_000),
+                action: action(&section, defaults: common))
+            section.finish()
+            return arm
+        }
+    }
+
+    private static func action(_ section: inout Section, defaults: PlaybookSettings.Action) -> PlaybookSettings.Action {
+        var action = defaults
+        action.destination = section.nonEmpty("to") ?? defaults.destination
+        action.cost = section.cost("cost") ?? defaults.cost
+        action.costPerOrder = section.cost("cost_per_order") ?? defaults.costPerOrder
+        guard var with = section.section("with") else { return action }
+        for key in with.namesWithValue {
+            // A text for customers may well contain a dollar sign.
+            action.parameters[key] =
+                with.node(key).flatMap { with.text(of: $0, key: with.fullKey(key), keepsUnsetVariables: true) }?.value
+            if key.isEmpty { with.problems.add(with.locationOfKey(key), with.path, "a key must not be empty") }
+        }
+        let bytes = action.parameters.reduce(0) { $0 + $1.key.utf8.count + $1.value.utf8.count }
+        if action.parameters.count > Limits.armParameters || bytes > Limits.armParameterBytes {
+            with.problems.add(
+                with.location, with.path,
+                "an arm can have at most \(Limits.armParameters) parameters, whose keys and values have \(Limits.armParameterBytes) bytes in all; keep long texts in the system that sends the message"
+            )
+        }
+        return action
+    }
+
+    static func contact(_ root: inout Section) -> ContactSettings {
+        var contact = ContactSettings()
+        guard var section = root.section("contact") else { return contact }
+        if let node = section.node("at_most") { contact.cap = cap(node, section.fullKey("at_most"), section.problems) }
+        contact.quiet = section.text("quiet").flatMap { quietHours($0, section.problems) }
+        contact.consent = section.nonEmpty("consent")
+        if section.flag("requires_consent") == true {
+            contact.requiresConsent = section.locationOfKey("requires_consent")
+        }
+        section.finish()
+        return contact
+    }
+
+    private static func cap(_ node: YAMLNode, _ key: String, _ problems: Problems) -> (times: Int, period: Int64)? {
+        let problemsBefore = problems.list.count
+        if case .mapping = node.content {
+            var section = Section(node, path: key, problems: problems)
+            let times = section.integer("times", in: 1...Limits.cappedEntries)
+            let period = section.duration("in", in: 1_000...delayRange.upperBound)
+            section.finish()
+            if let times, let period { return (times, period) }
+        }
+        if problems.list.count == problemsBefore {
+            problems.add(node.location, key, "expected a number and a period, such as { times: 2, in: 7d }")
+        }
+        return nil
+    }
+
+    private static func quietHours(_ text: Located<String>, _ problems: Problems) -> (start: Int, end: Int)? {
+        let day = 24 * 60
+        func minutes(_ time: Substring) -> Int? {
+            guard let match = time.wholeMatch(of: /\s*([0-9]{1,2})(?::([0-5][0-9]))?\s*/), let hour = Int(match.1)
+            else { return nil }
+            let minutes = hour * 60 + (match.2.flatMap { Int($0) } ?? 0)
+            return minutes <= day ? minutes % day : nil
+        }
+        let times = text.value.split(omittingEmptySubsequences: false) { "-–~".contains($0) }.map(minutes)
+        guard times.count == 2, let start = times[0], let end = times[1] else {
+            problems.add(
+                text.location, text.key, "expected two times of day, such as \"21:00-09:00\", found '\(text.value)'")
+            return nil
+        }
+        guard (1...day - 60).contains((end - start + day) % day) else {
+            problems.add(text.location, text.key, "the two times must differ, and leave at least one hour a day free")
+            return nil
+        }
+        return (start, end)
+    }
+
+    static func campaigns(_ root: inout Section) -> CampaignsSettings {
+        var campaigns = CampaignsSettings()
+        guard var section = root.section("campaigns") else { return campaigns }
+        if section.flag("feedback") == true { campaigns.feedback = section.locationOfKey("feedback") }
+        (campaigns.margin, campaigns.window) = (section.margin(), section.duration("for", in: lifetimeRange))
+        if campaigns.window != nil { campaigns.windowLocation = section.locationOfKey("for") }
+        section.finish()
+        return campaigns
+    }
+}
+
+extension Section {
+    /// Reads the required key `name`, and adds it to `names`. `taken` begins the message about a duplicate.
+    fileprivate mutating func uniqueName(among names: inout Set<String>, _ taken: String) -> Located<String>? {
+        guard let name = required("name", at: location) else { return nil }
+        SettingsLoader.checkName(name, problems)
+        if !names.insert(name.value).inserted { problems.add(name.location, name.key, "\(taken) '\(name.value)'") }
+        return name
+    }
+
+    /// Reads a percentage or a fraction, and returns it in ten-thousandths.
+    fileprivate mutating func share(_ key: String, in range: ClosedRange<Int>, _ expected: String) -> Int? {
+        guard let text = text(key) else { return nil }
+        let percent = text.value.wholeMatch(of: /(\S+?)\s*[%％]/)?.1
+        let parts = try? Decimal(written: percent.map(String.init) ?? text.value)?
+            .minorUnits(exponent: percent == nil ? 4 : 2)
+        if let parts, range.contains(Int(parts)) { return Int(parts) }
+        problems.add(
+            text.location, text.key, "expected a share \(expected), in steps of 0.01%, found '\(text.value)'")
+        return nil
+    }
+
+    fileprivate mutating func margin() -> Double? {
+        share("margin", in: 1...10_000, "above 0 and up to 100%, such as 40% or 0.4").map { Double($0) / 10_000 }
+    }
+
+    /// Reads an amount that may have more decimal places than its currency.
+    fileprivate mutating func cost(_ key: String) -> Decimal? {
+        guard let text = text(key) else { return nil }
+        if let cost = Decimal(written: text.value), (0...1e9).contains(Double(text.value) ?? -1) { return cost }
+        problems.add(
+            text.location, text.key,
+            "expected an amount from 0 to 1000000000 without a currency, such as 0.02, found '\(text.value)'")
+        return nil
+    }
+}
+
+extension Decimal {
+    /// Also accepts a number without a zero before its point, as YAML does.
+    fileprivate init?(written text: String) { try? self.init(text.hasPrefix(".") ? "0" + text : text) }
+}

@@ -1,0 +1,34 @@
+// The `cockpit.report` section of the configuration, which says who gets the monthly report and in which language.
+
+package struct ReportSettings: Sendable {
+    package var mail: [Located<String>] = []
+    package var language = DestinationSettings.Language.en
+}
+
+extension SettingsLoader {
+    static func report(_ cockpit: inout Section) -> ReportSettings {
+        var report = ReportSettings()
+        guard var section = cockpit.section("report") else { return report }
+        report.mail = mailAddresses(&section)
+        report.language = section.choice("language", DestinationSettings.Language.self) ?? report.language
+        section.finish()
+        return report
+    }
+
+    /// Reads the key `mail`. Its addresses become arguments of sendmail and part of a header, so they are restricted.
+    static func mailAddresses(_ section: inout Section) -> [Located<String>] {
+        let addresses = section.items("mail").compactMap { section.text(of: $0, key: section.fullKey("mail")) }
+        for address in addresses {
+            let parts = address.value.split(separator: "@", omittingEmptySubsequences: false)
+            let isAddress =
+                parts.count == 2 && parts.allSatisfy { !$0.isEmpty } && address.value.first != "-"
+                && !address.value.utf8.contains { $0 <= 0x20 || $0 == 0x7F || Array("<>,;:\"".utf8).contains($0) }
+            if !isAddress {
+                section.problems.add(
+                    address.location, section.fullKey("mail"),
+                    "'\(address.value)' is not an email address such as anna@shop.example")
+            }
+        }
+        return addresses
+    }
+}
