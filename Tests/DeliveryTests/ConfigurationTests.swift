@@ -1,6 +1,7 @@
 // Tests the configuration of destinations: its values, its errors, and that no message shows a secret.
 import Delivery
 import Foundation
+import Rules
 import Testing
 import Worker
 
@@ -43,6 +44,35 @@ import Worker
         let without = try load("")
         #expect(configuration.keysRequiringRestart(after: without) == [])
         #expect(configuration.version == without.version)
+    }
+
+    @Test func aDestinationOfActionsGetsOtherEventsOnlyIfItAsks() throws {
+        let configuration = try load(
+            """
+            contact: { quiet: "21:00-09:00" }
+            playbooks:
+              - name: call
+                trigger: { ladder: tier, from: high_value }
+                arms: [{ name: x, to: a }, { name: y, to: b }, { name: z }]
+            destinations:
+              - { \(chat) }
+              - { name: b, kind: slack, url: 'https://chat.example/x', events: [warnings] }
+              - { name: c, kind: slack, url: 'https://chat.example/x' }
+            """)
+        let all = try configuration.destinations()
+        #expect(all.map(\.topics.actions) == ["rfm.actions", "rfm.actions", nil])
+        #expect(all.map(\.topics.events.count) == [0, 1, 2])
+        #expect(all.map { $0.destination.actions.routes.map(\.arm) } == [["x"], ["y"], []])
+        #expect(all[0].destination.actions.quiet == .init(start: 21 * 60, end: 9 * 60))
+    }
+
+    @Test func aFilterOnADestinationWithOnlyActionsIsAnError() {
+        let found = problems(
+            """
+            playbooks: [{ name: call, trigger: { ladder: tier, from: high_value }, to: a }]
+            destinations: [{ \(chat), causes: [event] }]
+            """)
+        #expect(found.count == 1 && found[0].contains("filters do not apply to actions"), "\(found)")
     }
 
     @Test func aDestinationGetsItsValuesAndTrimmedSecrets() throws {

@@ -24,7 +24,9 @@ package struct Destination: Sendable, Equatable {
     package var identifier: String?
     /// The contact that is looked up for each customer, or nil if nothing is looked up.
     package var contact: Contact?
+    /// The filter does not apply to actions.
     package var filter = EventFilter()
+    package var actions = ActionPolicy()
     /// The names of all tags. A marketing system has a profile property for each.
     package var tags: [String] = []
 

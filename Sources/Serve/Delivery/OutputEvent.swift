@@ -7,6 +7,7 @@ package struct OutputEvent: Sendable {
         case rungChanged, warningRaised, warningResolved, downgradePending, downgradeWithdrawn
         case tagEntered, tagLeft
         case alertRaised, alertResolved
+        case actionDue, actionWithdrawn
         /// A customer's present state, from `rfmd deliver sync`. Its data is a line of `rfmd query --json`.
         case profile
         /// The sample of `rfmd deliver test`.
@@ -21,6 +22,16 @@ package struct OutputEvent: Sendable {
         case string(String)
     }
 
+    /// What the sender needs to know about a playbook's action, or about its withdrawal.
+    struct Action: Sendable {
+        var route: ActionPolicy.Route
+        /// The id that an action and its withdrawal share.
+        var trial: String
+        /// It is nil for a withdrawal.
+        var due: (phase: String, expiresAt: Int64)?
+    }
+
+    static let actionType = "rfm.action.due.v1"
     package static let profileType = "rfm.customer.profile.v1"
     package static let testType = "rfm.test.v1"
 
@@ -36,6 +47,7 @@ package struct OutputEvent: Sendable {
     package let to: String?
     package let warning: String?
     package let tag: String?
+    private(set) var action: Action?
     /// Whether the customer had refused a consent, and granted none, at the time of the event.
     package let hasRefusedConsent: Bool
     /// `event`, `deadline` or `version`.
@@ -49,6 +61,7 @@ package struct OutputEvent: Sendable {
         "rfm.downgrade.pending.v1": .downgradePending, "rfm.downgrade.withdrawn.v1": .downgradeWithdrawn,
         "rfm.alert.raised.v1": .alertRaised, "rfm.alert.resolved.v1": .alertResolved, profileType: .profile,
         testType: .test, "rfm.tag.entered.v1": .tagEntered, "rfm.tag.left.v1": .tagLeft,
+        actionType: .actionDue, "rfm.action.withdrawn.v1": .actionWithdrawn,
     ]
 
     /// Returns nil if the JSON is not one of rfmd's events. Without `readsFields`, which is faster, `fields` is empty.
@@ -69,6 +82,16 @@ package struct OutputEvent: Sendable {
         tag = kind == .tagEntered || kind == .tagLeft ? data.string("tag") : nil
         hasRefusedConsent = data.hasRefusedConsent
         if customer == nil && kind != .alertRaised && kind != .alertResolved { return nil }
+        if kind == .actionDue || kind == .actionWithdrawn {
+            guard let playbook = data.string("playbook"), let arm = data.string("arm"), let trial = data.string("trial")
+            else { return nil }
+            action = Action(route: .init(playbook: playbook, arm: arm), trial: trial)
+        }
+        if kind == .actionDue {
+            guard let phase = data.string("phase"), let end = data.string("expires_at").flatMap({ CivilTime.parse($0) })
+            else { return nil }
+            action?.due = (phase, end)
+        }
         if readsFields { addFields(of: data, path: []) }
     }
 
@@ -84,6 +107,16 @@ package struct OutputEvent: Sendable {
             let name = node.isArray ? [] : [String(decoding: child.key, as: UTF8.self)]
             if path.isEmpty && child.isContainer && (name == ["distance"] || name == ["prevention"]) { continue }
             addFields(of: child, path: path + name)
+        }
+    }
+
+    /// The members of an action's `with`.
+    var parameters: [(name: String, value: String)] {
+        fields.compactMap { field in
+            guard field.path.count == 2, field.path[0] == "with", case .string(let text) = field.value else {
+                return nil
+            }
+            return (field.path[1], text)
         }
     }
 

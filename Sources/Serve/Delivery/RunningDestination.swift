@@ -30,6 +30,7 @@ package enum DeliveryEvent: Sendable {
 package final class RunningDestination: Sendable {
     package struct Status: Sendable {
         package var counts = QueueCounts()
+        package var deliveredActions: [DeliveredActions] = []
         package var pause: Pause?
         package var retryReason: String?
         /// When the oldest open message was queued, and when events were last lost to retention, in ms.
@@ -50,6 +51,8 @@ package final class RunningDestination: Sendable {
     private let clock = TrustedClock()
     private let report: @Sendable (DeliveryEvent) -> Void
     private let state = Mutex(Status())
+    /// The feed's `actionsReadAt`, for the sender.
+    private let actionsReadAt = Mutex<Int64?>(nil)
     private let wakeSender = Mutex<@Sendable () -> Void>({})
     private let isStopping = Atomic(false)
     private let isFeedDone = Atomic(false)
@@ -77,7 +80,8 @@ package final class RunningDestination: Sendable {
     package var status: Status {
         var status = state.withLock { $0 }
         do throws(DatabaseFailure) {
-            (status.counts, status.oldestQueuedAt) = (try queue.counts(), try queue.oldestQueuedAt())
+            (status.counts, status.oldestQueuedAt) = (try queue.counts(), try queue.oldestQueuedAt(now: clock.now()))
+            status.deliveredActions = try queue.deliveredActions()
             status.lostAt = try queue.value(of: .lostAt)
         } catch { status.queueProblem = error.text }
         return status
@@ -111,7 +115,8 @@ package final class RunningDestination: Sendable {
         do throws(TopicFeed.Failure) {
             while shouldRun {
                 if try feed.step() { wakeSender.withLock { $0 }() }
-                let (lag, isHealthy) = (feed.lag, feed.isHealthy)
+                let (lag, isHealthy, readAt) = (feed.lag, feed.isHealthy, feed.actionsReadAt)
+                actionsReadAt.withLock { $0 = readAt }
                 state.withLock { status in
                     status.lag = lag
                     if isHealthy { status.readingProblem = nil }
@@ -135,7 +140,8 @@ package final class RunningDestination: Sendable {
         wakeSender.withLock { $0 = wake }
         do throws(DatabaseFailure) {
             let sender = try Sender(
-                destination, queue, pool, lookup: ContactLookup(for: destination), now: clock.now, report: report)
+                destination, queue, pool, lookup: ContactLookup(for: destination), now: clock.now,
+                actionsReadAt: { [self] in actionsReadAt.withLock { $0 } }, report: report)
             while shouldRun {
                 try sender.step()
                 let (pause, reason, problem) = (sender.pause, sender.retryReason, sender.lookupProblem)

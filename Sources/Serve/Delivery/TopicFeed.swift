@@ -11,8 +11,12 @@ package struct DestinationTopics: Sendable, Equatable {
     package var events: [String]
     /// The topics of all ladders, and that of the tags. Once profiles have been sent, their events keep those current.
     package var ladders: [String]
+    /// The topic of actions, if an arm of a playbook names the destination.
+    package var actions: String?
 
-    package init(events: [String], ladders: [String]) { (self.events, self.ladders) = (events, ladders) }
+    package init(events: [String], ladders: [String], actions: String? = nil) {
+        (self.events, self.ladders, self.actions) = (events, ladders, actions)
+    }
 }
 
 package struct FeedPorts: Sendable {
@@ -46,6 +50,10 @@ final class TopicFeed {
     /// The next offset of each partition, as it is stored.
     private var offsets: [TopicPartition: Int64] = [:]
     private var ends: [TopicPartition: Int64] = [:]
+    /// For each partition of the topic of actions, the latest time at which its end was at an offset that has been read.
+    private var endsReadAt: [TopicPartition: Int64] = [:]
+    /// Whether the records that are being read include one on the topic of actions that was decided long ago.
+    private var hasLateRecord = false
     /// The last sync, if the destination keeps profiles and has had one.
     private var sync: (at: Int64, offsets: [TopicPartition: Int64])?
     private var surveyedAt: Int64?
@@ -53,7 +61,7 @@ final class TopicFeed {
     private var progressAt: Int64
     /// Whether that has happened at all. A feed that is still connecting says nothing about an earlier problem.
     private(set) var isHealthy = false
-    /// The partition that is read first in the next step, so that a full queue starves none.
+    /// It rotates the partition that is read first in a step, so that a full queue starves none.
     private var turn = 0
 
     /// A larger transaction would keep the sender waiting for the queue.
@@ -76,6 +84,12 @@ final class TopicFeed {
     /// The number of offsets that have not been read yet.
     var lag: Int64 {
         offsets.reduce(0) { $0 + max(0, (source?.endOffset(of: $1.key)?.offset ?? ends[$1.key] ?? 0) - $1.value) }
+    }
+
+    /// The queue has everything that the topic of actions had at this time. It is nil until that holds for some time.
+    var actionsReadAt: Int64? {
+        let times = offsets.keys.filter { $0.topic == topics.actions }.map { endsReadAt[$0] }
+        return times.contains(nil) ? nil : times.compactMap(\.self).min()
     }
 
     private func kafka<Result>(_ body: () throws(TransportFailure) -> Result) throws(Failure) -> Result {
@@ -104,7 +118,19 @@ final class TopicFeed {
                 while let event = source.poll(timeout: 0) { if case .failed(let failure) = event { throw failure } }
             }
             let room = destination.queueLimit - Int(destination.fill(counts))
-            if room > 0 { result = try read(source, limit: min(room, TopicFeed.recordsPerStep)) }
+            // Actions ignore the limit. Those in a full queue could otherwise never be sent, because a withdrawal might
+            // be among the unread records.
+            turn += 1
+            let actions = try read(source, isActions: true, limit: TopicFeed.recordsPerStep)
+            let events = try read(source, isActions: false, limit: min(room, TopicFeed.recordsPerStep))
+            if room > 0 || !actions.isIdle {
+                result = (actions.queued + events.queued, actions.isIdle && events.isIdle)
+            }
+            for (partition, offset) in offsets where partition.topic == topics.actions {
+                if let end = source.endOffset(of: partition), end.offset <= offset {
+                    endsReadAt[partition] = end.requestedAt
+                }
+            }
         }
         guard let result else {
             isHealthy = true
@@ -123,13 +149,15 @@ final class TopicFeed {
 
     /// Decides where each partition is read from, and counts what retention has deleted.
     private func survey() throws(Failure) {
-        let wanted = Set(topics.events + (sync == nil ? [] : topics.ladders))
+        let wanted = Set(topics.events + (sync == nil ? [] : topics.ladders) + [topics.actions].compactMap(\.self))
         let ranges = try kafka { () throws(TransportFailure) in try ports.ranges(wanted.sorted()) }
         let known = try stored { () throws(DatabaseFailure) in try queue.offsets() }
         let knownTopics = Set(known.keys.map(\.topic))
         var (next, lost) = ([TopicPartition: Int64](), Int64(0))
         for (partition, range) in ranges {
-            let startsAtEnd = !destination.startsAtEarliest && !knownTopics.contains(partition.topic)
+            // If an arm has moved here, its earlier actions went to another destination.
+            let hasGainedArm = partition.topic == topics.actions && !known.isEmpty
+            let startsAtEnd = (!destination.startsAtEarliest || hasGainedArm) && !knownTopics.contains(partition.topic)
             var offset = known[partition] ?? (startsAtEnd ? range.end : range.first)
             if offset < range.first {
                 report(.lost(partition, count: range.first - offset))
@@ -154,6 +182,10 @@ final class TopicFeed {
                 .beginsTopic(topic, atEnd: !destination.startsAtEarliest && ranges.keys.contains { $0.topic == topic }))
         }
         try stored { () throws(DatabaseFailure) in
+            // An action must not be sent if its withdrawal may be among records that the feed passes over.
+            if changed.contains(where: { $0.key.topic == topics.actions && $0.value != known[$0.key] ?? 0 }) {
+                try queue.expireActions()
+            }
             if lost > 0 { try queue.set(.lostAt, to: clock.now()) }
             if !changed.isEmpty { try queue.append([], lost: lost, offsets: changed, now: clock.now()) }
             if surveyedAt == nil { try queue.keepOffsets(of: wanted) }
@@ -169,11 +201,15 @@ final class TopicFeed {
         }
     }
 
-    private func read(_ source: any RecordSource, limit: Int) throws(Failure) -> (queued: Int, isIdle: Bool) {
+    private func read(_ source: any RecordSource, isActions: Bool, limit: Int) throws(Failure) -> (
+        queued: Int, isIdle: Bool
+    ) {
         var (entries, count, reached) = ([DeliveryQueue.Entry](), 0, [TopicPartition: Int64]())
-        let partitions = offsets.keys.sorted { ($0.topic, $0.partition) < ($1.topic, $1.partition) }
-        turn = (turn + 1) % partitions.count
-        for partition in partitions[turn...] + partitions[..<turn] where count < limit {
+        let partitions = offsets.keys.filter { ($0.topic == topics.actions) == isActions }
+            .sorted { ($0.topic, $0.partition) < ($1.topic, $1.partition) }
+        let first = turn % max(1, partitions.count)
+        hasLateRecord = false
+        for partition in partitions[first...] + partitions[..<first] where count < limit {
             var records: [RawRecord] = []
             defer { source.release(records[...]) }
             let end = try kafka { () throws(TransportFailure) in
@@ -187,6 +223,7 @@ final class TopicFeed {
         }
         if reached.isEmpty { return (0, true) }
         try stored { () throws(DatabaseFailure) in
+            if hasLateRecord { try queue.noteLateRecord(now: clock.now()) }
             try queue.append(entries, skipped: count - entries.count, offsets: reached, now: clock.now())
         }
         offsets.merge(reached) { $1 }
@@ -206,6 +243,11 @@ final class TopicFeed {
         guard let event = parsed else {
             report(.unreadable(partition.topic, offset: record.offset))
             return nil
+        }
+        if let action = event.action {
+            guard partition.topic == topics.actions else { return nil }
+            if clock.now() - event.time > ActionHold.lateness { hasLateRecord = true }
+            return DeliveryQueue.Entry(event, action, body: body, for: destination)
         }
         if event.hasRefusedConsent && destination.kind.isMarketing { return nil }
         let sendsEvent = topics.events.contains(partition.topic) && destination.filter.accepts(event)

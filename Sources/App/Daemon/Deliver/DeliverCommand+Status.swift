@@ -56,8 +56,8 @@ extension DeliverCommand {
         }
         let now = TrustedClock.systemClocks().real
         try queue.explainingFailure { () throws(DatabaseFailure) in
-            status.counts = try queue.counts()
-            status.oldestSeconds = try queue.oldestQueuedAt().map { max(0, now - $0) / 1_000 }
+            (status.counts, status.actions) = (try queue.counts(), try queue.deliveredActions())
+            status.oldestSeconds = try queue.oldestQueuedAt(now: now).map { max(0, now - $0) / 1_000 }
             if try queue.value(of: .goneAt) != nil { status.state = "gone" }
         }
     }

@@ -51,7 +51,7 @@ struct DeliveryEndpoints {
             ["waiting", "sending", "refused", "in_doubt"], count)
         add(
             "rfmd_deliver_finished_total", .counter, "Messages that need no more work.", by: "state",
-            ["done", "skipped", "discarded"], count)
+            ["done", "skipped", "discarded", "expired", "withdrawn"], count)
         add("rfmd_deliver_responses_total", .counter, "Requests by their outcome.", by: "verdict", Verdict.metricNames)
         {
             $0.responses[$1] ?? 0

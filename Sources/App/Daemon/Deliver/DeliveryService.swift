@@ -170,7 +170,7 @@ final class DeliveryService: Sendable {
                 lag: running?.lag,
                 oldestSeconds: running?.oldestQueuedAt.map { max(0, now - $0) / 1_000 },
                 fill: running.map { destination.fill($0.counts) } ?? 0, queueLimit: destination.queueLimit,
-                lostAt: running?.lostAt, responses: slot.log.responses)
+                lostAt: running?.lostAt, responses: slot.log.responses, actions: running?.deliveredActions ?? [])
         }
     }
 

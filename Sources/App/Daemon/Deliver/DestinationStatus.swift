@@ -20,6 +20,7 @@ struct DestinationStatus: Sendable {
     /// When events were last lost to retention, in ms.
     var lostAt: Int64?
     var responses: [String: Int64] = [:]
+    var actions: [DeliveredActions] = []
 
     var isFull: Bool { fill >= queueLimit }
 
@@ -29,11 +30,18 @@ struct DestinationStatus: Sendable {
     static func json(_ statuses: [DestinationStatus]) -> String {
         let objects = statuses.map { status in
             let counts = QueueCounts.all.map { "\"\($0.name)\":\(status.counts?[keyPath: $0.count] ?? 0)" }
+            let actions = status.actions.map {
+                """
+                {"playbook":\(quoted($0.playbook)),"phase":\(quoted($0.phase)),"arm":\(quoted($0.arm)),\
+                "delivered":\($0.count)}
+                """
+            }
+            let ending = actions.isEmpty ? "" : ",\"actions\":[\(actions.joined(separator: ","))]"
             return """
                 {"name":\(quoted(status.name)),"kind":"\(status.kind)","state":\(quoted(status.state)),\
                 "reason":\(status.reason.map(quoted) ?? "null"),"counts":{\(counts.joined(separator: ","))},\
                 "lag":\(status.lag?.description ?? "null"),"oldest_seconds":\(status.oldestSeconds?.description ?? "null"),\
-                "is_full":\(status.isFull)}
+                "is_full":\(status.isFull)\(ending)}
                 """
         }
         return "{\"destinations\":[\(objects.joined(separator: ","))]}"

@@ -1,5 +1,4 @@
 // Gives messages and digests their contacts just before they are sent. The contacts stay in memory.
-import History
 import Intake
 
 struct ContactResolver {
@@ -27,9 +26,7 @@ struct ContactResolver {
     func isDue(now: Int64) -> Bool { failedAt.map { abs(now - $0) >= ContactResolver.failureDelay } ?? true }
 
     /// Looks up the customers of these messages. If that fails, the result has none of them, and they stay as they are.
-    mutating func resolve(_ claimed: [DeliveryQueue.Claimed], in queue: DeliveryQueue, now: Int64)
-        throws(DatabaseFailure) -> Resolution
-    {
+    mutating func resolve(_ claimed: [DeliveryQueue.Claimed], now: Int64) -> Resolution {
         let document = Document()
         let customers = claimed.map { each in
             each.message.body.withUnsafeBytes { OutputEvent($0, document, readsFields: false)?.customer }
@@ -54,14 +51,15 @@ struct ContactResolver {
             }
             // The record that caused the event may also have set the contact, so the answer must be newer than the
             // message. A message from the future was queued before the clock was set back.
-            let queuedAt = try queue.queuedAt(of: each.claim)
+            let queuedAt = each.claim.queuedAt
             guard queuedAt <= now - answer.behind || queuedAt > now, let found = answer.customers[Array(customer.utf8)]
             else {
                 let (due, reason) = (now + ContactResolver.catchUpDelay, "the cockpit has not caught up with the event")
                 result.outcomes.append((each.claim, .later(due: due, attempts: each.claim.attempts, reason: reason)))
                 continue
             }
-            let isWithheld = respectsConsent && found.hasRefused
+            // An action has its playbook's own rule of consent, and the daemon withdraws it after a refusal.
+            let isWithheld = respectsConsent && found.hasRefused && !each.claim.isAction
             guard let contact = found.contact, !isWithheld else {
                 let reason =
                     isWithheld
@@ -86,14 +84,6 @@ struct ContactResolver {
         } catch {
             report(.contactsUnavailable(error.text))
             return [:]
-        }
-    }
-}
-
-extension DeliveryQueue {
-    fileprivate func queuedAt(of claim: Claim) throws(DatabaseFailure) -> Int64 {
-        try reading { database throws(DatabaseFailure) in
-            try database.number("SELECT queued_at FROM messages WHERE number = ?", .number(claim.number)) ?? 0
         }
     }
 }

@@ -42,6 +42,7 @@ extension ChatDigest {
         }
         return [
             (nil, isTest ? [words.testNotice] : []),
+            (words.pick("Actions", "待执行的动作"), actionLines.map { "• " + $0 }),
             (words.pick("Alerts", "提醒"), alertLines.map { "• " + $0 }),
             (words.pick("Changes", "变动"), changeLines(words).map { "• " + $0 }),
             (words.attentionHeading(listed: listed.count, of: total), customerLines),

@@ -37,6 +37,8 @@ package struct ChatDigest {
 
     /// The names of the listed customers by id, if the sender has looked them up.
     var names: [[UInt8]: Secret] = [:]
+    /// The lines of a digest of actions, which has nothing else.
+    var actionLines: [String] = []
     private(set) var isTest = false
     /// The number of changes with the cause `version`.
     private(set) var versionChanges = 0
@@ -62,7 +64,7 @@ package struct ChatDigest {
         let (ladder, warning) = (event.ladder ?? "", event.warning ?? "")
         switch event.kind {
         case .test: isTest = true
-        case .profile: break
+        case .profile, .actionDue, .actionWithdrawn: break
         case .alertRaised, .alertResolved: addAlert(event)
         case .rungChanged:
             let kind: Change.Kind = event.from == nil ? .newCustomer : .move

@@ -101,12 +101,17 @@ struct ChatWording {
             parts.append(pick("\(money) in \(days) day\(days == 1 ? "" : "s")", "近 \(days) 天消费 \(money)"))
         }
         if let risk = customer.risk { parts.append(pick("risk ", "流失风险 ") + "\(whole(Double(risk) * 100))%") }
-        let id = String(decoding: customer.id, as: UTF8.self).chatID
-        let subject = name.map { $0.revealed().chatID + pick(" (\(id))", "（\(id)）") } ?? id
-        return subject + colon + parts.joined(separator: " · ")
+        return subject(String(decoding: customer.id, as: UTF8.self), name: name) + colon
+            + parts.joined(separator: " · ")
     }
 
-    private var colon: String { pick(": ", "：") }
+    /// Names a customer.
+    func subject(_ customer: String, name: Secret?) -> String {
+        let id = customer.chatID
+        return name.map { $0.revealed().chatID + pick(" (\(id))", "（\(id)）") } ?? id
+    }
+
+    var colon: String { pick(": ", "：") }
 
     private func rung(_ name: String?, of ladder: String) -> String {
         name.map { (destination.rungLabels[ladder]?[$0] ?? $0).chatLabel } ?? pick("the best tier", "最高分层")

@@ -36,7 +36,9 @@ struct MarketingEvent {
     /// The members of an event's `data` that become properties under their own names.
     private static let copiedFields: Set = [
         "from", "to", "rank", "lost", "warning", "severity", "episode", "raised_at", "effective_at", "rules_version",
-        "alert", "value", "usual", "unit", "since", "ladder", "rung", "test", "tag",
+        "alert", "value", "usual", "unit", "since", "ladder", "rung", "test", "tag", "playbook", "arm", "trial",
+        "phase",
+        "favourite", "triggered_at", "expires_at",
     ]
     private static let scoreNames = Set(Score.allCases.map(\.name))
 
@@ -77,6 +79,7 @@ struct MarketingEvent {
             if path.count == 2 && path[0] == "neighbours" { all.append(("rung_\(path[1])", value)) }
             if path.count == 2 && path[0] == "consents" { all.append(("consent_\(path[1])", value)) }
         }
+        all += event.parameters.map { ("with_\($0.name)", .string($0.value)) }
         return (all + measures).filter { $0.value != .null }
     }
 

@@ -54,6 +54,7 @@ extension DeliveryQueue {
                 INSERT INTO messages SELECT NULL, customer_hash, -1, 0, 0, ?,
                     sends_event, updates_profile AND NOT sends_event, NULL, id, type, customer, body FROM messages WHERE number = ?
                 """, .number(now), .number(number))
+            try database.run("UPDATE actions SET number = last_insert_rowid() WHERE number = ?", .number(number))
             counts.waiting += 1
         }
     }

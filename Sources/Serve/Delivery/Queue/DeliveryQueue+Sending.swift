@@ -8,6 +8,9 @@ struct Claim: Sendable {
     var attempts: Int64
     /// Its state in the queue.
     var state: MessageState
+    /// Whether it is a playbook's action, which can become stale. A withdrawal is none.
+    var isAction = false
+    var queuedAt: Int64 = 0
 }
 
 enum Settlement: Sendable {
@@ -21,16 +24,17 @@ enum Settlement: Sendable {
 extension DeliveryQueue {
     typealias Claimed = (claim: Claim, message: Message)
 
-    private static let claimColumns = "number, customer_hash, attempts, sends_event, updates_profile, id, body"
+    static let claimColumns = "number, customer_hash, attempts, sends_event, updates_profile, id, body, type, queued_at"
     /// The most new messages that one call sets behind an earlier message, which bounds the time that it takes.
     private static let maxBlockedPerCall = 20_000
 
-    private static func claimed(_ row: Database.Row) -> Claimed {
+    static func claimed(_ row: Database.Row) -> Claimed {
         var message = Message(number: row.number(0), id: row.text(5), body: row.bytes(6))
         (message.sendsEvent, message.updatesProfile) = (row.number(3) == 1, row.number(4) == 1)
-        return (
-            Claim(number: message.number, customerHash: row.number(1), attempts: row.number(2), state: .ready), message
-        )
+        let claim = Claim(
+            number: message.number, customerHash: row.number(1), attempts: row.number(2), state: .ready,
+            isAction: row.text(7) == OutputEvent.actionType, queuedAt: row.number(8))
+        return (claim, message)
     }
 
     /// Returns up to `limit` messages that may be sent now, each of another customer. `held` has the customer's hash for
@@ -79,7 +83,7 @@ extension DeliveryQueue {
                 ) { row in
                     (last, unseen) = (row.number(0), unseen - 1)
                     guard found.count < limit, held[last] == nil else { return }
-                    if row.number(7) == 0 && busyCustomers.insert(row.number(1)).inserted {
+                    if row.number(9) == 0 && busyCustomers.insert(row.number(1)).inserted {
                         found.append(DeliveryQueue.claimed(row))
                     } else {
                         blocked.append(last)
@@ -97,14 +101,14 @@ extension DeliveryQueue {
         return found
     }
 
-    /// Calls `body` with the oldest `limit` waiting messages of all customers, in order, and returns their claims. No
-    /// message may be in the state `sending`.
+    /// Calls `body` with the oldest `limit` waiting messages of all customers, in order, and returns their claims. It
+    /// leaves out actions. No message may be in the state `sending`.
     func forEachWaiting(limit: Int, _ body: ([UInt8]) -> Void) throws(DatabaseFailure) -> [Claim] {
         try reading { database throws(DatabaseFailure) in
             var claims: [Claim] = []
             try database.run(
-                "SELECT number, customer_hash, attempts, body FROM messages INDEXED BY open WHERE state < 3 ORDER BY number LIMIT ?",
-                .number(Int64(limit))
+                "SELECT number, customer_hash, attempts, body FROM messages INDEXED BY open WHERE state < 3 AND type != ? ORDER BY number LIMIT ?",
+                .text(OutputEvent.actionType), .number(Int64(limit))
             ) { row in
                 claims.append(
                     Claim(number: row.number(0), customerHash: row.number(1), attempts: row.number(2), state: .ready))
@@ -114,11 +118,22 @@ extension DeliveryQueue {
         }
     }
 
-    /// Returns when the oldest open message was queued, in ms.
-    package func oldestQueuedAt() throws(DatabaseFailure) -> Int64? {
+    /// Returns when the oldest open message was queued, in ms. An action that waits for the end of the quiet hours is not
+    /// overdue, so it is left out.
+    package func oldestQueuedAt(now: Int64) throws(DatabaseFailure) -> Int64? {
         try reading { database throws(DatabaseFailure) in
             try database.number(
-                "SELECT queued_at FROM messages INDEXED BY open WHERE state < 3 ORDER BY number LIMIT 1")
+                "SELECT queued_at FROM messages INDEXED BY open WHERE state < 3 AND NOT (due > ? AND reason IS ?) ORDER BY number LIMIT 1",
+                .number(now), .text(ActionHold.quietReason))
+        }
+    }
+
+    /// Returns when the oldest open message that is not an action was queued, in ms.
+    func oldestEventQueuedAt() throws(DatabaseFailure) -> Int64? {
+        try reading { database throws(DatabaseFailure) in
+            try database.number(
+                "SELECT queued_at FROM messages INDEXED BY open WHERE state < 3 AND type != ? ORDER BY number LIMIT 1",
+                .text(OutputEvent.actionType))
         }
     }
 
@@ -131,8 +146,10 @@ extension DeliveryQueue {
             counts.waiting -= Int64(claims.count)
             counts.sending += Int64(claims.count)
         }
-        return claims.map {
-            Claim(number: $0.number, customerHash: $0.customerHash, attempts: $0.attempts, state: .sending)
+        return claims.map { claim in
+            var marked = claim
+            marked.state = .sending
+            return marked
         }
     }
 
@@ -146,6 +163,7 @@ extension DeliveryQueue {
                 switch settlement {
                 case .done:
                     try database.run("DELETE FROM messages WHERE number = ?", .number(claim.number))
+                    if claim.isAction { try database.countDelivered(claim) }
                     counts.done += 1
                     continue
                 case .later(let time, let count, let text): (due, attempts, reason) = (time, count, text)

@@ -13,10 +13,20 @@ package final class DeliveryQueue: Sendable {
         package var type: String
         /// It is empty for an alert.
         package var customer: String
+        /// A withdrawal without `sendsEvent` ends its action, and is never queued itself.
+        var action: OutputEvent.Action?
 
         package init(_ event: OutputEvent, body: [UInt8], sendsEvent: Bool = true, updatesProfile: Bool = false) {
             (message, type, customer) = (Message(number: 0, id: event.id, body: body), event.type, event.customer ?? "")
             (message.sendsEvent, message.updatesProfile) = (sendsEvent, updatesProfile)
+            action = event.action
+        }
+
+        /// Messages with the same hash are sent in order. Each playbook has an order of its own, so that an action that
+        /// waits holds up none of the customer's other events.
+        fileprivate var customerHash: Int64 {
+            let key = action.map { "\(customer)\0\($0.route.playbook)" } ?? customer
+            return Int64(bitPattern: Digest(of: Array(key.utf8)).low)
         }
     }
 
@@ -43,6 +53,10 @@ package final class DeliveryQueue: Sendable {
         CREATE TABLE facts (name TEXT PRIMARY KEY, value INTEGER) WITHOUT ROWID;
         """
 
+    fileprivate static let countColumns = QueueCounts.all.map(\.name).joined(separator: ", ")
+    private static let storeCounts =
+        "REPLACE INTO counts (rowid, \(countColumns)) VALUES (1\(String(repeating: ", ?", count: QueueCounts.all.count)))"
+
     /// Returns the path of a destination's queue.
     package static func path(of destination: String, in folder: String) -> String { "\(folder)/\(destination).db" }
 
@@ -64,7 +78,10 @@ package final class DeliveryQueue: Sendable {
         )
         try database.execute(
             "PRAGMA journal_size_limit = 67108864; PRAGMA wal_autocheckpoint = 2048; PRAGMA secure_delete = FAST")
-        try database.prepareSchema(schema, version: 1, purpose: "queued messages")
+        if try database.number("PRAGMA user_version") ?? 0 < 1 {
+            try database.prepareSchema(schema, version: 1, purpose: "queued messages")
+        }
+        try database.prepareSchema(actionSchema, version: 2, purpose: "queued messages")
         return database
     }
 
@@ -86,7 +103,7 @@ package final class DeliveryQueue: Sendable {
                 var counts = try database.counts()
                 let result = try body(database, &counts)
                 try database.run(
-                    "REPLACE INTO counts (rowid, read, skipped, waiting, sending, done, refused, in_doubt, discarded, lost) VALUES (1, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+                    DeliveryQueue.storeCounts,
                     all: QueueCounts.all.map { .number(counts[keyPath: $0.count]) })
                 return result
             }
@@ -137,20 +154,23 @@ package final class DeliveryQueue: Sendable {
         _ entries: [Entry], skipped: Int = 0, lost: Int64 = 0, offsets: [TopicPartition: Int64] = [:], now: Int64
     ) throws(DatabaseFailure) {
         try writing { database, counts throws(DatabaseFailure) in
+            var queued = 0
             for entry in entries {
-                let customerHash = Int64(bitPattern: Digest(of: Array(entry.customer.utf8)).low)
-                let message = entry.message
+                if let action = entry.action, try !database.admit(entry, action) { continue }
+                let (message, customerHash) = (entry.message, entry.customerHash)
                 try database.run(
                     "INSERT INTO messages VALUES (NULL, ?, -1, 0, 0, ?, ?, ?, NULL, ?, ?, ?, ?)", .number(customerHash),
                     .number(now), .number(message.sendsEvent ? 1 : 0),
                     .number(message.updatesProfile ? 1 : 0), .text(message.id), .text(entry.type),
                     .text(entry.customer),
                     .bytes(message.body))
+                if let action = entry.action { try database.remember(action) }
+                queued += 1
             }
             try database.store(offsets, in: "offsets")
             counts.read += Int64(entries.count + skipped)
-            counts.skipped += Int64(skipped)
-            counts.waiting += Int64(entries.count)
+            counts.skipped += Int64(entries.count - queued + skipped)
+            counts.waiting += Int64(queued)
             counts.lost += lost
         }
     }
@@ -188,6 +208,10 @@ package final class DeliveryQueue: Sendable {
         /// No request may start before this time.
         case notBefore = "not_before"
         case lastDigestAt = "last_digest_at"
+        case lastActionDigestAt = "last_action_digest_at"
+        /// When the first and the last record of the latest run of late records on the topic of actions were read.
+        case lateSince = "late_since"
+        case lateAt = "late_at"
         /// When the receiver answered 410. Nothing is sent until `resume` is called.
         case goneAt = "gone_at"
         /// When `resume` was last called.
@@ -232,7 +256,7 @@ extension Database {
 
     fileprivate func counts() throws(DatabaseFailure) -> QueueCounts {
         var counts = QueueCounts()
-        try run("SELECT * FROM counts") { row in
+        try run("SELECT \(DeliveryQueue.countColumns) FROM counts") { row in
             for (column, each) in QueueCounts.all.enumerated() {
                 counts[keyPath: each.count] = row.number(Int32(column))
             }
@@ -240,8 +264,8 @@ extension Database {
         return counts
     }
 
-    /// Makes the first open message of a customer ready, if it is blocked.
-    func promoteNext(in customerHash: Int64) throws(DatabaseFailure) {
+    /// Makes the first open message of a customer ready, if it is blocked and its number is above `after`.
+    func promoteNext(in customerHash: Int64, after: Int64 = 0) throws(DatabaseFailure) {
         var first: (number: Int64, state: Int64)?
         try run(
             "SELECT number, state FROM messages INDEXED BY customers WHERE customer_hash = ? AND state >= 0 AND state < 3 ORDER BY number LIMIT 1",
@@ -249,7 +273,7 @@ extension Database {
         ) {
             first = ($0.number(0), $0.number(1))
         }
-        guard let first, first.state == MessageState.blocked.rawValue else { return }
+        guard let first, first.number > after, first.state == MessageState.blocked.rawValue else { return }
         try run("UPDATE messages SET state = 0 WHERE number = ?", .number(first.number))
     }
 }

@@ -1,6 +1,6 @@
 // The states of a destination's messages, and how many are in each.
 
-/// The state of a message that is stored. A message that is done, skipped or discarded is only counted.
+/// The state of a message that is stored. A message that is done, skipped, discarded, expired or withdrawn is only counted.
 package enum MessageState: Int64, Sendable {
     /// The sender has not looked at it yet, or has it in hand for its first attempt.
     case new = -1
@@ -30,6 +30,9 @@ package struct QueueCounts: Sendable, Equatable {
     package var refused: Int64 = 0
     package var inDoubt: Int64 = 0
     package var discarded: Int64 = 0
+    /// The actions that became stale before the receiver had accepted them.
+    package var expired: Int64 = 0
+    package var withdrawn: Int64 = 0
     /// The offsets that a topic's retention deleted before they were read. Some of them were transaction markers.
     package var lost: Int64 = 0
 
@@ -42,7 +45,8 @@ package struct QueueCounts: Sendable, Equatable {
     package static var all: [(name: String, count: WritableKeyPath<QueueCounts, Int64>)] {
         [
             ("read", \.read), ("skipped", \.skipped), ("waiting", \.waiting), ("sending", \.sending), ("done", \.done),
-            ("refused", \.refused), ("in_doubt", \.inDoubt), ("discarded", \.discarded), ("lost", \.lost),
+            ("refused", \.refused), ("in_doubt", \.inDoubt), ("discarded", \.discarded), ("expired", \.expired),
+            ("withdrawn", \.withdrawn), ("lost", \.lost),
         ]
     }
 

@@ -40,6 +40,8 @@ final class Sender {
     private let transport: any Transport
     private let now: () -> Int64
     private let report: (DeliveryEvent) -> Void
+    /// Returns the time up to which the topic of actions has been read.
+    private let actionsReadAt: () -> Int64?
     private var pace: Pace
     /// It is nil unless the destination looks up a contact.
     private var resolver: ContactResolver?
@@ -58,6 +60,8 @@ final class Sender {
     private var rejectedAt: [Int64: Int] = [:]
     /// The size of the next batch. It is halved to find the message for which a batch is refused.
     private var batchLimit: Int
+    /// Whether the latest digest of actions had no room for all that were due.
+    private var hasMoreActions = false
     private var (storedAt, checkedAt, resumedAt): (Int64, Int64, Int64?)
 
     private static let bufferSize = 256
@@ -67,15 +71,18 @@ final class Sender {
     private static let (gatheringTime, digestSize): (Int64, Int) = (30_000, 200_000)
     /// A message that has waited this long for its turn gets its contact looked up again, in ms.
     private static let contactLifetime: Int64 = 30_000
+    /// An action is removed this many ms before it expires, so that it does not expire while its batch is being built.
+    private static let expiryMargin: Int64 = 2_000
 
     init(
         _ destination: Destination, _ queue: DeliveryQueue, _ transport: any Transport, lookup: ContactLookup? = nil,
-        now: @escaping () -> Int64,
+        now: @escaping () -> Int64, actionsReadAt: @escaping () -> Int64?,
         report: @escaping (DeliveryEvent) -> Void
     ) throws(DatabaseFailure) {
         (self.destination, self.queue, self.transport, self.now, self.report) = (
             destination, queue, transport, now, report
         )
+        self.actionsReadAt = actionsReadAt
         resolver = lookup.map { ContactResolver($0, for: destination, report: report) }
         let kind = destination.kind.implementation
         (eventKind, chatKind) = (kind as? any EventKind.Type, kind as? any ChatKind.Type)
@@ -117,9 +124,10 @@ final class Sender {
 
     private func checkQueue() throws(DatabaseFailure) {
         checkedAt = now()
+        try removeStaleActions()
         if flights.isEmpty { try queue.shrink() }
         // Without an open message there is nothing to probe with, and nothing that is held up.
-        if case .failing? = pace.pause, flights.isEmpty, try queue.oldestQueuedAt() == nil {
+        if case .failing? = pace.pause, flights.isEmpty, try queue.oldestQueuedAt(now: now()) == nil {
             pace.resume()
             report(.resumed)
         }
@@ -143,6 +151,33 @@ final class Sender {
         buffer = []
     }
 
+    // MARK: Actions
+
+    private func removeStaleActions() throws(DatabaseFailure) {
+        let time = now() + Sender.expiryMargin
+        guard try queue.hasStaleActions(at: time) else { return }
+        try store()
+        let inFlight = Set(flights.values.flatMap(\.claims).map(\.number))
+        let removed = try queue.removeStaleActions(at: time, except: inFlight)
+        buffer = buffer.filter { !removed.contains($0.claim.number) }[...]
+        for number in removed { held[number] = nil }
+    }
+
+    /// Puts off the actions that must wait, and returns the other messages.
+    private func holdingActions(_ messages: [DeliveryQueue.Claimed]) throws(DatabaseFailure) -> [DeliveryQueue.Claimed]
+    {
+        guard messages.contains(where: \.claim.isAction) else { return messages }
+        let time = now()
+        let hold = ActionHold(
+            now: time, endOfQuiet: destination.actions.endOfQuiet(at: time), readAt: actionsReadAt(),
+            late: try queue.lateRecords())
+        return messages.filter { claim, _ in
+            guard claim.isAction, let (due, reason) = hold.delay(ofActionQueuedAt: claim.queuedAt) else { return true }
+            outcomes.append((claim, .later(due: due, attempts: claim.attempts, reason: reason)))
+            return false
+        }
+    }
+
     // MARK: Requests
 
     /// Returns false if nothing is due.
@@ -150,7 +185,14 @@ final class Sender {
         var next: Prepared?
         if let eventKind { next = try nextBatch(eventKind) }
         if let chatKind { next = try nextDigest(chatKind) }
+        if let chatKind, next == nil { next = try nextActionDigest(chatKind) }
         guard let (request, waiting, isRepeatable, contacts) = next else { return false }
+        guard try queue.beginRequest(with: waiting, now: now()) else {
+            // The request's other messages are taken from the queue again.
+            for claim in waiting { held[claim.number] = nil }
+            try removeStaleActions()
+            return true
+        }
         // A restart must not be a way around a slow rate. This is an estimate, because storing takes time too.
         if pace.spacing >= 100 { try queue.set(.notBefore, to: now() + Int64(pace.spacing)) }
         let claims = isRepeatable ? waiting : try queue.markSending(waiting)
@@ -170,7 +212,7 @@ final class Sender {
             try store()
             let limit = isProbe ? 1 : max(batchLimit, Sender.bufferSize) - buffer.count
             var more = try queue.ready(now: now(), limit: limit, except: held, prefersUntried: isProbe)
-            if let resolution = try resolver?.resolve(more, in: queue, now: now()) {
+            if let resolution = resolver?.resolve(more, now: now()) {
                 if buffer.isEmpty { lookedUpAt = now() }
                 for (claim, _) in resolution.outcomes { held[claim.number] = claim.customerHash }
                 outcomes += resolution.outcomes
@@ -178,6 +220,9 @@ final class Sender {
             }
             for each in more { held[each.claim.number] = each.claim.customerHash }
             buffer = (buffer + more)[...]
+        }
+        if buffer.prefix(batchLimit).contains(where: \.claim.isAction) {
+            buffer = try holdingActions(Array(buffer))[...]
         }
         let offered = Array(buffer.prefix(batchLimit))
         if offered.isEmpty { return nil }
@@ -199,14 +244,34 @@ final class Sender {
         return resolver.isDue(now: now()) && !flights.values.contains { $0.claims[0].state == .sending }
     }
 
-    private func nextDigest(_ chat: any ChatKind.Type) throws(DatabaseFailure) -> Prepared? {
-        try store()
+    /// Whether the oldest message has waited for related ones, and the interval since the last digest has passed.
+    private func isDigestDue(oldest: Int64, last: DeliveryQueue.Fact) throws(DatabaseFailure) -> Bool {
         let time = now()
         // A stored time may lie ahead if the clock was set back.
         func hasPassed(_ delay: Int64, since start: Int64) -> Bool { start > time + delay || time - start >= delay }
-        guard let oldest = try queue.oldestQueuedAt(),
-            hasPassed(min(Sender.gatheringTime, destination.digestInterval), since: oldest),
-            hasPassed(destination.digestInterval, since: try queue.value(of: .lastDigestAt) ?? 0)
+        guard hasPassed(min(Sender.gatheringTime, destination.digestInterval), since: oldest) else { return false }
+        return hasPassed(destination.digestInterval, since: try queue.value(of: last) ?? 0)
+    }
+
+    private func nextActionDigest(_ chat: any ChatKind.Type) throws(DatabaseFailure) -> Prepared? {
+        let due = try queue.dueActions(now: now(), limit: ChatDigest.mostActions + 1)
+        guard let oldest = due.first?.claim.queuedAt, try isDigestDue(oldest: oldest, last: .lastActionDigestAt)
+        else { return nil }
+        let document = Document()
+        let actions = try holdingActions(due).prefix(ChatDigest.mostActions).compactMap { claim, message in
+            message.event(document).map { (claim: claim, event: $0) }
+        }
+        if actions.isEmpty { return nil }
+        let names = resolver?.names(of: actions.map { Array(($0.event.customer ?? "").utf8) }) ?? [:]
+        let digest = ChatDigest(actions: actions.map(\.event), names: names, for: destination)
+        let claims = actions.prefix(digest.actionLines.count).map(\.claim)
+        hasMoreActions = claims.count < due.count
+        return (chat.request(for: digest, to: destination, now: now()), claims, false, Array(names.values))
+    }
+
+    private func nextDigest(_ chat: any ChatKind.Type) throws(DatabaseFailure) -> Prepared? {
+        try store()
+        guard let oldest = try queue.oldestEventQueuedAt(), try isDigestDue(oldest: oldest, last: .lastDigestAt)
         else { return nil }
         var digest = ChatDigest()
         let document = Document()
@@ -236,6 +301,10 @@ final class Sender {
                     try queue.set(.notBefore, to: Int64(pace.notBefore))
                 }
             }
+            switch outcome {
+            case .notSent, .forbidden: try queue.forgetRequest(with: flight.claims)
+            case .response, .unanswered: break
+            }
             try handle(verdict, flight)
             // A crash would leave these messages in doubt although their outcome is known.
             if flight.claims[0].state == .sending { isUrgent = true }
@@ -257,6 +326,7 @@ final class Sender {
 
     private func handle(_ verdict: Verdict, _ flight: Flight) throws(DatabaseFailure) {
         let (claims, before, isChat) = (flight.claims, pace.pause, chatKind != nil)
+        let lastDigest: DeliveryQueue.Fact = claims[0].isAction ? .lastActionDigestAt : .lastDigestAt
         // A digest speaks for the whole destination, however few customers it has.
         // A digest in doubt is not sent again, so it gives no reason to pause by itself.
         let isInDoubt = if case .unknown = verdict { claims[0].state == .sending } else { false }
@@ -278,10 +348,11 @@ final class Sender {
             }
             if let reason = refused.values.first { report(.refused(count: refused.count, reason: reason)) }
             batchLimit = min(2 * batchLimit, traits.batchSize)
-            // A digest of a full queue leaves events behind in Kafka, and the next one follows at once.
-            if isChat && claims.count < min(Sender.digestSize, destination.queueLimit) {
-                try queue.set(.lastDigestAt, to: now())
-            }
+            // A digest of a full queue leaves events behind in Kafka, and the next one follows at once. So do the
+            // actions for which a digest had no room.
+            let hasMore =
+                claims[0].isAction ? hasMoreActions : claims.count >= min(Sender.digestSize, destination.queueLimit)
+            if isChat && !hasMore { try queue.set(lastDigest, to: now()) }
         case .refused(let reason) where claims.count > 1 && !isChat:
             batchLimit = claims.count / 2
             sendAgainSoon(reason)
@@ -290,11 +361,11 @@ final class Sender {
         case .refused(let reason):
             settleAll { _ in .refused(reason) }
             report(.refused(count: claims.count, reason: reason))
-            if isChat { try queue.set(.lastDigestAt, to: now()) }
+            if isChat { try queue.set(lastDigest, to: now()) }
         case .unknown(let reason) where claims[0].state == .sending:
             settleAll { _ in .inDoubt(reason) }
             report(.inDoubt(count: claims.count, reason: reason))
-            if isChat { try queue.set(.lastDigestAt, to: now()) }
+            if isChat { try queue.set(lastDigest, to: now()) }
         case .unavailable(let reason), .unknown(let reason):
             // The failure of a probe is the receiver's, and must not delay its message once the receiver is back.
             // One message may make its whole batch fail.

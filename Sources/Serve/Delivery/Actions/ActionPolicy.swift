@@ -1,0 +1,59 @@
+// Says which playbooks' actions a destination receives, and when an action must wait (docs/delivery.md).
+import Model
+import Rules
+
+package struct ActionPolicy: Sendable, Equatable {
+    package struct Route: Sendable, Hashable {
+        package var playbook: String
+        package var arm: String
+
+        package init(playbook: String, arm: String) { (self.playbook, self.arm) = (playbook, arm) }
+    }
+
+    package var routes: Set<Route> = []
+    package var quiet: ContactPolicy.QuietHours?
+    package var zone = ZoneTable.utc
+
+    package init() {}
+
+    /// Returns when the quiet hours end, or nil if `now` is outside them. It steps through the minutes, because the
+    /// zone's offset may change on the way.
+    func endOfQuiet(at now: Int64) -> Int64? {
+        guard let quiet, quiet.contain(now, in: zone) else { return nil }
+        var end = now - now % 60_000
+        repeat { end += 60_000 } while quiet.contain(end, in: zone)
+        return end
+    }
+}
+
+/// Decides, for one moment, whether an action that is not stale must wait. All times are in ms.
+struct ActionHold {
+    var now: Int64
+    var endOfQuiet: Int64?
+    /// The queue has every withdrawal that the daemon had committed at this time. It is nil if no such time is known.
+    var readAt: Int64?
+    /// When the first and the last record of the latest run of late records were read.
+    var late: (first: Int64, last: Int64)?
+
+    static let quietReason = "it waits for the end of the quiet hours"
+    /// A record is late if it is read this long after its decision. A run of them ends after a gap of the same length.
+    static let lateness: Int64 = 60_000
+    /// A daemon that stays behind delays an action by no more than this.
+    private static let longestLateHold: Int64 = 900_000
+    /// The oldest `readAt` that still counts as the end of the topic.
+    private static let longestUnread: Int64 = 3_000
+
+    /// Returns when to look at the action again and why, or nil if it may be sent. A stored time that lies ahead is from
+    /// before the clock was set back, and holds nothing.
+    func delay(ofActionQueuedAt queuedAt: Int64) -> (due: Int64, reason: String)? {
+        if let endOfQuiet { return (endOfQuiet, Self.quietReason) }
+        if let late, late.last <= now + Self.lateness {
+            let end = min(late.last + Self.lateness, max(queuedAt, late.first) + Self.longestLateHold)
+            if now < end { return (end, "the daemon is catching up, so a withdrawal may follow") }
+        }
+        if let readAt, abs(now - readAt) <= Self.longestUnread, readAt >= queuedAt || queuedAt > now { return nil }
+        // The delay grows, so that a long outage of Kafka does not keep the queue busy.
+        let delay = min(max((now - (readAt ?? queuedAt)) / 4, 250), readAt == nil ? 5_000 : 30_000)
+        return (now + delay, "the topic of actions has not been read to its end")
+    }
+}

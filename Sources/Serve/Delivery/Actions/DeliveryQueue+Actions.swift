@@ -1,0 +1,173 @@
+// Keeps track of a queue's actions: when they become stale, whether a receiver may have them, and how many were delivered.
+import History
+
+/// The number of an arm's actions that the receiver has accepted.
+package struct DeliveredActions: Sendable, Equatable {
+    package var playbook: String
+    package var phase: String
+    package var arm: String
+    package var count: Int64
+}
+
+extension DeliveryQueue {
+    /// Turns format 1 into format 2. A row of `actions` outlasts its message, because a withdrawal may still follow.
+    static let actionSchema = """
+        ALTER TABLE counts ADD COLUMN expired DEFAULT 0;
+        ALTER TABLE counts ADD COLUMN withdrawn DEFAULT 0;
+        CREATE TABLE actions (number INTEGER PRIMARY KEY, trial TEXT UNIQUE, playbook TEXT, phase TEXT, arm TEXT,
+            expires_at INTEGER, requests INTEGER);
+        CREATE INDEX expiry ON actions (expires_at);
+        CREATE TABLE delivered (playbook TEXT, phase TEXT, arm TEXT, count INTEGER, PRIMARY KEY (playbook, phase, arm)) WITHOUT ROWID;
+        """
+    /// The `expires_at` of a withdrawn action.
+    fileprivate static let withdrawn: Int64 = 0
+    private static let mostRemovedPerCall = 5_000
+
+    package func deliveredActions() throws(DatabaseFailure) -> [DeliveredActions] {
+        try reading { database throws(DatabaseFailure) in
+            var all: [DeliveredActions] = []
+            try database.run("SELECT playbook, phase, arm, count FROM delivered ORDER BY playbook, phase, arm") {
+                all.append(
+                    DeliveredActions(playbook: $0.text(0), phase: $0.text(1), arm: $0.text(2), count: $0.number(3)))
+            }
+            return all
+        }
+    }
+
+    /// Returns the oldest `limit` actions that are due. No message may be in the state `sending`.
+    func dueActions(now: Int64, limit: Int) throws(DatabaseFailure) -> [Claimed] {
+        try reading { database throws(DatabaseFailure) in
+            var found: [Claimed] = []
+            try database.run(
+                """
+                SELECT \(DeliveryQueue.claimColumns) FROM actions CROSS JOIN messages USING (number)
+                WHERE state < 3 AND due <= ? ORDER BY number LIMIT ?
+                """, .number(now), .number(Int64(limit))
+            ) { found.append(DeliveryQueue.claimed($0)) }
+            return found
+        }
+    }
+
+    /// Notes that a request with these messages is about to start. If one of them is a stale action, it notes nothing and
+    /// returns false. A withdrawal thus either prevents the request, or finds that there was one.
+    func beginRequest(with claims: [Claim], now: Int64) throws(DatabaseFailure) -> Bool {
+        let actions = claims.filter(\.isAction)
+        if actions.isEmpty { return true }
+        return try writing { database, _ throws(DatabaseFailure) in
+            for claim in actions {
+                let end = try database.number("SELECT expires_at FROM actions WHERE number = ?", .number(claim.number))
+                if end ?? 0 <= now { return false }
+            }
+            try database.addRequests(1, to: actions)
+            return true
+        }
+    }
+
+    /// Undoes `beginRequest` for a request that never left this machine.
+    func forgetRequest(with claims: [Claim]) throws(DatabaseFailure) {
+        let actions = claims.filter(\.isAction)
+        if actions.isEmpty { return }
+        try writing { database, _ throws(DatabaseFailure) in try database.addRequests(-1, to: actions) }
+    }
+
+    func hasStaleActions(at time: Int64) throws(DatabaseFailure) -> Bool {
+        try reading { database throws(DatabaseFailure) in
+            try database.number("SELECT 1 FROM actions WHERE expires_at <= ? LIMIT 1", .number(time)) != nil
+        }
+    }
+
+    /// Removes actions that are withdrawn or have expired at `time`, and returns their numbers. Only the sender may call
+    /// it, and must have stored its outcomes.
+    func removeStaleActions(at time: Int64, except inFlight: Set<Int64>) throws(DatabaseFailure) -> Set<Int64> {
+        try writing { database, counts throws(DatabaseFailure) in
+            var stale: [(number: Int64, isWithdrawn: Bool)] = []
+            try database.run(
+                "SELECT number, expires_at FROM actions WHERE expires_at <= ? ORDER BY expires_at LIMIT ?",
+                .number(time), .number(Int64(DeliveryQueue.mostRemovedPerCall + inFlight.count))
+            ) { stale.append(($0.number(0), $0.number(1) == DeliveryQueue.withdrawn)) }
+            stale.removeAll { inFlight.contains($0.number) }
+            var unblocked: [(customerHash: Int64, number: Int64)] = []
+            for (number, isWithdrawn) in stale {
+                var message: (state: MessageState?, customerHash: Int64) = (nil, 0)
+                try database.run("SELECT state, customer_hash FROM messages WHERE number = ?", .number(number)) {
+                    message = (MessageState(rawValue: $0.number(0)), $0.number(1))
+                }
+                try database.run("DELETE FROM actions WHERE number = ?", .number(number))
+                guard let state = message.state else { continue }
+                try database.run("DELETE FROM messages WHERE number = ?", .number(number))
+                counts[state] -= 1
+                if isWithdrawn { counts.withdrawn += 1 } else { counts.expired += 1 }
+                if state == .new || state == .ready { unblocked.append((message.customerHash, number)) }
+            }
+            for (customerHash, number) in unblocked { try database.promoteNext(in: customerHash, after: number) }
+            return Set(stale.map(\.number))
+        }
+    }
+
+    /// Makes every action expire. The feed calls it when it may have missed withdrawals.
+    func expireActions() throws(DatabaseFailure) {
+        try reading { database throws(DatabaseFailure) in
+            try database.run("UPDATE actions SET expires_at = 1 WHERE expires_at > 1")
+        }
+    }
+
+    /// Returns when the first and the last record of the latest run of late records were read.
+    func lateRecords() throws(DatabaseFailure) -> (first: Int64, last: Int64)? {
+        guard let last = try value(of: .lateAt) else { return nil }
+        return (try value(of: .lateSince) ?? last, last)
+    }
+
+    func noteLateRecord(now: Int64) throws(DatabaseFailure) {
+        if abs(now - (try value(of: .lateAt) ?? 0)) >= ActionHold.lateness { try set(.lateSince, to: now) }
+        try set(.lateAt, to: now)
+    }
+}
+
+extension Database {
+    /// Applies a withdrawal, and returns whether the entry is to be queued. That holds for an action that is not a repeat,
+    /// and for a withdrawal whose action the receiver may have.
+    func admit(_ entry: DeliveryQueue.Entry, _ action: OutputEvent.Action) throws(DatabaseFailure) -> Bool {
+        let requests = try number("SELECT requests FROM actions WHERE trial = ?", .text(action.trial))
+        if action.due != nil { return requests == nil }
+        try run(
+            "UPDATE actions SET expires_at = ? WHERE trial = ?", .number(DeliveryQueue.withdrawn), .text(action.trial))
+        return entry.message.sendsEvent && requests ?? 0 > 0
+    }
+
+    /// Remembers the action of the message that was just inserted.
+    func remember(_ action: OutputEvent.Action) throws(DatabaseFailure) {
+        guard let due = action.due else { return }
+        try run(
+            "INSERT INTO actions VALUES (last_insert_rowid(), ?, ?, ?, ?, ?, 0)", .text(action.trial),
+            .text(action.route.playbook), .text(due.phase), .text(action.route.arm), .number(due.expiresAt))
+        // The count begins at zero, so that an arm whose requests all fail shows as undelivered.
+        try run(
+            "INSERT OR IGNORE INTO delivered VALUES (?, ?, ?, 0)", .text(action.route.playbook), .text(due.phase),
+            .text(action.route.arm))
+    }
+
+    func countDelivered(_ claim: Claim) throws(DatabaseFailure) {
+        try run(
+            """
+            INSERT INTO delivered SELECT playbook, phase, arm, 1 FROM actions WHERE number = ?
+            ON CONFLICT (playbook, phase, arm) DO UPDATE SET count = count + 1
+            """, .number(claim.number))
+    }
+
+    fileprivate func addRequests(_ count: Int64, to claims: [Claim]) throws(DatabaseFailure) {
+        for claim in claims {
+            try run(
+                "UPDATE actions SET requests = requests + ? WHERE number = ?", .number(count), .number(claim.number))
+        }
+    }
+}
+
+extension DeliveryQueue.Entry {
+    /// Returns nil for an action of an arm that goes elsewhere. A withdrawal always applies, because its arm may have had
+    /// this destination when the action was queued. Consent is not checked, because the daemon has done that.
+    init?(_ event: OutputEvent, _ action: OutputEvent.Action, body: [UInt8], for destination: Destination) {
+        let isDue = action.due != nil
+        if isDue && !destination.actions.routes.contains(action.route) { return nil }
+        self.init(event, body: body, sendsEvent: isDue || destination.kind == .webhook)
+    }
+}

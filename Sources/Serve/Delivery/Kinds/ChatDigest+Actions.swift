@@ -1,0 +1,35 @@
+// Lists playbooks' actions for a chat. Each action has a line of its own, so that none is delivered unseen.
+
+extension ChatDigest {
+    static let mostActions = 20
+    /// The room for the lines, in bytes. With the title and the link, it fits the smallest message of any chat.
+    private static let actionBytes = 1_400
+
+    /// Lists the first action, and the following ones for as long as they fit.
+    init(actions: [OutputEvent], names: [[UInt8]: Secret], for destination: Destination) {
+        self.init()
+        let words = ChatWording(destination: destination)
+        var room = Self.actionBytes
+        for event in actions {
+            let line = Self.line(event, name: names[Array((event.customer ?? "").utf8)], words)
+            room -= line.utf8.count + "\n• ".utf8.count
+            if room < 0 && !actionLines.isEmpty { break }
+            actionLines.append(line)
+        }
+    }
+
+    private static func line(_ event: OutputEvent, name: Secret?, _ words: ChatWording) -> String {
+        var line = words.subject(event.customer ?? "", name: name) + words.colon
+        if let route = event.action?.route { line += "\(route.playbook.chatID) / \(route.arm.chatID)" }
+        var details = event.parameters.map { ($0.name.chatID, $0.value.chatID) }
+        if let favourite = event.stringField("favourite") {
+            details.append((words.pick("favourite", "偏好"), favourite.chatID))
+        }
+        for (name, value) in details {
+            let detail = " · " + name + words.colon + value
+            if line.utf8.count + detail.utf8.count > actionBytes { return line + " …" }
+            line += detail
+        }
+        return line
+    }
+}
