@@ -44,7 +44,7 @@ package struct ShopHistory: Sendable {
         let rules = version.ruleset(with: nil).withoutRules(fit: nil)
         let census = try PopulationCounts(source, rules: rules)
         let (query, sample) = (Query(against: rules), Sample(Population.sampleSize, of: census.customers))
-        let readsPortraits = version.ruleset(with: nil).readsPortraits
+        let readsPortraits = version.withoutPlaybooks.ruleset(with: nil).readsPortraits
         let parts = try source.scan { engine, _ in
             ShopHistory.rebuild(CustomerReader(engine, query, at: census.time), sample, withPortraits: readsPortraits)
         }
@@ -66,7 +66,7 @@ package struct ShopHistory: Sendable {
     ) {
         let buyers = Set(events.lazy.filter(\.isOrder).map(\.customer))
         self.events = events.filter { buyers.contains($0.customer) }.sorted { $0.knownAt < $1.knownAt }
-        (self.version, sampledShare, statePopulation) = (version, share, population)
+        (self.version, sampledShare, statePopulation) = (version.withoutPlaybooks, share, population)
         emptyRuleset = version.ruleset(with: nil).withoutRules(fit: nil)
         let end = ShopHistory.endBeforeStrayOrders(self.events.filter(\.isOrder).map(\.occurredAt)) ?? lastOrderAt
         lastDay = end.map { min(version.zone.day(of: $0), version.zone.day(of: now) - 1) }

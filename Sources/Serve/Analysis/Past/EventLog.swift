@@ -20,6 +20,14 @@ package struct EventLog: Sendable {
     /// Adds the events that `make` returns for the customer with this id. It receives the value for their `customer`.
     mutating func add(id: UnsafeRawBufferPointer, _ make: (UInt64) -> [StoredEvent]) { events += make(store(id)) }
 
+    /// Adds the events of another log after this one's.
+    mutating func append(_ other: EventLog) {
+        let first = events.count
+        events += other.events
+        for index in first..<events.count { events[index].customer += UInt64(ids.count) << 16 }
+        ids += other.ids
+    }
+
     private mutating func store(_ id: UnsafeRawBufferPointer) -> UInt64 {
         defer { ids.append(contentsOf: id) }
         return UInt64(ids.count) << 16 | UInt64(id.count)

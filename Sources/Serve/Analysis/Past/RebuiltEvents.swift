@@ -21,7 +21,7 @@ package struct RebuiltEvents: Sendable {
         }
     }
 
-    private var unsorted = EventLog()
+    private(set) var unsorted = EventLog()
     package private(set) var gaps = Gaps()
 
     /// Rebuilds the events before `end` of the customers with these ordinals. It only copies, so that it holds up the

@@ -26,7 +26,7 @@ struct StoredEvent: Sendable {
     }
 
     /// Identifies the customer, in a way that the owner of the event chooses.
-    let customer: UInt64
+    var customer: UInt64
     private let event: UInt64
     let order: UInt64
     let occurredAt: Int64

@@ -1,0 +1,60 @@
+// Measures a list of recipients against the events of a shop's files, however old the campaign is.
+import Codec
+import Engine
+import Model
+import Rules
+
+extension Campaign {
+    /// Adds the recipients, and measures those whose window has ended by `end`, in ms. A recipient who is not in the
+    /// events has spent nothing. Returns the number of recipients who are in them.
+    package mutating func add(_ recipients: [ListedRecipient], _ events: EventLog, version: Version, until end: Int64)
+        -> Int
+    {
+        let engine = Engine(
+            rules: version.ruleset(with: nil).withoutRules(fit: nil), limits: version.limits,
+            hashKey: Genesis.fixedHashKey)
+        let archive = OrderArchive()
+        engine.archive = archive
+        events.play(engine, until: end)
+        let reader = CustomerReader(engine)
+        // A list's email addresses are in lower case, but those in event files need not be.
+        var ordinals: [String: Int] = [:]
+        for ordinal in 0..<reader.customerCount {
+            let id = reader.withID(ordinal) { String(decoding: $0, as: UTF8.self) }
+            ordinals[id] = ordinal
+            let spelling = IDSpelling.customer(id, isPhone: false)
+            if ordinals[spelling] == nil { ordinals[spelling] = ordinal }
+        }
+
+        var known = 0
+        for recipient in recipients {
+            let (start, window) = (recipient.sentAt, window)
+            var orders: [(at: Int64, netAmount: Int64)] = []
+            if let ordinal = ordinals[recipient.customer] {
+                known += 1
+                orders = archive.orders(of: ordinal)
+                orders += reader.orders(of: ordinal).filter { !$0.isRefunded }.map { ($0.at, $0.netAmount) }
+            }
+            func add(from time: Int64, to sums: inout OutcomeSums) {
+                let amounts = orders.filter { (time..<time + window).contains($0.at) }.map(\.netAmount)
+                sums.add(orders: amounts.count, spend: amounts.reduce(0, +))
+            }
+            var group = groups[recipient.arm] ?? CampaignGroup()
+            group.entered += 1
+            if start + window - 1 <= end {
+                add(from: start, to: &group.outcomes["", default: OutcomeSums()])
+                add(from: start - window, to: &group.before)
+            } else {
+                nextResultAt = min(nextResultAt ?? .max, start + window)
+            }
+            groups[recipient.arm] = group
+            (firstEntryAt, lastEntryAt) = (min(firstEntryAt ?? .max, start), max(lastEntryAt ?? .min, start))
+        }
+        return known
+    }
+}
+
+extension EventLog {
+    /// The time of the earliest order, in ms.
+    package var firstOrderTime: Int64? { events.lazy.filter(\.isOrder).map(\.occurredAt).min() }
+}

@@ -1,0 +1,247 @@
+// Turns a campaign's sums into uplift, profit and a verdict (docs/campaigns.md). Money is in minor units.
+import Model
+
+package struct CampaignResult: Sendable {
+    package enum Comparison: String, Sendable {
+        case holdout
+        case beforeAfter = "before_after"
+    }
+    package enum Verdict: String, Sendable {
+        case pays, costs
+        case tooEarly = "too_early"
+        case broken
+    }
+    package enum Problem: String, Sendable {
+        case sampleRatio = "sample_ratio"
+        case notDelivered = "not_delivered"
+        case unknownCosts = "unknown_costs"
+    }
+
+    package struct Group: Sendable {
+        package let name: String
+        /// The entries, deliveries and feedback of the whole group. They are not known by rung.
+        package let counts: CampaignGroup?
+        /// The outcomes of the customers who have been measured.
+        package let sums: OutcomeSums
+
+        package var conversion: Double? { sums.customers > 0 ? sums.conversion.mean : nil }
+        package var revenuePerCustomer: Double? { sums.customers > 0 ? sums.revenue.mean : nil }
+    }
+
+    /// An arm's value per customer minus the baseline's.
+    package struct Uplift: Sendable {
+        package let value: Double
+        /// It is nil without a holdout, and until both groups have `Experiment.minBuyers` buyers.
+        package let interval: ClosedRange<Double>?
+    }
+
+    package struct Arm: Sendable {
+        package let group: Group
+        /// These are nil until both groups have a measured customer.
+        package fileprivate(set) var conversionUplift: Uplift?
+        package fileprivate(set) var revenueUplift: Uplift?
+        package fileprivate(set) var profit: Uplift?
+        /// What the measured customers cost in total.
+        package let cost: Double
+        package fileprivate(set) var verdict: Verdict?
+        /// How many more customers the whole campaign must measure before this arm is likely to get a verdict.
+        package fileprivate(set) var customersNeeded: Int?
+
+        package var totalProfit: Double? { profit.map { $0.value * Double(group.sums.customers) } }
+        package var roi: Double? { cost > 0 ? totalProfit.map { $0 / cost } : nil }
+    }
+
+    /// The results among the customers of one rung. They are exploratory: α is not divided among the rungs.
+    package struct Rung: Sendable {
+        /// It is nil for the customers whose rung at entry is unknown.
+        package let name: String?
+        package let baseline: Group
+        package let arms: [Arm]
+    }
+
+    /// An arm is not being delivered if it has this many entries, and less than this share of them was delivered.
+    private static let deliveryCheck = (entries: 100, share: 0.05)
+
+    package let campaign: Campaign
+    package let comparison: Comparison
+    /// The holdout, or else all recipients in the window before their entry.
+    package let baseline: Group
+    package private(set) var arms: [Arm] = []
+    package private(set) var byRung: [Rung] = []
+    /// It is nil for a before-and-after comparison.
+    package private(set) var verdict: Verdict?
+    package private(set) var problem: Problem?
+    /// How many more customers must be measured before a verdict is likely, if the present difference is the true one.
+    package private(set) var customersNeeded: Int?
+    /// The relative lift in conversion that the largest arm could reveal by now.
+    package private(set) var detectableLift: Double?
+
+    package var entered: Int { campaign.groups.values.reduce(0) { $0 + $1.entered } }
+    package var measured: Int { campaign.groups.values.reduce(0) { $0 + $1.total.customers } }
+
+    package init(_ campaign: Campaign) {
+        self.campaign = campaign
+        let holdoutName = Assignment.holdoutName
+        let names = Set(campaign.groups.keys).union(campaign.shares.keys).subtracting([holdoutName]).sorted()
+        let groups = names.map { (name: $0, counts: campaign.groups[$0] ?? CampaignGroup()) }
+        let holdout = campaign.groups[holdoutName] ?? CampaignGroup()
+
+        guard holdout.entered > 0 || campaign.shares[holdoutName, default: 0] > 0 else {
+            comparison = .beforeAfter
+            var recipients = CampaignGroup()
+            for group in groups {
+                recipients.entered += group.counts.entered
+                recipients.before.add(group.counts.before)
+            }
+            baseline = Group(name: "before", counts: recipients, sums: recipients.before)
+            arms = groups.map { name, counts in
+                Arm(
+                    Group(name: name, counts: counts, sums: counts.total), counts.before, campaign.economics, alpha: nil
+                )
+            }
+            return
+        }
+
+        comparison = .holdout
+        baseline = Group(name: holdoutName, counts: holdout, sums: holdout.total)
+        // An arm that nobody can have entered is not a comparison.
+        let compared = groups.count { $0.counts.entered > 0 || campaign.shares[$0.name, default: 0] > 0 }
+        let alpha = Experiment.alpha / Double(max(1, compared))
+        arms = groups.map { name, counts in
+            Arm(Group(name: name, counts: counts, sums: counts.total), holdout.total, campaign.economics, alpha: alpha)
+        }
+        breakDownByRung(alpha: alpha)
+        judge(alpha: alpha)
+    }
+
+    private mutating func breakDownByRung(alpha: Double) {
+        let rungs = Set(campaign.groups.values.flatMap(\.outcomes.keys))
+        guard rungs != [""] else { return }
+        byRung = rungs.sorted { ($0.isEmpty ? 1 : 0, $0) < ($1.isEmpty ? 1 : 0, $1) }.map { rung in
+            func part(_ group: Group) -> Group {
+                Group(name: group.name, counts: nil, sums: group.counts?.outcomes[rung] ?? OutcomeSums())
+            }
+            return Rung(
+                name: rung.isEmpty ? nil : rung, baseline: part(baseline),
+                arms: arms.map { Arm(part($0.group), part(baseline).sums, campaign.economics, alpha: alpha) })
+        }
+    }
+
+    private mutating func judge(alpha: Double) {
+        let planned = campaign.shares.map { (customers: campaign.groups[$0.key]?.entered ?? 0, share: $0.value) }
+        if Experiment.hasSampleRatioMismatch(planned) { problem = .sampleRatio }
+        if campaign.lacksCosts { problem = problem ?? .unknownCosts }
+        let breaksAllArms = problem != nil
+        for index in arms.indices {
+            let arm = arms[index]
+            if breaksAllArms || isUndelivered(arm.group) {
+                problem = problem ?? .notDelivered
+                arms[index].verdict = .broken
+            } else if let interval = arm.profit?.interval, !interval.contains(0) {
+                arms[index].verdict = interval.lowerBound > 0 ? .pays : .costs
+            } else {
+                arms[index].verdict = .tooEarly
+                arms[index].customersNeeded = moreCustomers(for: arm.group, alpha: alpha)
+            }
+        }
+
+        if problem != nil {
+            verdict = .broken
+        } else if arms.contains(where: { $0.verdict == .pays }) {
+            verdict = .pays
+        } else if !arms.isEmpty, arms.allSatisfy({ $0.verdict == .costs }) {
+            verdict = .costs
+        } else {
+            verdict = .tooEarly
+            // One arm is enough for `pays`, but `costs` takes all of them.
+            let open = arms.filter { $0.verdict == .tooEarly }
+            let promising = open.filter { ($0.profit?.value ?? 0) > 0 }.compactMap(\.customersNeeded)
+            let all = open.compactMap(\.customersNeeded)
+            customersNeeded = promising.min() ?? (all.count == open.count ? all.max() : nil)
+        }
+
+        if let largest = arms.map(\.group.sums.customers).max(), let conversion = baseline.conversion {
+            let customers = largest + baseline.sums.customers
+            detectableLift = Experiment.detectableLift(
+                customers: customers, holdout: Double(baseline.sums.customers) / Double(customers),
+                conversion: conversion, alpha: alpha)
+        }
+    }
+
+    /// Only the sender's count is complete: feedback may cover just a few recipients. On a playbook's first day, the
+    /// actions may still be waiting for a digest or a retry.
+    private func isUndelivered(_ group: Group) -> Bool {
+        guard campaign.kind == .playbook, let counts = group.counts, !counts.isDeliveredPartial,
+            let delivered = counts.delivered
+        else {
+            return false
+        }
+        let age = (campaign.lastEntryAt ?? 0) - (campaign.firstEntryAt ?? 0)
+        return (age >= CivilTime.millisecondsPerDay || group.sums.customers > 0)
+            && counts.entered >= Self.deliveryCheck.entries
+            && Double(delivered) < Self.deliveryCheck.share * Double(counts.entered)
+    }
+
+    private func moreCustomers(for arm: Group, alpha: Double) -> Int? {
+        let (holdout, economics) = (baseline.sums, campaign.economics)
+        guard arm.sums.customers > 0, holdout.customers > 0, arm.sums.buyers + holdout.buyers > 0,
+            let growth = Experiment.growthNeeded(
+                arm: arm.sums.profit(margin: economics.margin, economics.costs(of: arm.name)),
+                holdout: holdout.profit(margin: economics.margin), alpha: alpha)
+        else { return nil }
+        let forBuyers = Double(Experiment.minBuyers) / Double(max(1, min(arm.sums.buyers, holdout.buyers)))
+        return max(1, Int(((max(growth, forBuyers) - 1) * Double(measured)).rounded(.up)))
+    }
+}
+
+extension CampaignResult.Arm {
+    /// Compares a group with a baseline. Without `alpha`, the differences get no intervals.
+    fileprivate init(
+        _ group: CampaignResult.Group, _ baseline: OutcomeSums, _ economics: CampaignEconomics, alpha: Double?
+    ) {
+        let (sums, costs) = (group.sums, economics.costs(of: group.name))
+        self.group = group
+        cost = costs.perCustomer * Double(sums.customers) + costs.perOrder * sums.orders
+        guard sums.customers > 0, baseline.customers > 0 else { return }
+        let alpha = min(sums.buyers, baseline.buyers) >= Experiment.minBuyers ? alpha : nil
+        func uplift(_ arm: Experiment.Moments, _ other: Experiment.Moments) -> CampaignResult.Uplift {
+            CampaignResult.Uplift(
+                value: arm.mean - other.mean,
+                interval: alpha.map { Experiment.interval(arm: arm, holdout: other, alpha: $0) })
+        }
+        conversionUplift = uplift(sums.conversion, baseline.conversion)
+        revenueUplift = uplift(sums.revenue, baseline.revenue)
+        profit = uplift(sums.profit(margin: economics.margin, costs), baseline.profit(margin: economics.margin))
+    }
+}
+
+extension CampaignEconomics {
+    fileprivate func costs(of arm: String) -> Costs { costs[arm] ?? defaultCosts }
+}
+
+extension CampaignGroup {
+    /// The outcomes of all rungs. They are added in a fixed order, so that rounding is the same in every run.
+    fileprivate var total: OutcomeSums {
+        outcomes.sorted { $0.key < $1.key }.reduce(into: OutcomeSums()) { $0.add($1.value) }
+    }
+}
+
+extension OutcomeSums {
+    fileprivate var conversion: Experiment.Moments {
+        Experiment.Moments(count: customers, sum: Double(buyers), sumOfSquares: Double(buyers))
+    }
+
+    fileprivate var revenue: Experiment.Moments {
+        Experiment.Moments(count: customers, sum: spend, sumOfSquares: spendSquared)
+    }
+
+    /// A customer's profit is margin × spend − cost per order × orders − cost per customer.
+    fileprivate func profit(margin: Double, _ costs: CampaignEconomics.Costs = .init()) -> Experiment.Moments {
+        let (count, perOrder, fixed) = (Double(customers), costs.perOrder, costs.perCustomer)
+        let sum = margin * spend - perOrder * orders
+        let mixed = 2 * margin * perOrder * spendTimesOrders
+        let squares = margin * margin * spendSquared - mixed + perOrder * perOrder * ordersSquared
+        return Experiment.Moments(
+            count: customers, sum: sum - fixed * count, sumOfSquares: squares - fixed * (2 * sum - fixed * count))
+    }
+}

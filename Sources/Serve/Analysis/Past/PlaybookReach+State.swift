@@ -1,0 +1,84 @@
+// Estimates the reach of playbooks from a stored state, by replaying the rebuilt past of a bounded sample of its customers.
+import Codec
+import Engine
+import Model
+import Rules
+
+extension PlaybookReach {
+    /// Replays the past up to `end` as if `version` had always been in force. Its rules must be valid. The limits bound
+    /// the sample, and with it the time and the memory.
+    package init<Source: CustomerSource>(
+        _ source: Source, _ version: Version, until end: Int64, maxCustomers: Int = 50_000, maxOrders: Int = 500_000
+    ) throws(Source.Failure) {
+        let rules = version.ruleset(with: version.fit)
+        let total = try source.scan { engine, _ in engine.customerCount }.reduce(0, +)
+        var size = min(total, maxCustomers)
+        let orders = try source.scan { [sample = Sample(size, of: total)] engine, _ in
+            let (reader, most) = (CustomerReader(engine), Int64(Limits.entriesPerCustomer))
+            return (0..<reader.customerCount).reduce(0) {
+                sample.contains($1, reader) ? $0 + Int(min(reader.features($1).ordersTotal, most)) : $0
+            }
+        }.reduce(0, +)
+        if orders > maxOrders { size = max(1, size * maxOrders / orders) }
+
+        let (query, sample) = (Query(against: rules), Sample(size, of: total))
+        let parts = try source.scan { engine, _ in
+            let reader = CustomerReader(engine, query, at: end)
+            let ordinals = (0..<reader.customerCount).filter { sample.contains($0, reader) }
+            return (events: RebuiltEvents(reader, ordinals, before: end + 1), customers: ordinals.count)
+        }
+        var (events, gaps) = (EventLog(), RebuiltEvents.Gaps())
+        for part in parts {
+            events.append(part.events.unsorted)
+            gaps.add(part.events.gaps)
+        }
+        events.sort()
+        let engine = Engine(rules: rules, hashKey: Genesis.fixedHashKey, indexSeed: .random(in: 0 ... .max))
+        let counter = ReachCounter(engine)
+        events.play(engine, until: end, onEffect: counter.record)
+        self = counter.reach(until: end)
+
+        let sampled = parts.reduce(0) { $0 + $1.customers }
+        for (index, playbook) in rules.playbooks.enumerated() {
+            playbooks[index].estimates = estimates(playbook, version, rules, gaps)
+            guard size < total else { continue }
+            playbooks[index].scale(by: Double(total) / Double(max(1, sampled)))
+            playbooks[index].estimates.insert(.sample, at: 0)
+        }
+    }
+
+    /// Returns the gaps of the state that affect this playbook.
+    private func estimates(_ playbook: Playbook, _ version: Version, _ rules: Ruleset, _ gaps: RebuiltEvents.Gaps)
+        -> [Estimate]
+    {
+        let source = playbook.source
+        var inputs = source.condition.flatMap(version.inputs).map { [$0] } ?? []
+        switch playbook.trigger {
+        case .warning(let index): inputs.append(rules.inputs(of: rules.warnings[index]))
+        case .ladder(let index, _, _): inputs.append(rules.inputs(of: rules.ladders[index]))
+        case .tag(let index): inputs += version.inputs(ofRule: version.tags[index].rule).map { [$0] } ?? []
+        }
+        let firstDay =
+            rules.zone.day(of: start - source.window - source.wait) - (inputs.map(\.lookbackDays).max() ?? 0)
+        return Estimate.allCases.filter {
+            switch $0 {
+            case .sample: false
+            case .clicks: gaps.hasClicks && inputs.contains(where: \.readsClicks)
+            case .portraits: inputs.contains(where: \.readsPortraits)
+            case .consents: !rules.consentFields.isEmpty
+            case .fit: rules.fit != nil && inputs.contains(where: \.readsFit)
+            case .refundDates: gaps.hasRefundEvents
+            case .rolledUpOrders: gaps.lastRolledUpDay ?? .min > firstDay
+            }
+        }
+    }
+}
+
+extension Version {
+    /// Returns what the rule of a tag or of a playbook's `when` reads. It has the same scope as the rule of a warning.
+    fileprivate func inputs(ofRule rule: String) -> RuleInputs? {
+        var version = withoutPlaybooks
+        version.warnings = [WarningSource(name: "rule", severity: .low, rule: rule)]
+        return (try? version.ruleset()).map { $0.inputs(of: $0.warnings[0]) }
+    }
+}

@@ -1,0 +1,52 @@
+// Says whom each playbook reached in the last quarter of a replay, and what lift so many customers could reveal.
+import Model
+import Rules
+
+package struct PlaybookReach: Sendable {
+    /// Why a playbook's numbers may differ from those of a replay of the original events.
+    package enum Estimate: String, Sendable, CaseIterable {
+        case sample, clicks, portraits, consents, fit
+        case refundDates = "refund_dates"
+        case rolledUpOrders = "rolled_up_orders"
+    }
+
+    package struct Counts: Sendable {
+        package let playbook: PlaybookSource
+        /// The number of different customers who entered.
+        package var customers = 0
+        package var heldOut = 0
+        package var actions = 0
+        package var skipped: [PlaybookReason: Int] = [:]
+        /// The share of customers who ordered within the window after their entry, or nil if no window has ended.
+        package var conversion: Double?
+        package var estimates: [Estimate] = []
+
+        package var entered: Int { heldOut + actions }
+        /// A trigger counts when its wait ends.
+        package var triggered: Int { entered + skipped.values.reduce(0, +) }
+
+        /// Returns the relative lift in conversion that these customers could reveal with this share held out.
+        package func detectableLift(holdout: Double) -> Double? {
+            conversion.flatMap { Experiment.detectableLift(customers: customers, holdout: holdout, conversion: $0) }
+        }
+
+        /// Extrapolates from a sample in which each customer stands for `factor` customers.
+        mutating func scale(by factor: Double) {
+            func scaled(_ count: Int) -> Int { Int((Double(count) * factor).rounded()) }
+            (heldOut, actions, skipped) = (scaled(heldOut), scaled(actions), skipped.mapValues(scaled))
+            customers = min(scaled(customers), entered)
+        }
+    }
+
+    /// The length of the quarter, in ms.
+    package static let period = 90 * CivilTime.millisecondsPerDay
+
+    /// The end of the quarter, which is included, in ms.
+    package let end: Int64
+    /// The playbooks in the order of the configuration.
+    package var playbooks: [Counts]
+
+    package init(end: Int64, playbooks: [Counts]) { (self.end, self.playbooks) = (end, playbooks) }
+
+    package var start: Int64 { end - PlaybookReach.period }
+}

@@ -1,0 +1,85 @@
+// Collects the entries and skips of an engine's playbooks during a replay whose end is not known in advance.
+import Engine
+import Model
+import Rules
+
+package final class ReachCounter {
+    private enum Result {
+        case action, heldOut
+        case skipped(PlaybookReason)
+    }
+
+    private struct Record {
+        var time: Int64
+        var ordinal: Int
+        var result: Result
+    }
+
+    private let reader: CustomerReader
+    private let playbooks: [PlaybookSource]
+    /// The records of each playbook, and the number at which those that are too old are next removed.
+    private var records: [[Record]]
+    private var trimAt: [Int]
+    private static let minTrimCount = 4_096
+    /// Orders of this age, in ms, are still retained one by one.
+    private static let orderRetention = Int64(Limits.orderRetentionDays - 1) * CivilTime.millisecondsPerDay
+
+    package init(_ engine: Engine) {
+        (reader, playbooks) = (CustomerReader(engine), engine.rules.playbooks.map(\.source))
+        (records, trimAt) = (playbooks.map { _ in [] }, playbooks.map { _ in ReachCounter.minTrimCount })
+    }
+
+    /// Takes any effect of the engine. Call it between slices.
+    package func record(_ effect: Effect) {
+        guard effect.kind == .trialEntered || effect.kind == .trialSkipped,
+            let index = playbooks.firstIndex(where: { $0.name.utf8.elementsEqual(effect.name) }),
+            let ordinal = reader.ordinal(of: effect.customer)
+        else { return }
+        let reason = effect.from.flatMap { PlaybookReason(rawValue: String(decoding: $0, as: UTF8.self)) }
+        let entry: Result = Assignment.holdoutName.utf8.elementsEqual(effect.to) ? .heldOut : .action
+        records[index].append(
+            Record(time: effect.decidedAt, ordinal: ordinal, result: reason.map(Result.skipped) ?? entry))
+        guard records[index].count >= trimAt[index] else { return }
+        let oldest = effect.decidedAt - playbooks[index].window - PlaybookReach.period
+        records[index].removeAll { $0.time <= oldest }
+        trimAt[index] = max(ReachCounter.minTrimCount, 2 * records[index].count)
+    }
+
+    /// Returns the reach in the quarter up to `end`, which is the time that the engine has reached.
+    package func reach(until end: Int64) -> PlaybookReach {
+        let counts = zip(playbooks, records).map { playbook, records in
+            var counts = PlaybookReach.Counts(playbook: playbook)
+            var customers: Set<Int> = []
+            for record in records where record.time > end - PlaybookReach.period {
+                switch record.result {
+                case .action: counts.actions += 1
+                case .heldOut: counts.heldOut += 1
+                case .skipped(let reason):
+                    counts.skipped[reason, default: 0] += 1
+                    continue
+                }
+                customers.insert(record.ordinal)
+            }
+            counts.customers = customers.count
+            counts.conversion = conversion(records, window: playbook.window, until: end)
+            return counts
+        }
+        return PlaybookReach(end: end, playbooks: counts)
+    }
+
+    /// An open window would understate the conversion, so this uses the latest quarter whose windows have all ended.
+    /// As in a campaign's results, only a customer's first entry counts.
+    private func conversion(_ records: [Record], window: Int64, until end: Int64) -> Double? {
+        let start = end - min(window + PlaybookReach.period, ReachCounter.orderRetention)
+        var (measured, buyers) = (Set<Int>(), 0)
+        for record in records where record.time > start && record.time <= end - window {
+            if case .skipped = record.result { continue }
+            guard measured.insert(record.ordinal).inserted else { continue }
+            let times = record.time..<record.time + window
+            if reader.orders(of: record.ordinal).contains(where: { !$0.isRefunded && times.contains($0.at) }) {
+                buyers += 1
+            }
+        }
+        return measured.isEmpty ? nil : Double(buyers) / Double(measured.count)
+    }
+}
