@@ -36,7 +36,7 @@ is "$(systemctl is-active rfmd || true)" inactive
 ok
 
 now="the unit verifies"
-is "$(systemd-analyze verify rfmd.service rfmd-cockpit.service rfmd-deliver.service 'rfmd-list@a.service' 'rfmd-list@a.timer' rfmd-fit.service rfmd-fit.timer 2>&1)" ""
+is "$(systemd-analyze verify rfmd.service rfmd-cockpit.service rfmd-deliver.service 'rfmd-list@a.service' 'rfmd-list@a.timer' rfmd-fit.service rfmd-fit.timer rfmd-report.service rfmd-report.timer 2>&1)" ""
 ok
 
 now="without a daemon, a scheduled fit is skipped and does not fail"
@@ -125,6 +125,7 @@ preset: adaptive
 cockpit:
   listen: "127.0.0.1:0"
   lists: [{ name: call-today, sort: "-spend(90d)", limit: 7, mail: [mei@shop.test] }]
+  report: { mail: [mei@shop.test] }
 instance: mine
 YAML
 } > /etc/rfmd/rfmd.yaml
@@ -143,6 +144,13 @@ ok
 now="the scheduled fit is published and comes into force"
 within fits
 within logged rfmd code=fit_in_force
+ok
+
+now="the monthly report is mailed, and its timer is off until it is enabled"
+is "$(systemctl is-enabled rfmd-report.timer || true)" disabled
+systemctl start rfmd-report.service
+within grep -qs "^Subject: Monthly report" /var/mail/mei
+rm /var/mail/mei
 ok
 
 now="the list is delivered by mail, with the cockpit and without it"

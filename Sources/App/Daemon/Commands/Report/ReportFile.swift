@@ -1,0 +1,34 @@
+// The page of a monthly report, and the mail that carries it.
+import Cockpit
+
+struct ReportFile {
+    let html: [UInt8]
+
+    /// The page's title, such as "Monthly report 2026-11". It has no text from users, and ends with the month.
+    private var title: String {
+        guard let tag = html.firstRange(of: "<title>".utf8) else { return "" }
+        return String(decoding: html[tag.upperBound...].prefix { $0 != UInt8(ascii: "<") }, as: UTF8.self)
+    }
+
+    var name: String { Cockpit.reportFileName(String(title.suffix(7))) }
+
+    /// Builds the MIME message. The page is both its body and an attachment, because some mail programs drop the charts
+    /// from a body.
+    func mail(to addresses: [String]) -> [UInt8] {
+        let encodedTitle = String(decoding: Base64.lines(Array(title.utf8)).dropLast(), as: UTF8.self)
+        let subject = title.allSatisfy(\.isASCII) ? title : "=?utf-8?B?\(encodedTitle)?="
+        // Base64 has no hyphen, so no part can contain the boundary.
+        let boundary = "rfmd-report"
+        let parts = ["inline", "attachment; filename=\"\(name)\""].flatMap { disposition in
+            [
+                "--\(boundary)", "Content-Type: text/html; charset=utf-8", "Content-Transfer-Encoding: base64",
+                "Content-Disposition: \(disposition)", "", String(decoding: Base64.lines(html), as: UTF8.self),
+            ]
+        }
+        let head = [
+            "To: \(addresses.joined(separator: ",\n "))", "Subject: \(subject)", "Auto-Submitted: auto-generated",
+            "MIME-Version: 1.0", "Content-Type: multipart/mixed; boundary=\"\(boundary)\"", "",
+        ]
+        return Array((head + parts + ["--\(boundary)--\n"]).joined(separator: "\n").utf8)
+    }
+}

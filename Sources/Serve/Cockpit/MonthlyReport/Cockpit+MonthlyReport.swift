@@ -1,0 +1,64 @@
+// Handles GET /v1/report, which responds with the monthly report as an HTML download.
+import HTTPServer
+import History
+import Model
+import Rules
+
+extension Cockpit {
+    func monthlyReport(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
+        let language = try ReportWording.Language(parameter: request.parameters["lang"])
+        if let format = request.parameters["as"], format != "text" {
+            throw .invalidParameter("as", format, "expected text")
+        }
+        let aggregates = try aggregatesCache.current()
+        guard aggregates.ordered > 0 else {
+            throw Problem(422, "there is nothing to report", "no order has been counted yet")
+        }
+        let daily = try readHistory { () throws(DatabaseFailure) in try DailyAggregates(aggregates, history) }
+        let period = try Period(
+            month: request.parameters["month"], firstDay: daily.firstDay, lastWholeDay: aggregates.lastWholeDay)
+        let past = try reconstructedPast()
+        let (report, rungFindings) = try readHistory { () throws(DatabaseFailure) in
+            (try MonthlyReport(daily, period, past), try RuleFinding.ofRungs(daily, in: period.days))
+        }
+        let accuracy = aggregates.rules.warnings.isEmpty ? nil : try warningAccuracy(for: period.days)
+        let fitFindings = RuleFinding.ofFit(
+            try fitter.shards.activeRules().rules, today: aggregates.today, heldBackShare: options.heldBackRefit())
+        let words = ReportWording(language, rules: aggregates.rules, currency: aggregates.currency)
+        let page = MonthlyReportPage(
+            report: report, accuracy: accuracy,
+            campaigns: CampaignsSection(try campaigns(), in: period.days, aggregates.rules.zone, words),
+            findings: rungFindings + RuleFinding.ofWarnings(accuracy) + fitFindings, words: words)
+        var headers = [
+            (name: "Content-Disposition", value: "attachment; filename=\"\(Cockpit.reportFileName(report.name))\"")
+        ]
+        if report.isProvisional {
+            headers.append(
+                (Cockpit.caveatHeader, "the cockpit is still loading its data, so the report may be incomplete"))
+        }
+        return HTTPResponse(200, page.html, type: "text/html; charset=utf-8", headers: headers)
+    }
+
+    /// Returns the name of the report's file for a month such as 2026-11.
+    package static func reportFileName(_ month: String) -> String { "rfmd-report-\(month).html" }
+
+    /// Returns the backtest that the page shows, or one that starts with the month if the month's warnings can all be
+    /// judged. It asks the backtest's own handler, and so shares its cache and its limit of one run at a time.
+    private func warningAccuracy(for days: DayRange) throws(Problem) -> WarningAccuracy? {
+        func run(_ parameters: [String: String]) throws(Problem) -> WarningAccuracy? {
+            do throws(Problem) {
+                guard case .whole(let body) = try backtest(HTTPRequest("/v1/backtest", parameters)).body else {
+                    return nil
+                }
+                return WarningAccuracy(backtest: body)
+            } catch {
+                // The shop's history is too short for this backtest.
+                if error.status == 422 { return nil }
+                throw error
+            }
+        }
+        guard let latest = try run([:]) else { return nil }
+        if days.upperBound > latest.cut { return latest }
+        return try run(["cut": dayText(days.lowerBound - 1), "horizon": "\(latest.horizon)d"]) ?? latest
+    }
+}

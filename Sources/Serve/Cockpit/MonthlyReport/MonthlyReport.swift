@@ -1,0 +1,129 @@
+// The figures of the monthly report (docs/report.md). They come from the same aggregates as the dashboard's.
+import History
+import Model
+import Rules
+
+struct MonthlyReport {
+    enum Metric: CaseIterable {
+        case revenue, orders, buyers, newCustomers, repeatRate, conversionRate, churnRate
+
+        var isRate: Bool { [.repeatRate, .conversionRate, .churnRate].contains(self) }
+    }
+
+    /// How well a figure that comes from the history is known, from best to worst.
+    enum Origin: Comparable { case recorded, reconstructed, estimated }
+
+    struct Ladder {
+        let source: LadderSource
+        /// The day of `counts`. It is today if the counts at the end of the month are unknown.
+        let day: Int64
+        let counts: HistoryStore.Counts
+        let countsAtStart: HistoryStore.Counts?
+        let moves: [HistoryStore.Move: Int]?
+        /// The month's revenue from the customers who are on each rung today, in the order of the configuration.
+        /// It is nil if `day` is so long ago that the rungs had other members.
+        let revenue: [Int128?]
+    }
+
+    /// For this many days after a rung was counted, its members of today stand for those of that day.
+    private static let rungRevenueDays: Int64 = 35
+
+    let aggregates: CustomerAggregates
+    let period: Period
+    let past: ReconstructedPast
+    /// The known values of each metric in the `months`. Money is in minor units.
+    private(set) var values: [Metric: [DayRange: Double]] = [:]
+    /// The month's revenue from customers whose first order was in it.
+    let newRevenue: Int128?
+    private(set) var ladders: [Ladder] = []
+
+    var previous: DayRange { period.days(comparedBy: .previous) }
+    var yearBefore: DayRange { period.days(comparedBy: .year) }
+    /// Thirteen months that end with the report's. If that one is unfinished, all have as many days.
+    var months: [DayRange] { [yearBefore] + period.series }
+    /// The month in the form 2026-11.
+    var name: String { CalendarUnit.month.name(of: CalendarUnit.month.number(of: period.days.lowerBound)) }
+
+    /// True if some shards are missing or behind, or the past is being reconstructed.
+    var isProvisional: Bool {
+        let metadata = aggregates.metadata
+        return metadata.respondingShards < metadata.shardCount || !metadata.staleShards.isEmpty || past.isRunning
+    }
+
+    init(_ daily: DailyAggregates, _ period: Period, _ past: ReconstructedPast) throws(DatabaseFailure) {
+        let daily = daily.showing(period)
+        (aggregates, self.period, self.past) = (daily.aggregates, period, past)
+        newRevenue = daily.aggregates.days.newRevenue(period.days)
+        let orders = aggregates.days
+        for days in months {
+            let found: [Metric: Double?] = [
+                .revenue: daily.revenue(days).map { Double($0) },
+                .orders: orders.totals(days).map { Double($0.orders) },
+                .buyers: orders.buyers(days, period.kind).map { Double($0.all) },
+                .newCustomers: orders.covers(days) ? Double(orders.newCustomers(days)) : nil,
+                .repeatRate: try daily.repeatRate(days, period.kind), .conversionRate: conversionRate(days),
+            ]
+            for (metric, value) in found { values[metric, default: [:]][days] = value }
+        }
+        values[.churnRate] = try daily.churnRates(months)
+        for index in aggregates.ladders.indices { ladders.append(try ladder(index, daily)) }
+    }
+
+    func value(_ metric: Metric, in days: DayRange) -> Double? { values[metric]?[days] }
+
+    /// Returns the origin of what the history says about these days.
+    func origin(of days: DayRange) -> Origin {
+        guard let stored = past.stored, stored.firstDay <= stored.lastDay, days.lowerBound <= stored.lastDay,
+            days.upperBound >= stored.firstDay
+        else { return .recorded }
+        return days.lowerBound <= stored.estimates.values.max() ?? .min ? .estimated : .reconstructed
+    }
+
+    /// Returns the share of the previous month's new customers who ordered in `days`, as in the cohort report. The
+    /// shop's first cohort has none, because it may include customers from before the data.
+    private func conversionRate(_ days: DayRange) -> Double? {
+        let cohort = CalendarUnit.month.number(of: days.lowerBound) - 1
+        let cohortDays = CalendarUnit.month.days(of: cohort)
+        guard cohortDays.lowerBound > aggregates.days.opening else { return nil }
+        let size = aggregates.days.newCustomers(cohortDays)
+        guard size > 0, let returned = aggregates.days.returningCustomers(of: cohort, in: days) else { return nil }
+        return Double(returned) / Double(size)
+    }
+
+    private func ladder(_ index: Int, _ daily: DailyAggregates) throws(DatabaseFailure) -> Ladder {
+        let source = aggregates.rules.ladders[index].source
+        let (start, end) = (period.days.lowerBound - 1, daily.countingDay(period.days))
+        let atEnd = try daily.rungCounts(on: index, end)
+        let isComparable = try !daily.isTooEarlyToCompare(start) && atEnd != nil
+        let day = atEnd == nil ? aggregates.today : end
+        let isRecent = aggregates.today - day <= Self.rungRevenueDays
+        return Ladder(
+            source: source, day: day, counts: atEnd ?? aggregates.counts(index),
+            countsAtStart: isComparable ? try daily.rungCounts(on: index, start) : nil,
+            moves: try daily.moves(on: source.name, in: period.days),
+            revenue: source.rungs.indices.map {
+                isRecent
+                    ? aggregates.days.totals(period.days, rung: aggregates.position(of: $0, on: index))?.revenue : nil
+            })
+    }
+}
+
+extension Period {
+    /// Parses the parameter `month`. The default is the last whole month, or the shop's first if none has ended.
+    init(month text: String?, firstDay: Int64, lastWholeDay: Int64) throws(Problem) {
+        let unit = CalendarUnit.month
+        let (first, last) = (unit.number(of: min(firstDay, lastWholeDay)), unit.number(of: lastWholeDay))
+        var number = max(first, unit.number(of: lastWholeDay + 1) - 1)
+        if let text, !text.isEmpty {
+            guard let parsed = CalendarUnit.parse(text), parsed.unit == unit else {
+                throw .invalidParameter("month", text, "expected a month such as \(unit.name(of: number))")
+            }
+            guard (first...last).contains(parsed.number) else {
+                throw .invalidParameter(
+                    "month", text, "the data reaches from \(unit.name(of: first)) to \(unit.name(of: last))")
+            }
+            number = parsed.number
+        }
+        self.init(unit, number: number, lastWholeDay: lastWholeDay)
+    }
+}

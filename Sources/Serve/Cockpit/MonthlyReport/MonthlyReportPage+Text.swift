@@ -1,0 +1,181 @@
+// The sentences of the monthly report: its summary, its advice on rules and its definitions.
+import History
+import Model
+import Rules
+
+extension MonthlyReportPage {
+    // MARK: Summary
+
+    var summary: [String] {
+        let review = words.pick(
+            "\(findings.count.counted("point")) about the rules \(findings.count == 1 ? "needs" : "need") review.",
+            "规则有 \(findings.count) 处需要检查。")
+        let rates = words.sentences([rateSentence(.repeatRate), rateSentence(.churnRate)])
+        let sentences = [
+            revenueSentence, topRungSentence, rates.isEmpty ? nil : rates, campaigns.summary,
+            findings.isEmpty ? nil : review,
+        ]
+        return sentences.compactMap(\.self)
+    }
+
+    private var revenueSentence: String {
+        guard let revenue = report.value(.revenue, in: days) else {
+            return words.pick("The revenue of this month is not known in full.", "本月的收入数据不完整。")
+        }
+        let comparisons = [report.previous, report.yearBefore].compactMap { other -> String? in
+            guard let earlier = report.value(.revenue, in: other), earlier > 0 else { return nil }
+            let (change, month) = (revenue / earlier - 1, words.month(of: other.lowerBound))
+            if abs(change) < 0.0005 { return words.pick("the same as in \(month)", "与 \(month)持平") }
+            let size = words.percent(abs(change))
+            return words.pick(
+                "\(size) \(change > 0 ? "more" : "less") than in \(month)",
+                "比 \(month)\(change > 0 ? "增长" : "下降") \(size)")
+        }
+        let (amount, isComplete) = (words.money(revenue), report.period.isComplete)
+        let start = words.pick(
+            "Revenue \(isComplete ? "was" : "so far is") \(amount)", "本月\(isComplete ? "" : "至今")净收入 \(amount)")
+        let rest = comparisons.joined(separator: words.pick(" and ", "，"))
+        return start + (rest.isEmpty ? "" : words.pick(", ", "，") + rest) + words.pick(".", "。")
+    }
+
+    private var topRungSentence: String? {
+        guard let top = TopRung(report.aggregates.rules), let ladder = report.ladders.first,
+            let before = ladder.countsAtStart.map({ $0[top.name] ?? 0 })
+        else { return nil }
+        let (name, now) = (words.rung(top.name, of: top.ladder), ladder.counts[top.name] ?? 0)
+        if now == before {
+            return words.pick("“\(name)” stayed at \(words.customers(now)).", "“\(name)”仍有 \(words.customers(now))。")
+        }
+        return words.pick(
+            "“\(name)” \(now > before ? "grew" : "shrank") from \(words.count(before)) to \(words.customers(now)).",
+            "“\(name)”从 \(words.count(before)) 位\(now > before ? "增加" : "减少")到 \(words.customers(now))。")
+    }
+
+    private func rateSentence(_ metric: MonthlyReport.Metric) -> String? {
+        guard let now = report.value(metric, in: days).map({ words.percent($0) }) else { return nil }
+        let name = name(of: metric).lowercased()
+        guard let before = report.value(metric, in: report.previous).map({ words.percent($0) }) else {
+            return words.pick("The \(name) was \(now).", "\(name)为 \(now)。")
+        }
+        return words.pick("The \(name) was \(now), after \(before) a month earlier.", "\(name)为 \(now)，上月为 \(before)。")
+    }
+
+    // MARK: Rules to review
+
+    func text(of finding: RuleFinding) -> String {
+        func subject(_ ladder: String, _ rung: String) -> String {
+            let (rung, ladder) = (words.rung(rung, of: ladder), words.ladder(ladder))
+            return words.pick("“\(rung)” (\(ladder))", "“\(rung)”（\(ladder)）")
+        }
+        switch finding {
+        case .emptyRung(let ladder, let rung):
+            return words.pick(
+                "\(subject(ladder, rung)) has no customers today. Its rule may be too strict, or an earlier rule may take them all.",
+                "\(subject(ladder, rung))目前没有客户。它的规则可能过严，或者客户都被前面的规则选走了。")
+        case .crowdedRung(let ladder, let rung, let share):
+            return words.pick(
+                "\(subject(ladder, rung)) holds \(words.percent(share)) of the customers today, so it hardly tells them apart. Consider other thresholds.",
+                "\(subject(ladder, rung))目前占全部客户的 \(words.percent(share))，几乎起不到区分作用。建议调整门槛。")
+        case .flappingRung(let ladder, let rung, let departures, let returns):
+            let (left, back, limit) = (words.count(departures), words.count(returns), RuleFinding.flappingDays)
+            return words.pick(
+                "\(subject(ladder, rung)) is unstable: customers left it \(left) times, and were back within \(limit) days \(back) times. A grace period or a margin would steady it.",
+                "\(subject(ladder, rung))不稳定：客户离开 \(left) 次，其中 \(back) 次在 \(limit) 天内又回来了。可以设置宽限期或缓冲幅度。")
+        case .weakWarning(let name, let precision, let chance):
+            let (name, precision, chance) = (words.warning(name), words.percent(precision), words.percent(chance))
+            return words.pick(
+                "The warning “\(name)” was no better than chance: it was right in \(precision) of cases, against \(chance) for a buyer picked at random. Tighten its rule, unless it is meant as an early reminder.",
+                "预警“\(name)”不比随机挑选更准：准确率为 \(precision)，随机挑选为 \(chance)。如果它不是用作提前提醒，建议收紧规则。")
+        case .missingFit:
+            return words.pick(
+                "The rules use values that are fitted to the shop’s orders, but there is no fit yet, so they use their fallbacks.",
+                "规则用到根据本店订单拟合的数值，但还没有生效的拟合，所以用的是备用值。")
+        case .staleFit(let days):
+            return words.pick(
+                "The values that are fitted to the shop’s orders are \(days) days old. An administrator can renew them with rfmd fit --apply.",
+                "根据本店订单拟合的数值已有 \(days) 天没有更新。管理员可以运行 rfmd fit --apply。")
+        case .heldBackRefit(let share):
+            return words.pick(
+                "A new fit is held back, because it would move \(words.percent(share)) of the customers. An administrator can review it with rfmd fit --list.",
+                "新的拟合会改变 \(words.percent(share)) 客户的分层，所以暂缓生效。管理员可以运行 rfmd fit --list 查看。")
+        }
+    }
+
+    // MARK: Definitions
+
+    func name(of metric: MonthlyReport.Metric) -> String {
+        switch metric {
+        case .revenue: words.pick("Revenue", "净收入")
+        case .orders: words.pick("Orders", "订单数")
+        case .buyers: words.pick("Buyers", "下单客户")
+        case .newCustomers: words.pick("New customers", "新客户")
+        case .repeatRate: words.pick("Repeat rate", "复购率")
+        case .conversionRate: words.pick("Conversion rate", "转化率")
+        case .churnRate: words.pick("Churn rate", "流失率")
+        }
+    }
+
+    private func definition(of metric: MonthlyReport.Metric) -> String {
+        switch metric {
+        case .revenue:
+            words.pick(
+                "What the month’s orders brought after refunds. A later refund lowers it.", "本月订单扣除退款后的金额。之后发生的退款也会扣除。")
+        case .orders: words.pick("The month’s orders, without those that were fully refunded.", "本月的订单，不含全额退款的订单。")
+        case .buyers: words.pick("The customers who ordered in the month.", "本月下过单的客户。")
+        case .newCustomers: words.pick("The customers whose first known order was in the month.", "已知的第一单在本月的客户。")
+        case .repeatRate:
+            words.pick("The share of the month’s buyers who ordered at least twice in it.", "本月下单客户中，在本月至少下过两单的比例。")
+        case .conversionRate:
+            words.pick(
+                "The share of the previous month’s new customers who ordered again in this month.",
+                "上月的新客户中，在本月再次下单的比例。")
+        case .churnRate:
+            words.pick(
+                "Of the customers who were not lost when the month began, the share who were lost at its end.",
+                "月初尚未流失的客户中，到月末已流失的比例。")
+        }
+    }
+
+    var definitions: [Markup] {
+        var terms = knownMetrics.map { (name(of: $0), definition(of: $0)) }
+        if !report.ladders.isEmpty {
+            let moves = words.pick(
+                "Moves compare where a customer was when the month began and when it ended, and new customers count as entering.",
+                "变动比较的是客户在月初和月末所在的分层，新客户计为进入。")
+            let revenue = words.pick(
+                "A tier’s revenue is what the customers who are in it today spent in the month.",
+                "各分层的收入是目前属于该分层的客户在本月的消费。")
+            let hasRevenue = report.ladders.contains { ladder in ladder.revenue.contains { $0 != nil } }
+            terms.append((words.pick("Tiers", "分层"), words.sentences([moves, hasRevenue ? revenue : nil])))
+        }
+        let items = (terms + campaigns.definitions + origins).map { term, text -> Markup in
+            "<li><b>\(term)\(words.pick(": ", "："))</b>\(text)</li>\n"
+        }
+        return items.isEmpty ? [] : ["<ul class=\"terms\">\n\(items)</ul>\n"]
+    }
+
+    /// Explains the marks that the page uses.
+    private var origins: [(String, String)] {
+        let compared = [report.previous, report.yearBefore].filter {
+            report.value(.churnRate, in: days) != nil && report.value(.churnRate, in: $0) != nil
+        }
+        var used = ((report.ladders.isEmpty ? [] : [days]) + compared).map(report.origin(of:))
+        let stored = used.contains { $0 != .recorded } ? report.past.stored : nil
+        if accuracy?.warnings.contains(where: \.isEstimate) == true { used.append(.estimated) }
+        let span = stored.map {
+            words.pageText("origin.days", ["a": words.date($0.firstDay), "b": words.date($0.lastDay)])
+        }
+        let reasons = Reconstruction.Estimate.allCases.map { reason in
+            stored?.estimates[reason].map { words.pageText("origin.\(reason.rawValue)", ["day": words.date($0)]) }
+        }
+        var terms: [(String, String)] = []
+        if let span, used.contains(.reconstructed) { terms.append((words.pick("† Reconstructed", "† 倒推"), span)) }
+        if used.contains(.estimated) {
+            let meaning = words.pick(
+                "The figure was reconstructed from incomplete data, so it may differ from what happened.",
+                "根据不完整的数据倒推，可能与实际有出入。")
+            terms.append((words.pick("‡ Estimate", "‡ 估算"), words.sentences([meaning] + reasons)))
+        }
+        return terms
+    }
+}

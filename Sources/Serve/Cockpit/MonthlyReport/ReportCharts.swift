@@ -1,0 +1,55 @@
+// Draws the monthly report's charts as inline SVG. Some mail programs drop SVG, so the tables hold all that matters.
+
+enum ReportCharts {
+    struct Bar {
+        var value: Double?
+        var valueLabel: String
+        var label: String
+        var year: String?
+    }
+
+    /// Returns a bar chart whose last bar stands out. A bar without a positive value has no height.
+    static func bars(_ bars: [Bar], title: String) -> Markup {
+        let (width, baseline, maxHeight) = (680, 130, 110.0)
+        let (step, highest) = (width / max(1, bars.count), bars.compactMap(\.value).max() ?? 0)
+        let barWidth = min(56, step * 2 / 3)
+        let shapes = bars.enumerated().map { index, bar -> Markup in
+            let middle = step * index + step / 2
+            let height = highest > 0 ? Int(max(0, bar.value ?? 0) / highest * maxHeight) : 0
+            let fill: Markup = index == bars.count - 1 ? "#1f5fbf" : "#b4c7e4"
+            let year: Markup? = bar.year.map { "<text x=\"\(middle)\" y=\"\(baseline + 30)\">\($0)</text>" }
+            return """
+                <rect x="\(middle - barWidth / 2)" y="\(baseline - height)" width="\(barWidth)" height="\(height)" fill="\(fill)"/>
+                <text x="\(middle)" y="\(baseline - height - 5)">\(bar.valueLabel)</text>
+                <text x="\(middle)" y="\(baseline + 16)">\(bar.label)</text>\(year ?? Markup.text(""))
+
+                """
+        }
+        return """
+            <svg class="chart" viewBox="0 0 \(width) 166" role="img" aria-label="\(title)" font-size="12" text-anchor="middle" fill="#4a5360">
+            \(shapes)<path d="M0 \(baseline)H\(width)" stroke="#9aa3af"/></svg>
+
+            """
+    }
+
+    /// Returns a small line from the lowest to the highest value, with gaps for unknown ones. It is nil for fewer than
+    /// three values.
+    static func sparkline(_ values: [Double?]) -> Markup? {
+        let known = values.compactMap(\.self)
+        guard known.count >= 3, let low = known.min(), let high = known.max() else { return nil }
+        var path = ""
+        for (index, value) in values.enumerated() {
+            guard let value else { continue }
+            let y = high > low ? 21 - Int((value - low) / (high - low) * 18) : 12
+            path += "\(index > 0 && values[index - 1] != nil ? "L" : "M")\(2 + 8 * index) \(y)"
+        }
+        return """
+            <svg width="100" height="24" aria-hidden="true"><path d="\(path)" fill="none" stroke="#1f5fbf" stroke-width="1.5"/></svg>
+            """
+    }
+
+    /// Returns a bar for a share from 0 to 1. It is a border, which printers and mail programs keep.
+    static func shareBar(_ share: Double) -> Markup {
+        "<span class=\"bar\" style=\"width:\(Int((share * 70).rounded()))px\"></span>"
+    }
+}

@@ -1,0 +1,70 @@
+// Finds the rules that the monthly report proposes for review.
+import History
+import Model
+import Rules
+
+enum RuleFinding: Equatable {
+    case emptyRung(ladder: String, rung: String)
+    case crowdedRung(ladder: String, rung: String, share: Double)
+    case flappingRung(ladder: String, rung: String, departures: Int, returns: Int)
+    case weakWarning(name: String, precision: Double, chance: Double)
+    case missingFit
+    case staleFit(days: Int64)
+    case heldBackRefit(share: Double)
+
+    /// In a smaller shop, an empty or a crowded rung says little about its rule.
+    private static let minCustomers = 100
+    private static let crowdedShare = 0.9
+    /// A rung flaps if `flappingShare` of its departures, and at least `minReturns`, are undone within `flappingDays`.
+    static let flappingDays: Int64 = 7
+    private static let flappingShare = 0.25
+    private static let minReturns = 10
+    private static let minRaised = 30
+    private static let maxFitDays: Int64 = 90
+
+    /// Judges the rungs by their sizes today, and by their moves in `days`.
+    static func ofRungs(_ daily: DailyAggregates, in days: DayRange) throws(DatabaseFailure) -> [RuleFinding] {
+        let aggregates = daily.aggregates
+        let (after, until) = aggregates.rules.zone.bounds(of: days)
+        var findings: [RuleFinding] = []
+        for (ladder, sizes) in zip(aggregates.rules.ladders.map(\.source), aggregates.ladders) {
+            let reversals = try daily.history?.store.reversals(
+                on: ladder.name, after: after, until: until, within: flappingDays * CivilTime.millisecondsPerDay)
+            for (rung, size) in zip(ladder.rungs.map(\.name), sizes.map(\.customers)) {
+                if aggregates.customers >= minCustomers && sizes.count > 1 {
+                    let share = Double(size) / Double(aggregates.customers)
+                    // A shop that sends only orders has no prospects, whatever the rule says.
+                    let mustBeEmpty = rung == "prospect" && aggregates.ordered == aggregates.customers
+                    if size == 0 && !mustBeEmpty { findings.append(.emptyRung(ladder: ladder.name, rung: rung)) }
+                    if share >= crowdedShare {
+                        findings.append(.crowdedRung(ladder: ladder.name, rung: rung, share: share))
+                    }
+                }
+                if let moves = reversals?[rung], moves.returns >= minReturns,
+                    Double(moves.returns) >= flappingShare * Double(moves.departures)
+                {
+                    findings.append(
+                        .flappingRung(
+                            ladder: ladder.name, rung: rung, departures: moves.departures, returns: moves.returns))
+                }
+            }
+        }
+        return findings
+    }
+
+    static func ofWarnings(_ accuracy: WarningAccuracy?) -> [RuleFinding] {
+        guard let accuracy else { return [] }
+        return accuracy.warnings.filter { $0.raised >= minRaised && $0.precision <= accuracy.chance }.map {
+            .weakWarning(name: $0.name, precision: $0.precision, chance: accuracy.chance)
+        }
+    }
+
+    /// `rules` are the daemon's. `heldBackShare` is the share of customers whom a held-back refit would move.
+    static func ofFit(_ rules: Ruleset, today: Int64, heldBackShare: Double?) -> [RuleFinding] {
+        guard rules.needsFit else { return [] }
+        guard let fit = rules.fit else { return [.missingFit] }
+        let age = today - rules.zone.day(of: fit.asOf)
+        return (age > maxFitDays ? [.staleFit(days: age)] : [])
+            + (heldBackShare.map { [.heldBackRefit(share: $0)] } ?? [])
+    }
+}

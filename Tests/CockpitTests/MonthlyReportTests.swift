@@ -1,0 +1,294 @@
+// Checks the monthly report against a small shop that is computed by hand, and against the dashboard's own figures.
+import Analysis
+import Foundation
+import HTTPServer
+import History
+import Model
+import Rules
+import Testing
+
+@testable import Cockpit
+
+@Suite struct MonthlyReportTests {
+    private static let today = TestShop.now / TestShop.day
+    private static let ladder = LadderSource(
+        name: "tier",
+        rungs: [
+            .init(name: "best", labels: ["en": "<b>VIP</b> & \"co\"", "zh": "贵宾"], rule: "spend_total >= 400"),
+            .init(name: "lost", rule: "recency > 90"), .init(name: "other", rule: nil),
+        ])
+
+    private func day(_ date: String) -> Int64 { ShopWithPast.day(date) }
+
+    /// December has 6 orders for 2,000, and January has 4 for 1,500. It is noon on 25 February.
+    private func smallShop(hasHistory: Bool = true) throws -> TestShop {
+        let orders: [String: [(String, Int64)]] = [
+            "ann@shop.example": [("2025-10-01", 100), ("2025-12-05", 100), ("2026-01-05", 100), ("2026-01-20", 150)],
+            "b": [("2025-11-10", 40), ("2025-12-10", 60)], "c": [("2025-11-20", 50)],
+            "d": [("2025-12-15", 1_040), ("2026-01-31", 1_000)], "e": [("2025-12-16", 25)], "f": [("2025-12-17", 25)],
+            "g": [("2025-12-18", 750)], "h": [("2026-01-09", 250), ("2026-02-02", 70)],
+        ]
+        let shop = try TestShop(
+            orders.mapValues { $0.map { (daysAgo: Self.today - day($0.0), amount: $0.1) } }, ladders: [Self.ladder])
+        guard hasHistory else { return shop }
+        let first = ["b", "c", "d", "e"].map { change("2025-11-30", $0, nil, "other") }
+        try addHistory(
+            to: shop,
+            first + [
+                change("2025-11-30", "ann@shop.example", nil, "best"), change("2026-01-09", "h", nil, "other"),
+                change("2026-01-10", "d", "other", "best"), change("2026-01-12", "c", "other", "lost"),
+            ], counts: ["best": 2, "other": 3, "lost": 1])
+        return shop
+    }
+
+    private func change(_ date: String, _ customer: String, _ from: String?, _ to: String) -> Change {
+        Change(
+            at: day(date) * TestShop.day + 1, day: day(date), customer: Array(customer.utf8), kind: .rung,
+            subject: "tier", from: from, to: to, cause: .event, version: "v1")
+    }
+
+    private func addHistory(to shop: TestShop, _ changes: [Change], counts: HistoryStore.Counts) throws {
+        let store = try HistoryStore(":memory:", .init(days: 10_000, bytes: 1 << 30))
+        var batch = HistoryBatch()
+        batch.changes = changes
+        try store.write(batch)
+        try store.fillInRungCounts("tier", backTo: day("2025-11-01"), from: Self.today, counts)
+        shop.cockpit.history = HistoryQueries(store, nil) { _ in }
+    }
+
+    /// Returns the page's table rows as text, with `|` between the cells that have any.
+    private func rows(_ html: String) -> [String] {
+        html.split(separator: "\n").filter { $0.hasPrefix("<tr>") }.map { line in
+            let cells = String(line).replacing("<td>", with: "|").replacing(/<[^>]*>/, with: "")
+            return cells.split(separator: "|").joined(separator: "|")
+        }
+    }
+
+    /// Renders January of the small shop with parts that are given.
+    private func page(campaigns: [Campaign] = [], past: Reconstruction? = nil, isRunning: Bool = false) throws -> String
+    {
+        let cockpit = try smallShop().cockpit
+        let aggregates = try cockpit.aggregatesCache.current()
+        let period = try Period(month: "2026-01", firstDay: 0, lastWholeDay: aggregates.lastWholeDay)
+        let words = ReportWording(.english, rules: aggregates.rules, currency: "USD")
+        let report = try MonthlyReport(
+            try DailyAggregates(aggregates, cockpit.history), period,
+            ReconstructedPast(isRunning: isRunning, stored: past))
+        return MonthlyReportPage(
+            report: report, accuracy: nil, campaigns: CampaignsSection(campaigns, in: period.days, .utc, words),
+            findings: [], words: words
+        ).html
+    }
+
+    @Test func theDefaultIsTheLastWholeMonth() throws {
+        let html = try smallShop().text("/v1/report")
+        #expect(html.contains("<title>Monthly report 2026-01</title>") && !html.contains("class=\"caution\""))
+        #expect(html.contains("Revenue was 1,500.00 USD, 25.0% less than in December 2025."))
+        #expect(html.contains("New customers brought 250.00 USD, which is 16.7% of"))
+        #expect(html.contains("grew from 1 to 2 customers."))
+        #expect(
+            rows(html) == [
+                "Revenue|1,500.00|2,000.00 (−25.0%)", "Orders|4|6 (−33.3%)", "Buyers|3|6 (−50.0%)",
+                "New customers|1|4 (−75.0%)", "Repeat rate|33.3%|0.0% (+33.3 points)",
+                "Conversion rate|25.0%|50.0% (−25.0 points)", "Churn rate|20.0%|0.0% (+20.0 points)",
+                "&lt;b&gt;VIP&lt;/b&gt; &amp; &quot;co&quot;|33.3%|2|+1|1|0|1,250.00", "Other|50.0%|3|−1|1|2|250.00",
+                "Lost|16.7%|1|+1|1|0|0.00",
+            ])
+    }
+
+    @Test(arguments: ["zh", "zh-CN"]) func theChineseReportHasNoEnglishText(language: String) throws {
+        let html = try smallShop().text("/v1/report", ["lang": language])
+        #expect(html.contains("<html lang=\"zh-CN\">") && html.contains("本月净收入 1,500.00 USD，比 2025年12月下降 25.0%。"))
+        #expect(rows(html).contains("贵宾|33.3%|2|+1|1|0|1,250.00") && rows(html).contains("流失|16.7%|1|+1|1|0|0.00"))
+        let text = String(html.split(separator: "<body>")[1]).replacing(/<[^>]*>/, with: " ")
+        #expect(Set(text.matches(of: /[A-Za-z]+/).map { String($0.output) }) == ["rfmd", "USD", "UTC", "Other"])
+    }
+
+    @Test func thePageIsADownloadThatNeedsNothingElseAndNamesNoCustomer() throws {
+        let shop = try smallShop()
+        let (response, html) = (shop.cockpit.handle(HTTPRequest("/v1/report")), try shop.text("/v1/report"))
+        #expect(response.type == "text/html; charset=utf-8")
+        #expect(response.headers.map(\.value) == ["attachment; filename=\"rfmd-report-2026-01.html\""])
+        for text in ["<script", "href=", "src=", "url(", "ann@", "<b>VIP"] { #expect(!html.contains(text), "\(text)") }
+        #expect(Array(Markup.text("<\u{338}'").html.utf8) == Array("&lt;\u{338}&#39;".utf8))
+    }
+
+    @Test func anUnfinishedMonthIsComparedWithAsManyDays() throws {
+        let html = try smallShop().text("/v1/report", ["month": "2026-02"])
+        #expect(html.contains("This month is unfinished. It is counted up to 24 Feb 2026"))
+        #expect(rows(html).first == "Revenue|70.00|500.00 (−86.0%)")
+    }
+
+    @Test func whatTheShopHasNoDataForIsLeftOut() throws {
+        let html = try smallShop(hasHistory: false).text("/v1/report")
+        for text in ["Churn rate", "Entered", "January 2025", "Campaigns", "warnings", "†", "‡"] {
+            #expect(!html.contains(text), "\(text)")
+        }
+        #expect(html.contains("Customers on 25 Feb 2026"))
+    }
+
+    @Test(arguments: ["2026-13", "2026-1", "2026", "2026-Q1", "30d", "2025-09", "2026-03", "<i>"])
+    func aBadMonthIsRefused(month: String) throws {
+        let response = try smallShop().cockpit.handle(HTTPRequest("/v1/report", ["month": month, "as": "text"]))
+        guard case .whole(let body) = response.body else { throw CancellationError() }
+        let advice = ["2025-09", "2026-03"].contains(month) ? "from 2025-10 to 2026-02" : "a month such as 2026-01"
+        #expect(response.status == 400 && String(decoding: body, as: UTF8.self).contains(advice))
+    }
+
+    @Test func otherRequestsWithoutAReportAreRefused() throws {
+        #expect(try smallShop().cockpit.handle(HTTPRequest("/v1/report", ["lang": "de"])).status == 400)
+        #expect(try TestShop([:], ladders: [Self.ladder]).cockpit.handle(HTTPRequest("/v1/report")).status == 422)
+    }
+
+    @Test func aShopInItsFirstMonthGetsThatMonth() throws {
+        let html = try TestShop(["a": [(3, 10)]], ladders: [Self.ladder]).text("/v1/report")
+        #expect(html.contains("Revenue so far is 10.00 USD.") && html.contains("The orders begin on 22 Feb 2026"))
+    }
+
+    @Test func reconstructedDaysAndEstimatesAreMarked() throws {
+        var past = Reconstruction(firstDay: day("2025-11-01"), lastDay: day("2026-01-15"), end: 0)
+        past.estimates[.refundDates] = day("2025-12-20")
+        let html = try page(past: past)
+        #expect(rows(html).contains("Churn rate|20.0%†|0.0%‡ (+20.0 points)"))
+        #expect(html.contains("The days from 1 Nov 2025 to 15 Jan 2026 were not recorded"))
+        #expect(html.contains("Days up to 20 Dec 2025 are estimates") && !html.contains("still loading"))
+        #expect(try page(isRunning: true).contains("still loading"))
+    }
+
+    @Test(arguments: ShopWithPast.Source.allCases) func theFiguresAreThoseOfTheDashboard(source: ShopWithPast.Source)
+        throws
+    {
+        let shop = try ShopWithPast(source).shop
+        let cockpit = shop.cockpit
+        let daily = try DailyAggregates(try cockpit.aggregatesCache.current(), cockpit.history)
+        for month in ["2024-02", "2024-03"] {
+            let period = try Period(month: month, firstDay: daily.firstDay, lastWholeDay: daily.aggregates.lastWholeDay)
+            let report = try MonthlyReport(daily, period, try cockpit.reconstructedPast())
+            for (compare, days) in [("previous", report.previous), ("year", report.yearBefore)] {
+                let kpis = try shop.json("/v1/overview", ["period": month, "compare": compare]).objects("kpis")
+                let metrics: [String: MonthlyReport.Metric] = [
+                    "revenue": .revenue, "repeat_rate": .repeatRate, "churn_rate": .churnRate,
+                ]
+                for (id, metric) in metrics {
+                    let kpi = try #require(kpis.first { $0.string("id") == id })
+                    let scale = metric.isRate ? 10_000.0 : 100
+                    for (key, days) in [("value", period.days), ("previous", days)] {
+                        let reported = report.value(metric, in: days).map {
+                            (metric.isRate ? $0 * scale : $0).rounded()
+                        }
+                        #expect(reported == kpi.number(key).map { ($0 * scale).rounded() }, "\(month) \(id) \(compare)")
+                    }
+                }
+            }
+            let cohort = try #require(
+                try shop.json("/v1/cohorts").objects("cohorts").compactMap { $0.objects("retained").first }
+                    .first { $0.string("month") == month }?.number("share"))
+            #expect(abs(try #require(report.value(.conversionRate, in: period.days)) - cohort) < 0.0001)
+        }
+    }
+
+    @Test func theAccuracyOfWarningsIsTheBacktests() throws {
+        var orders: TestShop.Orders = [:]
+        for index: Int64 in 0..<120 { orders["c\(index)"] = TestShop.regular(6, gap: 40, silence: index, amount: 10) }
+        let shop = try TestShop(
+            orders, ladders: [Self.ladder],
+            warnings: [WarningSource(name: "overdue", severity: .high, rule: "recency > 30")])
+        let latest = try shop.json("/v1/backtest")
+        let horizon = Int(try #require(latest.number("horizon")))
+        let earlier = try shop.json("/v1/backtest", ["cut": "2025-07-31", "horizon": "\(horizon)d"])
+        for (month, backtest) in [("2026-01", latest), ("2025-08", earlier)] {
+            let warning = try #require(backtest.objects("warnings").first)
+            let (raised, right) = (Int(warning.number("raised") ?? 0), Int(warning.number("right") ?? 0))
+            let html = try shop.text("/v1/report", ["month": month])
+            #expect(rows(html).contains { $0.hasPrefix("Overdue|\(raised)|\(right)|") }, "\(month)")
+            #expect(!html.contains("too little history"), "\(month)")
+        }
+        #expect(try shop.text("/v1/report", ["month": "2025-04"]).contains("too little history before this month"))
+    }
+
+    @Test func anOldMonthHasNoRevenueByTier() throws {
+        let (shop, heading) = (try smallShop(), "<th scope=\"col\">Revenue</th>")
+        #expect(try shop.text("/v1/report", ["month": "2026-01"]).contains(heading))
+        let html = try shop.text("/v1/report", ["month": "2025-12"])
+        #expect(html.contains("Customers on 31 Dec 2025") && !html.contains(heading))
+    }
+
+    // MARK: Campaigns
+
+    private func campaign(_ name: String, on date: String, buyers: [String: Int]) -> Campaign {
+        var campaign = Campaign(name: name, kind: .oneOff, window: 10 * TestShop.day)
+        (campaign.firstEntryAt, campaign.lastEntryAt) = (day(date) * TestShop.day, day(date) * TestShop.day)
+        (campaign.economics.margin, campaign.economics.defaultCosts) = (0.5, .init(perCustomer: 100))
+        for (arm, buyers) in buyers {
+            var (group, sums) = (CampaignGroup(), OutcomeSums())
+            for index in 0..<1_000 { sums.add(orders: index < buyers ? 1 : 0, spend: index < buyers ? 10_000 : 0) }
+            (group.entered, group.outcomes, group.before) = (1_000, ["": sums], sums)
+            campaign.groups[arm] = group
+        }
+        return campaign
+    }
+
+    @Test func campaignsOfTheMonthAreShownWithTheirVerdicts() throws {
+        let html = try page(campaigns: [
+            campaign("<img>", on: "2025-12-28", buyers: ["holdout": 100, "action": 300]),
+            campaign("arms", on: "2026-01-05", buyers: ["holdout": 100, "<a>": 121, "b": 122]),
+            campaign("letter", on: "2026-01-31", buyers: ["action": 50]),
+            campaign("too old", on: "2025-12-01", buyers: ["action": 1]),
+            campaign("too new", on: "2026-02-01", buyers: ["action": 1]),
+        ])
+        #expect(html.contains("Campaigns that pay: “&lt;img&gt;”. Too early to judge: “arms”."))
+        // 200 more buyers at 100 and a margin of a half bring 10,000, and contacting costs 1,000.
+        let paying = try #require(rows(html).first { $0.hasPrefix("Contacted|1,000|1,000|30.0%|30.00|+9,000.00") })
+        #expect(paying.hasSuffix("|900.0%") && rows(html).contains { $0.hasPrefix("&lt;a&gt;|") })
+        #expect(html.contains("letter: before and after, not an effect"))
+        #expect(rows(html).contains("Contacted|1,000|1,000|5.0%|5.00"))
+        for text in ["<img>", "<a>", "too old", "too new"] { #expect(!html.contains(text), "\(text)") }
+    }
+
+    // MARK: Rules to review
+
+    @Test func emptyCrowdedAndFlappingRungsNeedReview() throws {
+        var orders: TestShop.Orders = [:]
+        for index in 0..<100 { orders["c\(index)"] = [(60, index < 5 ? 500 : 10)] }
+        let shop = try TestShop(orders, ladders: [Self.ladder])
+        // Twelve customers are back after five days, and four only after twenty.
+        let changes = (0..<16).flatMap { index in
+            [
+                change("2026-01-05", "c\(index)", "best", "other"),
+                change(index < 12 ? "2026-01-10" : "2026-01-25", "c\(index)", "other", "best"),
+            ]
+        }
+        try addHistory(to: shop, changes, counts: ["best": 16, "other": 84])
+        let html = try shop.text("/v1/report")
+        #expect(html.contains("3 points about the rules need review."))
+        #expect(html.contains("“Lost” (Tier) has no customers") && html.contains("“Other” (Tier) holds 95.0% of"))
+        #expect(html.contains("customers left it 16 times, and were back within 7 days 12 times"))
+        #expect(try smallShop().text("/v1/report").contains("The checks found no rule that needs review."))
+    }
+
+    @Test func aWarningNeedsReviewIfItOftenDoesNoBetterThanChance() {
+        let accuracy = WarningAccuracy(
+            days: 0...89, cut: 89, horizon: 60, chance: 0.5,
+            warnings: [
+                .init(name: "weak", raised: 40, right: 20), .init(name: "good", raised: 40, right: 30),
+                .init(name: "rare", raised: 29, right: 0),
+            ])
+        #expect(RuleFinding.ofWarnings(accuracy) == [.weakWarning(name: "weak", precision: 0.5, chance: 0.5)])
+    }
+
+    @Test func aMissingStaleOrHeldBackFitNeedsReview() throws {
+        func findings(_ rule: String, _ fit: Fit?, age: Int64, heldBack: Double? = nil) throws -> [RuleFinding] {
+            let warning = WarningSource(name: "leaving", severity: .high, rule: rule)
+            let shop = try TestShop(["a": [(3, 10)]], ladders: [], warnings: [warning], fit: fit)
+            let rules = try shop.cockpit.fitter.shards.activeRules().rules
+            return RuleFinding.ofFit(rules, today: Self.today + age, heldBackShare: heldBack)
+        }
+        #expect(try findings("recency > 30", nil, age: 0) == [])
+        #expect(try findings("churn_risk > 0.8", nil, age: 0) == [.missingFit])
+        #expect(try findings("churn_risk > 0.8", TestShop.fit, age: 90) == [])
+        #expect(
+            try findings("churn_risk > 0.8", TestShop.fit, age: 91, heldBack: 0.3) == [
+                .staleFit(days: 91), .heldBackRefit(share: 0.3),
+            ])
+    }
+}

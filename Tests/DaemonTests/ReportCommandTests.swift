@@ -1,0 +1,77 @@
+// Runs `rfmd report` on a file of orders, and checks what it writes and mails.
+import Foundation
+import TestSupport
+import Testing
+
+@Suite struct ReportCommandTests {
+    private let folder: TemporaryFolder
+    private let orders: String
+
+    init() throws {
+        folder = try TemporaryFolder()
+        orders = try folder.write(
+            """
+            order_id,customer_id,date,amount
+            1,c1,2025-09-01,10.00
+            2,c2,2025-10-05,100.00
+            3,c1,2025-11-05,120.00
+            4,c2,2025-11-25,30.00
+            5,c3,2025-12-14,5.00
+
+            """, to: "orders.csv")
+    }
+
+    /// The folder comes first in PATH, so that a test's own sendmail gets the mail.
+    private func report(_ arguments: [String]) throws -> Command {
+        try Command.run(
+            "env", ["PATH=\(folder.url.path):/usr/bin:/bin", try Repository.binary(), "report"] + arguments)
+    }
+
+    private var source: [String] { [orders, "--currency", "USD", "--zone", "UTC"] }
+
+    @Test func theReportOfFilesGoesToStandardOutputOrToAFile() throws {
+        let run = try report(source)
+        #expect(run.status == 0 && run.outputText.hasPrefix("<!doctype html>"), "\(run.errorText)")
+        #expect(run.outputText.contains("Revenue was 150.00 USD, 50.0% more than in October 2025."))
+        let path = folder.url("report.html").path
+        let written = try report(source + ["--month", "2025-10", "--lang", "zh", "-o", path])
+        #expect(written.status == 0 && written.outputText == "", "\(written.errorText)")
+        #expect(try String(contentsOfFile: path, encoding: .utf8).contains("本月净收入 100.00 USD"))
+    }
+
+    @Test func mistakesAreExplained() throws {
+        let cases: [(arguments: [String], status: Int32, message: String)] = [
+            (["--month", "2025-13"], 64, "expected a month such as"), (["--lang", "de"], 64, "expected en or zh"),
+            (["--zone", "UTC"], 64, "no FILE was given"),
+            (source + ["--month", "2026-01"], 64, "the data reaches from 2025-09 to 2025-12"),
+            (source + ["-o", orders], 1, "is also an input file"), (source + ["--deliver"], 78, "cockpit.report.mail"),
+        ]
+        for (arguments, status, message) in cases {
+            let run = try report(arguments)
+            #expect(run.status == status && run.errorText.contains(message) && run.outputText == "", "\(run.errorText)")
+        }
+    }
+
+    @Test func theMailHasThePageAsItsBodyAndAsAnAttachment() throws {
+        let program = try folder.write("#!/bin/sh\necho \"$@\" > \"$0.sent\"\ncat >> \"$0.sent\"\n", to: "sendmail")
+        try #require(chmod(program, 0o755) == 0)
+        let configuration = try folder.write(
+            "cockpit: { report: { mail: [mei@shop.example], language: zh } }\n", to: "rfmd.yaml")
+        let run = try report(source + ["--config", configuration, "--deliver", "-o", "-"])
+        try #require(run.status == 0 && run.outputText.contains("<title>月报 2025-11</title>"), "\(run.errorText)")
+        let mail = try String(contentsOfFile: program + ".sent", encoding: .utf8)
+        let subject = Data("月报 2025-11".utf8).base64EncodedString()
+        #expect(mail.hasPrefix("-i -- mei@shop.example\nTo: mei@shop.example\nSubject: =?utf-8?B?\(subject)?=\n"))
+        #expect(mail.contains("attachment; filename=\"rfmd-report-2025-11.html\""))
+        let parts = mail.components(separatedBy: "\n--rfmd-report").dropFirst().dropLast().map { part in
+            Data(base64Encoded: part.components(separatedBy: "\n\n")[1].replacing("\n", with: ""))
+        }
+        #expect(parts == [Data(run.outputText.utf8), Data(run.outputText.utf8)])
+    }
+
+    @Test func aRecipientMustBeAnAddress() throws {
+        let configuration = try folder.write("cockpit: { report: { mail: [mei] } }\n", to: "rfmd.yaml")
+        let run = try report(["--config", configuration])
+        #expect(run.status == 78 && run.errorText.contains("'mei' is not an email address"), "\(run.errorText)")
+    }
+}
