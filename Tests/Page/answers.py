@@ -3,6 +3,7 @@
 import functools
 import typing
 
+import campaigns
 from backtest import backtest
 from customers import LADDERS, NOW, WARNINGS, day_of, instant
 from drafts import preview, rules
@@ -132,6 +133,8 @@ ANSWERS: dict[str, typing.Callable[[Query, str], Answer]] = {
     "changes": lambda query, state: past(state).changes(query),
     "operations": lambda query, state: operations(shop(state), state),
     "backtest": backtest,
+    "campaigns": lambda query, state: campaigns.listed(state),
+    "playbooks/reach": lambda query, state: campaigns.reach(),
     "revenue": lambda query, state: revenue(shop(state), past(state).whole_days[1]),
     "cohorts": lambda query, state: cohorts(shop(state), past(state).whole_days[1]),
     "portraits": lambda query, state: undeclared(query, len(shop(state).found(query))),
@@ -151,8 +154,12 @@ def answer(path: str, query: Query, told: Answer | None, name: str | None, state
     if state == "recovering":
         raise Refused(503, "recovering", restored=1_200_000, customers=4_000_000)
     if path == "follow-up" and told is not None:
-        shop(state).tick(query.get("id", ""), told["done"], name)
+        shop(state).tick(query.get("id", ""), told, name)
         return None
+    if path == "campaigns" and told is not None:
+        return campaigns.create(shop(state), query)
+    if path == "report":
+        return f"<!doctype html><title>{query['month']}</title>"
     if path == "rules/preview" and told is not None:
         return {**shared(state), **preview(shop(state), told)}
     if path == "follow-up.csv":

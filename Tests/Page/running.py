@@ -31,6 +31,7 @@ def daemon(isIll: bool) -> Answer:  # pylint: disable=invalid-name
 def destination(name: str, kind: str, state: str = "ok", reason: str | None = None, **counts: int) -> Answer:
     """Returns the status of one destination. Counts that are not given are zero."""
     states = dict.fromkeys(("skipped", "waiting", "sending", "done", "refused", "in_doubt", "discarded"), 0)
+    states |= {"expired": 0, "withdrawn": 0}
     states |= {key: count for key, count in counts.items() if key != "lost"}
     return {
         "name": name,

@@ -42,10 +42,11 @@ def save(picture: bytes, path: pathlib.Path) -> None:
 
 
 def photograph(browser: Browser, link: str, folder: pathlib.Path) -> None:
-    """Saves the overview, the Revenue view, and the risk of the first customer on the follow-up list."""
+    """Saves the overview, the Revenue and Campaigns views, and the risk of the first customer on the follow-up list."""
     save(show(browser, link, "overview").screenshot(), folder / "overview.png")
     save(show(browser, link, "overview", "zh-CN").screenshot(), folder / "overview.zh-CN.png")
     save(show(browser, link, "revenue").screenshot(), folder / "revenue.png")
+    save(show(browser, link, "campaigns").screenshot(), folder / "campaigns.png")
     customer = show(browser, link, "follow-up").locator("main tbody .person").first.get_attribute("href") or ""
     page = show(browser, link, customer.removeprefix("#/"))
     page.get_by_role("heading", name="Churn risk over time").wait_for()

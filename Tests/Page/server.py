@@ -18,6 +18,7 @@ import typing
 import urllib.parse
 
 from answers import answer, bare, rich
+from campaigns import one_campaign
 from shop import Answer, Query, Refused
 from sources import YEARS, shifted, source
 
@@ -81,6 +82,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
                 f"{TYPES.get(file.suffix, 'text/plain')}; charset=utf-8",
             )
 
+    do_DELETE = do_GET
+
     def do_POST(self) -> None:  # pylint: disable=invalid-name
         """A question with something to it."""
         path, _, text = self.path.partition("?")
@@ -108,13 +111,17 @@ class Handler(http.server.BaseHTTPRequestHandler):
                 return
             if state == "files":
                 query = json.loads(shifted(json.dumps(query), YEARS))
-            body = who(name, state) if path == "session" else answer(path, query, told, name, state)
+            if path.startswith("campaigns/"):
+                body = one_campaign(self.command, path)
+            else:
+                body = who(name, state) if path == "session" else answer(path, query, told, name, state)
             if isinstance(body, dict) and state in ("bare", "rich"):
                 body = bare(body) if state == "bare" else rich(body)
             if isinstance(body, dict) and state == "files":
                 body = json.loads(shifted(json.dumps(body), -YEARS))
             kind = "text/csv; charset=utf-8" if isinstance(body, str) else "application/json"
-            self.send(200 if body else 204, (body if isinstance(body, str) else json.dumps(body)).encode(), kind)
+            text = body if isinstance(body, str) else json.dumps(body)
+            self.send(200 if body else 204, text.encode() if body else b"", kind)
         except Refused as refused:
             self.send(refused.status, json.dumps(refused.body).encode(), "application/problem+json")
 

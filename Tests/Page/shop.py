@@ -256,12 +256,13 @@ class Shop:
             },
         }, rows
 
-    def tick(self, name: str, isDone: bool, by: str | None) -> None:  # pylint: disable=invalid-name
+    def tick(self, name: str, body: Answer, by: str | None) -> None:
         """Takes somebody off the list, or puts him back."""
         found = [r for r in self.queue if r["customer_id"] == name]
         if not found:
             raise Refused(404, f"{name} is not on the list")
-        found[0]["done"] = {"by": by, "at": instant(NOW)} if isDone else None
+        details = {key: body.get(key) or None for key in ("outcome", "note")}
+        found[0]["done"] = {"by": by, "at": instant(NOW), **details} if body["done"] else None
 
 
 def paged(rows: list[typing.Any], query: Query) -> tuple[Answer, list[typing.Any]]:

@@ -14,6 +14,12 @@ static const rfmd_asset assets[] = {
     {"Page/backtest.js", (const unsigned char[]){
 #embed "../../Serve/Cockpit/Page/backtest.js"
     , 0}},
+    {"Page/campaigns.css", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/campaigns.css"
+    , 0}},
+    {"Page/campaigns.js", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/campaigns.js"
+    , 0}},
     {"Page/changes.js", (const unsigned char[]){
 #embed "../../Serve/Cockpit/Page/changes.js"
     , 0}},
@@ -28,6 +34,9 @@ static const rfmd_asset assets[] = {
     , 0}},
     {"Page/customers.js", (const unsigned char[]){
 #embed "../../Serve/Cockpit/Page/customers.js"
+    , 0}},
+    {"Page/dialog.js", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/dialog.js"
     , 0}},
     {"Page/en.json", (const unsigned char[]){
 #embed "../../Serve/Cockpit/Page/en.json"
@@ -62,8 +71,14 @@ static const rfmd_asset assets[] = {
     {"Page/meaning.js", (const unsigned char[]){
 #embed "../../Serve/Cockpit/Page/meaning.js"
     , 0}},
+    {"Page/one-off.js", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/one-off.js"
+    , 0}},
     {"Page/operations.js", (const unsigned char[]){
 #embed "../../Serve/Cockpit/Page/operations.js"
+    , 0}},
+    {"Page/outcome.js", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/outcome.js"
     , 0}},
     {"Page/overview.js", (const unsigned char[]){
 #embed "../../Serve/Cockpit/Page/overview.js"
@@ -118,6 +133,9 @@ static const rfmd_asset assets[] = {
     , 0}},
     {"Page/ui.js", (const unsigned char[]){
 #embed "../../Serve/Cockpit/Page/ui.js"
+    , 0}},
+    {"Page/uplift.js", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/uplift.js"
     , 0}},
     {"Page/why.js", (const unsigned char[]){
 #embed "../../Serve/Cockpit/Page/why.js"

@@ -58,11 +58,11 @@ export class Refusal extends Error {
 }
 export const url = (path, query = {}) => `v1/${path}${search(query)}`;
 // `told`: what is sent with it, if anything is.
-export async function ask(path, query, told) {
+export async function ask(path, query, told, method = told === undefined ? 'GET' : 'POST') {
   let response;
   try {
     response = await fetch(url(path, query), {
-      method: told === undefined ? 'GET' : 'POST',
+      method,
       headers: { Accept: 'application/json', ...(told === undefined ? {} : { 'Content-Type': 'application/json' }) },
       body: told === undefined ? undefined : JSON.stringify(told),
       signal: AbortSignal.timeout?.(30000),

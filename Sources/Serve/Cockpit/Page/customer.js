@@ -29,6 +29,7 @@ import {
   DAY,
 } from './ui.js';
 import { plot, text, wide } from './charts.js';
+import { playbooksCard } from './campaigns.js';
 import { begun, changes } from './changes.js';
 import { bars } from './why.js';
 import { originOf, originTag } from './reconstruction.js';
@@ -357,6 +358,7 @@ export default {
       c.ladders.map(stand => pending(stand, c)),
       riskCard(c),
       card({ title: t('next'), note: t('next.note') }, next(c, ladder)),
+      playbooksCard(c),
       ladder && c.orders_kept.length ? card({ title: t('life'), note: t('life.note') }, life(c, ladder)) : null,
       c.past ? changes(c.past, c.as_of, { title: t('happened'), note: begun(c.past.since), isOne: true }) : null,
     ];

@@ -31,6 +31,7 @@ import {
   ago,
 } from './ui.js';
 import { exportControl } from './export.js';
+import { campaignButton } from './one-off.js';
 import { fault, inWords } from './meaning.js';
 import { noModel } from './fit.js';
 import { daysName, during } from './periods.js';
@@ -308,6 +309,7 @@ export default {
               'div',
               { class: 'tools' },
               portraitsLink({ ...q, sort: null, page: null }),
+              campaignButton(exported),
               may('export') ? exportControl('customers.csv', exported, x.total, 'primary') : null,
             )
           : null,

@@ -22,6 +22,9 @@ function choose(name) {
   }
 }
 
+/** @type {() => {excel: ?string}} The request parameters of the chosen variant. */
+export const formatParameters = () => ({ excel: variant === 'plain' ? null : variant });
+
 /**
  * @param {string} path
  * @param {() => Object<string, ?string>} parameters It is called again on a click, because a filter may have changed.
@@ -30,7 +33,7 @@ function choose(name) {
  * @returns {HTMLElement}
  */
 export function exportControl(path, parameters, customers, kind) {
-  const target = () => url(path, { ...parameters(), excel: variant === 'plain' ? null : variant }),
+  const target = () => url(path, { ...parameters(), ...formatParameters() }),
     update = () => link.setAttribute('href', target());
   const link = h(
     'a',

@@ -27,6 +27,8 @@ import {
 } from './ui.js';
 import { portraitsLink } from './customers.js';
 import { exportControl } from './export.js';
+import { campaignButton } from './one-off.js';
+import { editOutcome, outcomeOf } from './outcome.js';
 import { refusalsOf } from './portrait.js';
 import { noModel } from './fit.js';
 import { riskText } from './risk.js';
@@ -62,7 +64,9 @@ const riskBefore = row =>
 async function tick(id, isDone) {
   try {
     await ask('follow-up', { id }, { done: isDone });
-    note(t(isDone ? 'done.said' : 'done.back', { id }), isDone && [t('undo'), () => tick(id, false)]);
+    if (isDone)
+      note(t('done.said', { id }), [t('outcome.add'), () => editOutcome(id)], [t('undo'), () => tick(id, false)]);
+    else note(t('done.back', { id }));
   } catch {
     note(t('done.failed', { id }));
   }
@@ -228,6 +232,7 @@ export default {
             'div',
             { class: 'tools' },
             only,
+            q.reason === 'done' ? null : campaignButton(() => ({ ...selected(q), list: 'follow-up' })),
             may('export') ? exportControl('follow-up.csv', () => selected(q), x.shown.customers, 'button') : null,
           ),
         ),
@@ -243,7 +248,10 @@ export default {
                   class: 'wide m-c',
                   cell: r =>
                     r.done
-                      ? t(r.done.by ? 'done.by' : 'done.at', { name: r.done.by, at: moment(r.done.at, x.as_of) })
+                      ? [
+                          t(r.done.by ? 'done.by' : 'done.at', { name: r.done.by, at: moment(r.done.at, x.as_of) }),
+                          outcomeOf(r.customer_id, r.done, isTicking),
+                        ]
                       : [reason(r), refusalsOf(r).map(tag => [' ', tag]), riskBefore(r)],
                 },
                 hasModel

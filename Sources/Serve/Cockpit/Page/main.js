@@ -9,6 +9,7 @@ import customers from './customers.js';
 import customer from './customer.js';
 import revenue from './revenue.js';
 import portraits from './portraits.js';
+import campaigns from './campaigns.js';
 import rules from './rules.js';
 import operations from './operations.js';
 import { loading, empty, refused } from './states.js';
@@ -16,7 +17,9 @@ import { fileBadge, sourceNotice } from './source.js';
 import { nobody, scopeBar } from './selection.js';
 import { leave } from './entry.js';
 
-const VIEWS = { overview, 'follow-up': followUp, tiers, customers, revenue, portraits, rules, operations };
+const VIEWS = { overview, 'follow-up': followUp, tiers, customers, revenue, portraits, campaigns, rules, operations };
+// The views of the keys 1 to 9, which do not follow the order of the menu.
+const SHORTCUTS = [...Object.keys(VIEWS).filter(view => view !== 'campaigns'), 'campaigns'];
 // These views follow the filter by attribute and tag.
 const FILTERED = [overview, followUp, tiers, customers, revenue, portraits];
 // On a phone the others are behind a button.
@@ -525,7 +528,7 @@ addEventListener('keydown', e => {
     e.preventDefault();
     document.getElementById('search').focus();
   }
-  const view = Object.keys(VIEWS)[+e.key - 1];
+  const view = SHORTCUTS[+e.key - 1];
   if (view) location.hash = href(view);
 });
 

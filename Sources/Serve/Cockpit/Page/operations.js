@@ -164,6 +164,7 @@ const remedies = ({ name, state, counts, is_full }) => {
     is_full && ['full'],
     counts.refused + counts.in_doubt > 0 && ['review', run('list')],
     counts.lost > 0 && ['lost'],
+    counts.expired > 0 && ['expired'],
   ].filter(Boolean);
 };
 
@@ -187,6 +188,7 @@ function destination(d) {
       fact('waiting', num(d.counts.waiting + d.counts.sending)),
       fact('oldest', span(d.oldest_seconds)),
       ['done', 'refused', 'in_doubt', 'lost'].map(key => fact(key)),
+      ['expired', 'withdrawn'].filter(key => d.counts[key] > 0).map(key => fact(key)),
     ),
     remedies(d).map(([key, text]) => h('div', {}, h('p', { class: 'small' }, t(`remedy.${key}`)), text && command(text))),
   );

@@ -1,7 +1,8 @@
 // The Revenue view: revenue by month, and how many customers order again after their first month.
-import { ask, behind, scope } from './api.js';
-import { h, s, t, card, table, num, pct, money, shortMoney, roundMoney, monthName } from './ui.js';
+import { ask, behind, scope, url } from './api.js';
+import { h, s, t, icon, card, table, num, pct, money, shortMoney, roundMoney, monthName, zh } from './ui.js';
 import { asTable, explain, plot, round, scrolling, text, wide } from './charts.js';
+import { download, openDialog, selectField } from './dialog.js';
 import { dateRange, during } from './periods.js';
 
 /**
@@ -194,6 +195,22 @@ function cohortsCard(cohorts) {
   );
 }
 
+/** @type {(months: Month[]) => HTMLElement} The button that downloads the monthly report. */
+function reportButton(months) {
+  const option = ({ month, complete }) => [month, longName(month) + (complete ? '' : t('monthly.part'))],
+    languages = Object.entries({ en: 'English', zh: '中文' });
+  const onclick = () => {
+    const fields = [
+      selectField('month', t('period.month'), months.toReversed().map(option), months.findLast(m => m.complete)?.month),
+      selectField('lang', t('monthly.language'), languages, zh() ? 'zh' : 'en'),
+    ];
+    openDialog({ title: t('monthly.title'), text: t('monthly.text'), action: t('monthly.download'), fields }, values =>
+      download(url('report', values)),
+    );
+  };
+  return h('button', { type: 'button', class: 'button', onclick }, icon('file', 14), t('monthly.open'));
+}
+
 const hasRevenue = ({ months }) => months.some(month => month.revenue > 0);
 
 export default {
@@ -208,6 +225,7 @@ export default {
     const { months, cohorts } = response;
     if (!hasRevenue(response))
       return h('header', {}, h('h1', {}, t('revenue.none')), h('p', { class: 'lead' }, t('revenue.none.note')));
-    return h('div', { class: 'stack' }, headline(months), monthsCard(months), cohortsCard(cohorts));
+    const top = h('div', { class: 'with-action' }, headline(months), reportButton(months));
+    return h('div', { class: 'stack' }, top, monthsCard(months), cohortsCard(cohorts));
   },
 };

@@ -103,6 +103,12 @@ export const exactMoney = x =>
     minimumFractionDigits: Number.isInteger(+x) ? 0 : names.currency_digits,
     maximumFractionDigits: names.currency_digits,
   });
+// An amount per customer. A very small one has up to two more decimal places than the currency.
+export const fineMoney = x =>
+  cash(+x, {
+    minimumFractionDigits: names.currency_digits,
+    maximumFractionDigits: names.currency_digits + (Math.abs(x) * 10 ** names.currency_digits < 10 ? 2 : 0),
+  });
 // Four digits are enough for two amounts to agree with the change in percent between them.
 export const shortMoney = x =>
   Math.abs(x) < 1e5
@@ -222,6 +228,7 @@ const ICONS = {
   tiers: 'M2 3.500h12M4 8h8M6 12.500h4',
   revenue: 'M3 13.500V9M6.300 13.500V5.500M9.700 13.500v-6M13 13.500v-11',
   portraits: 'M2 2.5h12v11H2zM8 8.5a1.9 1.9 0 1 0 0-3.8 1.9 1.9 0 0 0 0 3.8zM4.5 13.5c.4-3.6 6.6-3.6 7 0',
+  campaigns: 'M2 6h3l8-3.500v11L5 10H2zM5 6v4l1 3.500h2L7.200 11',
   file: 'M3.500 1.800h5.500l3.500 3.500v8.900h-9zM9 1.800v3.500h3.500',
   info: 'M8 14A6 6 0 1 0 8 2a6 6 0 0 0 0 12zM8 7.500V11M8 5.100v.1',
   rules: 'M2 5h5M11 5h3M2 11h2M8 11h6M9 3.200v3.600M6 9.200v3.600',
@@ -342,9 +349,9 @@ export function tip(x, y, ...kids) {
   node.style.setProperty('top', `${Math.max(8, Math.min(innerHeight - box.height - 8, y - box.height / 2))}px`);
 }
 
-// Says what was done, for a moment, with a way to undo it: [words, what to do].
+// Says what was done, for a moment, with what can be done next, each as [words, what to do].
 let until = 0;
-export function note(words, action) {
+export function note(words, ...actions) {
   const node = document.getElementById('note'),
     hide = () => {
       if (node.matches(':hover, :focus-within')) until = setTimeout(hide, 2000);
@@ -353,7 +360,13 @@ export function note(words, action) {
   clearTimeout(until);
   node.replaceChildren(
     h('span', {}, words),
-    action ? h('button', { type: 'button', onclick: action[1] }, action[0]) : '',
+    ...actions.map(([label, act]) => {
+      const onclick = () => {
+        node.replaceChildren();
+        act();
+      };
+      return h('button', { type: 'button', onclick }, label);
+    }),
   );
   until = setTimeout(hide, 8000);
 }

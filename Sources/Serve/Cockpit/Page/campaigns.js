@@ -1,0 +1,235 @@
+// The Campaigns view: which playbooks and campaigns pay. It also has the card of a customer's playbooks.
+import { ask, href, isFiles, Refusal } from './api.js';
+import { h, t, icon, card, table, num, pct, money, day, clock } from './ui.js';
+import { campaignTools, mayEditCampaigns } from './one-off.js';
+import { armFigures, armName, figure, fold, groupsTable, tierBreakdown, verdictTag } from './uplift.js';
+
+/** @typedef {import('./uplift.js').Campaign} Campaign */
+
+const REACH_MAX_AGE_MS = 300000;
+const EXAMPLE = `playbooks:
+  - name: win_back
+    trigger: { warning: overdue }
+    holdout: 20%
+    to: crm`;
+
+/** @type {(...sentences: *) => string} Joins the sentences that are given. */
+const paragraph = (...sentences) => sentences.filter(Boolean).join(' ');
+
+/** @type {(campaigns: Campaign[]) => Campaign[][]} Each campaign's phases, with the current one first. */
+function phasesByCampaign(campaigns) {
+  const groups = new Map();
+  for (const campaign of campaigns) {
+    const key = `${campaign.kind} ${campaign.name}`;
+    groups.set(key, [...(groups.get(key) ?? []), campaign]);
+  }
+  // A phase without entries is listed only if it is the configured one.
+  return [...groups.values()].map(phases => phases.toSorted((a, b) => !b.entered - !a.entered));
+}
+
+/** @type {(current: Campaign[]) => HTMLElement} */
+function headline(current) {
+  const list = new Intl.ListFormat(document.documentElement.lang),
+    judged = verdict => current.filter(campaign => campaign.verdict === verdict),
+    paying = judged('pays');
+  const sentence = verdict => {
+    const some = judged(verdict).map(({ name }) => t('campaign.quoted', { name })),
+      n = some.length;
+    return n > 0 && t(`summary.${verdict}`, { n, names: n > 3 ? t('summary.many', { n }) : list.format(some) });
+  };
+  const profit = paying
+    .flatMap(campaign => campaign.arms.filter(arm => arm.verdict === 'pays'))
+    .reduce((sum, arm) => sum + +arm.total_profit, 0);
+  const isOpen = judged('too_early').length > 0 && !judged('costs').length,
+    lead = paragraph(
+      paying.length && t('summary.profit', { x: money(profit) }),
+      ...['costs', 'broken', 'too_early'].map(sentence),
+      current.every(campaign => campaign.verdict === null) && t('summary.uncontrolled'),
+    );
+  return h(
+    'header',
+    {},
+    h('h1', {}, sentence('pays') || t(isOpen ? 'summary.open' : 'summary.none')),
+    h('p', { class: 'lead' }, lead),
+  );
+}
+
+/** @type {(campaign: Campaign, isCurrent: boolean) => HTMLElement} What the verdict means, and what to do. */
+function explanation(campaign, isCurrent) {
+  const { verdict, problem, entered, measured, customers_needed: needed, detectable_lift: lift } = campaign,
+    warning = words => h('p', { class: 'warning' }, icon('alert'), words);
+  if (entered && campaign.unmeasurable === entered) return warning(t('explanation.unmeasurable'));
+  if (problem) return warning(t(`problem.${problem}`));
+  if (campaign.comparison === 'before_after') return warning(t('difference.warning'));
+  if (verdict !== 'too_early') return h('p', {}, t(`explanation.${verdict}`));
+  if (!measured) return h('p', {}, t(entered ? 'explanation.unmeasured' : 'explanation.empty'));
+  const words = paragraph(
+    t('explanation.too_early'),
+    needed && t('campaign.needs', { n: needed }),
+    needed > entered - measured && (campaign.kind === 'one_off' || !isCurrent) && t('explanation.closed'),
+    lift !== null && t('explanation.lift', { x: pct(lift) }),
+  );
+  return h('p', {}, words);
+}
+
+/** @type {(campaign: Campaign) => string} */
+function entryDates({ first_entry_at: first, last_entry_at: last }) {
+  if (first === null) return '';
+  return day(first) === day(last) ? day(first) : t('range', { a: day(first), b: day(last) });
+}
+
+/** @type {(campaign: Campaign) => HTMLElement} How far the measuring is, and what it assumes. */
+function assumptions(campaign) {
+  const { entered, measured, next_result_at: next, margin, spend_limit: limit } = campaign,
+    groups = [campaign.comparison === 'holdout' && campaign.baseline, ...campaign.arms].filter(Boolean),
+    hidden = groups.reduce((sum, group) => sum + +group.hidden_revenue, 0);
+  const words = paragraph(
+    t('campaign.measured', { a: measured, b: entered, days: t('n.days', { n: campaign.window_days }) }),
+    campaign.unmeasurable && t('campaign.unmeasurable', { n: campaign.unmeasurable }),
+    next && (Date.parse(next) <= Date.now() ? t('campaign.measuring') : t('campaign.next', { day: day(next) })),
+    campaign.comparison === 'holdout' &&
+      t(margin === 1 ? 'campaign.no.margin' : 'campaign.margin', { x: pct(margin, 1) }),
+    limit !== null && t('campaign.limit', { x: money(limit), hidden: money(hidden) }),
+  );
+  return h('p', { class: 'small footnote' }, words);
+}
+
+/** @type {(skipped: Object<string, number>, title: string, owner: string) => ?HTMLElement} */
+function skips(skipped, title, owner) {
+  const rows = Object.entries(skipped)
+    .filter(([, count]) => count)
+    .toSorted(([, a], [, b]) => b - a);
+  if (!rows.length) return null;
+  const columns = [
+    { head: t('why'), cell: ([reason]) => t(`skipped.${reason}`) },
+    { head: t('skipped.times'), num: true, cell: ([, count]) => num(count) },
+  ];
+  const total = t('aside', { x: rows.reduce((sum, [, count]) => sum + count, 0) });
+  return fold(title + total, owner, table(columns, rows, { caption: title, kind: 'plain' }));
+}
+
+/** @type {(campaign: Campaign, owner: string, isCurrent: boolean) => Array} */
+const results = (campaign, owner, isCurrent) => [
+  explanation(campaign, isCurrent),
+  campaign.entered > 0 && groupsTable(campaign),
+  campaign.measured > 0 && campaign.arms.map(arm => armFigures(campaign, arm)),
+  campaign.entered > 0 && assumptions(campaign),
+  tierBreakdown(campaign, owner),
+  skips(campaign.skipped, t('skipped.title'), owner),
+];
+
+// The reach costs a replay of all customers, so the view does not wait for it, and does not repeat it at each refresh.
+const reachCache = { version: null, at: 0, response: null };
+
+/** @type {(name: string, version: string) => HTMLElement} Whom a playbook would have reached last quarter. */
+function reach(name, version) {
+  if (reachCache.version !== version || Date.now() - reachCache.at > REACH_MAX_AGE_MS)
+    Object.assign(reachCache, { version, at: Date.now(), response: ask('playbooks/reach') });
+  const title = h('h3', {}, t('reach.title')),
+    node = h('div', { class: 'arm reach' }, title, h('p', { class: 'small' }, t('loading')));
+  const show = ({ estimate, playbooks }) => {
+    const found = playbooks.find(playbook => playbook.name === name);
+    if (!found) return node.remove();
+    const { detectable_lift: lift, detectable_lift_at_half: atHalf } = found,
+      count = key => figure(t(`reach.${key}`), h('b', {}, num(found[key])));
+    const words = paragraph(
+      found.conversion !== null && t('reach.conversion', { x: pct(found.conversion, 1) }),
+      lift !== null && t('reach.lift', { x: pct(lift) }),
+      atHalf !== null && found.holdout !== 0.5 && t('reach.half', { x: pct(atHalf) }),
+      lift === null && atHalf === null && t('reach.no.lift'),
+      estimate && t('reach.estimate'),
+    );
+    node.replaceChildren(
+      title,
+      h('dl', { class: 'results' }, ['triggered', 'entered', 'customers', 'held_out', 'actions'].map(count)),
+      h('p', { class: 'footnote' }, words),
+    );
+  };
+  reachCache.response.then(show, error => {
+    if (!(error instanceof Refusal)) throw error;
+    reachCache.at = 0;
+    node.replaceChildren(title, h('p', { class: 'small' }, error.status ? error.message : t('unanswered')));
+  });
+  return node;
+}
+
+/** @type {(phases: Campaign[], version: string) => HTMLElement} */
+function campaignCard([current, ...earlier], version) {
+  const { name, kind } = current;
+  const phase = campaign => {
+    const title = t('campaign.phase', { days: entryDates(campaign) }),
+      content = results(campaign, `${name}, ${title}`, false);
+    return fold([title, verdictTag(campaign.verdict)], name, h('div', { class: 'phase' }, content));
+  };
+  return card(
+    {
+      kind: 'campaign',
+      title: h('bdi', {}, name),
+      note: [t(`kind.${kind}`), entryDates(current)].filter(Boolean).join(' · '),
+      more: verdictTag(current.verdict) ?? h('span', { class: 'tag' }, t('difference.tag')),
+    },
+    results(current, name, true),
+    kind === 'playbook' && !current.measured && reach(name, version),
+    earlier.map(phase),
+    campaignTools(current.entered ? current : (earlier[0] ?? current)),
+  );
+}
+
+/** @type {() => HTMLElement} */
+const howToStart = () =>
+  h(
+    'section',
+    { class: 'notice' },
+    h('span', { class: 'notice-icon' }, icon('campaigns', 22)),
+    h('h1', {}, t('start.title')),
+    h('p', {}, t('start.why')),
+    h('p', {}, t(isFiles() ? 'start.files' : 'start.one_off')),
+    mayEditCampaigns() && h('a', { class: 'primary', href: href('customers') }, t('start.choose')),
+    h('p', {}, t('start.playbook')),
+    h('pre', { tabindex: 0 }, EXAMPLE),
+  );
+
+/** @type {(customer: Object) => ?HTMLElement} Where a customer is in each playbook, and what comes next. */
+export function playbooksCard({ playbooks = [], playbooks_ahead: ahead = [] }) {
+  const item = (at, playbook, ...sentences) => {
+    const link = h('a', { class: 'text', href: href('campaigns') }, playbook);
+    return h('li', {}, h('time', {}, day(at)), h('div', {}, link, h('p', {}, paragraph(...sentences))));
+  };
+  const group = arm => arm && (arm === 'holdout' ? t('trial.holdout') : t('trial.arm', { arm: armName(arm) }));
+  const present = playbooks.map(({ playbook, state, arm, since, until }) => {
+    const end = until && t(`trial.${state}.until`, { day: day(until), time: clock(until) });
+    return item(since, playbook, t(`trial.${state}`), end, group(arm));
+  });
+  const future = ahead.map(({ at, playbook, event, arm, reason }) =>
+    item(
+      at,
+      playbook,
+      t(`trial.next.${event}`, { reason: reason && t(`skipped.${reason}`) }),
+      event === 'entered' && group(arm),
+    ),
+  );
+  if (!present.length && !future.length) return null;
+  return card(
+    { title: t('trial.title'), kind: 'playbooks' },
+    present.length > 0 && h('ol', { class: 'next' }, present),
+    future.length > 0 && [h('h3', {}, t('trial.next')), h('ol', { class: 'next' }, future)],
+  );
+}
+
+export default {
+  every: 60000,
+  load: () => ask('campaigns'),
+  figures: () => true,
+  render({ campaigns, rules_version: version }) {
+    if (!campaigns.length) return howToStart();
+    const pays = ([current]) => current.verdict === 'pays',
+      all = phasesByCampaign(campaigns).toSorted((a, b) => pays(b) - pays(a));
+    return h(
+      'div',
+      { class: 'stack' },
+      headline(all.map(([current]) => current)),
+      all.map(phases => campaignCard(phases, version)),
+      h('p', { class: 'foot' }, t('campaign.method')),
+    );
+  },
+};

@@ -1,0 +1,96 @@
+// A modal form. It lies outside the view, so a refresh of the view does not disturb what is being typed.
+import { Refusal } from './api.js';
+import { h, t, icon } from './ui.js';
+
+/** An input that the user must correct. */
+export class InvalidField extends Error {
+  /**
+   * @param {string} field The name of the form's control.
+   * @param {string} message
+   */
+  constructor(field, message) {
+    super(message);
+    this.field = field;
+  }
+}
+
+/** @type {(name: string, label: string, control: HTMLElement) => HTMLElement} */
+export const field = (name, label, control) =>
+  h('div', { class: 'field' }, h('label', { for: `dialog-${name}` }, label), control);
+
+/** @type {(name: string, label: string, attributes: Object, unit?: string) => HTMLElement} */
+export const inputField = (name, label, attributes, unit) =>
+  field(
+    name,
+    label,
+    h(
+      'span',
+      { class: 'entry' },
+      h('input', { id: `dialog-${name}`, name, autocomplete: 'off', ...attributes }),
+      unit && h('i', {}, unit),
+    ),
+  );
+
+/** @type {(name: string, label: string, options: [string, string][], chosen: ?string) => HTMLElement} */
+export function selectField(name, label, options, chosen) {
+  const items = options.map(([value, words]) => h('option', { value, selected: value === chosen }, words)),
+    select = h('select', { id: `dialog-${name}`, name }, items);
+  return field(name, label, h('span', { class: 'select' }, select, icon('down', 14)));
+}
+
+/** @type {(target: string) => void} */
+export const download = target => h('a', { href: target, download: true }).click();
+
+/**
+ * Opens the form. It closes when `submit` succeeds, and otherwise shows the reason.
+ * @param {{title: string, text?: string, action: string, fields?: HTMLElement[]}} content
+ * @param {(values: Object<string, string>) => (void | Promise<void>)} submit
+ */
+export function openDialog({ title, text, action, fields }, submit) {
+  const problem = h('p', { id: 'dialog-problem', class: 'problem', role: 'alert' }),
+    close = () => dialog.close();
+  const onsubmit = async event => {
+    event.preventDefault();
+    if (form.classList.contains('busy')) return;
+    form.classList.add('busy');
+    for (const control of form.elements) control.removeAttribute('aria-invalid');
+    try {
+      await submit(Object.fromEntries(new FormData(form)));
+      close();
+    } catch (error) {
+      if (!(error instanceof Refusal || error instanceof InvalidField)) throw error;
+      problem.textContent = error.status === 0 ? t('unanswered') : error.message;
+      const control = form.elements.namedItem(error.field ?? error.problem.parameter ?? '');
+      control?.setAttribute('aria-invalid', 'true');
+      control?.focus();
+    } finally {
+      form.classList.remove('busy');
+    }
+  };
+  const form = h(
+    'form',
+    { onsubmit },
+    h('h2', { id: 'dialog-title' }, title),
+    text && h('p', {}, text),
+    fields,
+    problem,
+    h(
+      'div',
+      { class: 'buttons' },
+      h('button', { type: 'button', class: 'button', onclick: close }, t('cancel')),
+      h('button', { class: 'primary' }, action),
+    ),
+  );
+  const onclose = () => {
+    removeEventListener('hashchange', close);
+    dialog.remove();
+    // A refresh may have replaced the button that opened the form.
+    if (document.activeElement === document.body) document.getElementById('main').focus({ preventScroll: true });
+  };
+  // The page's keyboard shortcuts do not apply inside the form.
+  const onkeydown = event => event.stopPropagation(),
+    dialog = h('dialog', { class: 'card', 'aria-labelledby': 'dialog-title', onclose, onkeydown }, form);
+  addEventListener('hashchange', close);
+  document.body.append(dialog);
+  dialog.showModal();
+}

@@ -1,0 +1,228 @@
+"""Checks the Campaigns view, one-off campaigns, follow-up outcomes, a customer's playbooks and the monthly report."""
+
+import csv
+import re
+import urllib.parse
+
+from customers import NOW, instant
+from playwright.sync_api import Download
+from rules import DAY
+from running import destination
+from see_risks import alter, expect_text
+from shop import Answer
+from visit import Place, Visit, expect
+
+MARKUP = "<img src=x> 双11/a?b#c"
+
+
+def card(name: str) -> str:
+    """Returns the selector of a campaign's card."""
+    return f".campaign:has(h2 bdi:text-is('{name}'))"
+
+
+def parameters(url: str) -> dict[str, str]:
+    """Returns the query of a URL."""
+    return dict(urllib.parse.parse_qsl(urllib.parse.urlsplit(url).query))
+
+
+def ids(download: Download) -> list[str]:
+    """Returns the customer ids in a CSV file."""
+    with open(download.path(), encoding="utf-8-sig", newline="") as file:
+        return [line["customer_id"] for line in csv.DictReader(file)]
+
+
+def sound(visit: Visit, name: str) -> None:
+    """Fails unless the page fits, is accessible and shows no missing value."""
+    visit.picture(name)
+    visit.fits()
+    visit.usable()
+    expect(not re.search(r"undefined|null|NaN|false", visit.text("body")), "the page shows a missing value")
+
+
+def own_campaigns_say_what_pays(place: Place) -> None:
+    """Each verdict comes with its figures, and an interval lies on the side of zero that its numbers say."""
+    with Visit(place) as visit:
+        visit.open("follow-up")
+        for key, view in (("7", "rules"), ("8", "operations"), ("9", "campaigns")):
+            visit.page.keyboard.press(key)
+            visit.answered(view)
+        expect(visit.text("h1") == '"win_back" pays', f"the headline is {visit.text('h1')}")
+        expect_text(visit, ".lead", "¥20,000 in extra profit", '"Autumn gift" costs more', '"birthday" is broken')
+        expect_text(visit, f"{card('win_back')} tbody", "Holdout\t2,400\t–\t2,000\t20%\t¥40.00", "4,785\t4,000\t30%")
+        coupon, reminder = (f"{card('win_back')} .arm:has-text('{name}')" for name in ("coupon", "reminder"))
+        expect_text(visit, coupon, "Pays", "+10 points", "+¥13.60 to +¥26.40", "+¥5.00", "+¥20,000", "+167%")
+        expect_text(visit, reminder, "Too early", "310,000 more customers", "−¥5.40 to +¥7.40")
+        for selector, sides in ((coupon, [1, 1]), (reminder, [-1, 1]), (card("Autumn gift"), [-1, -1])):
+            drawn = visit.page.locator(f"{selector} .interval").last.evaluate(
+                "e => { const [range, zero] = [...e.children].map(part => part.getBoundingClientRect());"
+                " return [range.left, range.right].map(x => Math.sign(x - zero.left)); }"
+            )
+            expect(drawn == sides, f"the ends of the profit of {selector} lie at {drawn}")
+        expect_text(visit, card("call"), "Too early", "5,200 more customers", "95%")
+        expect_text(visit, card("birthday"), "Broken", "Check the destination")
+        expect_text(visit, card("newsletter"), "not an effect", "Change in conversion", "+5 points", "410")
+        expect(not re.search("ROI|profit|Uplift", visit.text(card("newsletter"))), "a comparison claims an effect")
+        visit.page.wait_for_selector(".reach dl")
+        expect_text(visit, card("welcome"), "No customer has entered", "1,290", "52%")
+        for summary in visit.page.locator(f"{card('win_back')} summary").all():
+            summary.click()
+        expect_text(visit, card("win_back"), "Skipped (1,559)", "They ordered while waiting\t1,204", "Earlier phase")
+        expect_text(visit, f"{card('win_back')} details tbody tr", "High value", "reminder", "20.5%")
+        expect_text(visit, ".phase", "it earns less")
+        sound(visit, "campaigns-open")
+        visit.quiet()
+
+
+def own_campaigns_without_a_result(place: Place) -> None:
+    """The view says how to start, claims nothing too early, and survives a reach that fails."""
+
+    def keep_undecided(answer: Answer) -> None:
+        answer["campaigns"] = [each for each in answer["campaigns"] if each["verdict"] == "too_early"]
+        answer["campaigns"][-1]["unmeasurable"] = 12
+        answer["campaigns"][-1]["next_result_at"] = "2020-01-01T00:00:00.000Z"
+        old = {"name": "old", "kind": "external", "entered": 410, "measured": 0, "unmeasurable": 410}
+        answer["campaigns"].append(answer["campaigns"][-1] | old)
+
+    with Visit(place, state="bare") as visit:
+        expect_text(visit.open("campaigns"), "main", "No campaigns yet", "Export as a campaign", "playbooks:")
+        sound(visit, "campaigns-empty")
+        visit.quiet()
+    with Visit(place) as visit:
+        alter(visit, "campaigns", keep_undecided)
+        visit.page.route("**/v1/playbooks/reach", lambda route: route.fulfill(status=429, json={"detail": "busy"}))
+        visit.open("campaigns", ".reach:has-text('busy')")
+        expect_text(visit, "h1", "It is too early to say what pays")
+        expect_text(visit, card("call"), "12 customers cannot be measured", "being measured now")
+        expect_text(visit, card("old"), "can never be measured here", "rfmd campaigns measure")
+        visit.quiet(isRefused=True)
+
+
+def own_campaigns_from_a_selection(place: Place) -> None:
+    """An editor creates a campaign, gets the same recipients twice, and deletes it."""
+    with Visit(place) as visit:
+        page = visit.page
+        visit.open("customers?in.tier=high_value", "main tbody")
+        selected = int(re.sub(r"\D", "", visit.text("h1")))
+        page.get_by_label("File format").select_option("comma")
+        page.get_by_role("button", name="Export as a campaign").click()
+        form = page.get_by_role("dialog")
+        form.get_by_label("Name").fill("win_back")
+        form.get_by_label("Holdout").fill("100")
+        page.keyboard.press("Enter")
+        expect_text(visit, "dialog .problem", "below 100%")
+        form.get_by_label("Holdout").fill("５０％")
+        page.keyboard.press("Enter")
+        page.wait_for_selector("dialog .problem:has-text('already has this name')")
+        sound(visit, "campaigns-form")
+        for label, text in {"Name": MARKUP, "Margin": "12.5", "per recipient": "0,005", "per order": "¥1,000"}.items():
+            form.get_by_label(label).fill(text)
+        with page.expect_request("**/v1/campaigns?*") as request, page.expect_download() as first:
+            page.keyboard.press("Enter")
+        sent = parameters(request.value.url)
+        wanted = {"name": MARKUP, "holdout": "0.5", "margin": "0.125", "cost": "0.005", "cost_per_order": "1000"}
+        expect(sent == wanted | {"where": 'tier == "high_value"'}, f"the form sent {sent}")
+        expect(parameters(first.value.url) == {"excel": "comma"}, "the chosen file format is ignored")
+        recipients = ids(first.value)
+        expect_text(visit, ".note", f"Recipients: {len(recipients)}. Held out: {selected - len(recipients)}.")
+        page.locator(".note button").click()
+        own = page.locator(card(MARKUP))
+        with page.expect_download() as second:
+            own.get_by_role("link", name="Download recipients").click()
+        expect(ids(second.value) == recipients, "the second download differs")
+        expect(not page.locator("main img").count(), "a name became markup")
+        own.get_by_role("button", name="Delete").click()
+        page.keyboard.press("1")
+        page.keyboard.press("Escape")
+        page.wait_for_selector("dialog", state="detached")
+        own.get_by_role("button", name="Delete").click()
+        form.get_by_role("button", name="Delete").click()
+        own.wait_for(state="detached")
+        expect("campaigns" in page.url, "a number key left the form")
+        visit.quiet(isRefused=True)
+
+
+def own_campaigns_for_a_viewer(place: Place) -> None:
+    """A read-only user sees the results, and no control that changes or exports anything. Files offer no campaign."""
+    with Visit(place) as visit:
+        alter(visit, "session", lambda answer: answer.update(may=["look"]))
+        visit.open("campaigns", ".campaign")
+        expect(not visit.page.locator(".campaign .buttons").count(), "a viewer can download or delete")
+        visit.page.keyboard.press("4")
+        visit.answered("customers")
+        expect("campaign" not in visit.text(), "a viewer can create a campaign")
+    with Visit(place, state="files") as visit:
+        expect("campaign" not in visit.open("customers", ".export").text(), "files offer a campaign")
+
+
+def own_campaigns_outcome_of_a_follow_up(place: Place) -> None:
+    """One click marks a follow-up. Its outcome can be added from the confirmation, and changed in the Done tab."""
+    with Visit(place, "zh-CN", "dark", 390) as visit:
+        page = visit.page
+        # Other checks use the first page of the same list.
+        visit.open("follow-up?page=2", "main tbody")
+        customer = visit.text("tbody .person")
+        page.locator(".tick").first.click()
+        page.get_by_role("button", name="记录结果").click()
+        page.get_by_label("结果", exact=True).select_option("will_order")
+        page.get_by_label("备注").fill("长" * 667)
+        page.get_by_role("button", name="保存").click()
+        expect_text(visit, "dialog .problem", "备注太长")
+        page.get_by_label("备注").fill(MARKUP)
+        sound(visit, "outcome-form")
+        page.get_by_role("button", name="保存").click()
+        page.wait_for_selector("dialog", state="detached")
+        expect(not visit.text(".note"), "the confirmation still offers an empty form")
+        page.evaluate("location.hash = '#/follow-up?reason=done'")
+        visit.answered("reason=done")
+        row = f"tbody tr:has(.person bdi:text-is('{customer}'))"
+        expect_text(visit, row, "有意下单", MARKUP)
+        sound(visit, "outcome-done")
+        page.locator(row).get_by_role("button", name="修改结果").click()
+        page.get_by_label("结果", exact=True).select_option("no_answer")
+        page.get_by_role("button", name="保存").click()
+        page.wait_for_selector(f"{row}:has-text('无人应答') .outcome-note")
+        page.locator(f"{row} .tick").click()
+        page.wait_for_selector(row, state="detached")
+        visit.quiet()
+
+
+def own_campaigns_in_other_views(place: Place) -> None:
+    """A customer has their playbooks, Operations has the actions that were not sent, and Revenue has the report."""
+    since, until = instant(NOW - DAY), instant(NOW + DAY)
+    states = (("call", "waiting", None), ("win_back", "action_due", "coupon"), ("welcome", "entered", "holdout"))
+    playbooks = [{"playbook": p, "state": s, "arm": arm, "since": since, "until": until} for p, s, arm in states]
+    ahead = [{"at": until, "playbook": "call", "event": "skipped", "arm": None, "reason": "cap"}]
+    sender = [destination("crm", "klaviyo", done=90, expired=7, withdrawn=31)]
+    with Visit(place) as visit:
+        page = visit.page
+        alter(visit, "customer", lambda answer: answer.update(playbooks=playbooks, playbooks_ahead=ahead))
+        alter(visit, "operations", lambda answer: answer["delivery"].update(destinations=sender))
+        visit.open(f"customers/{urllib.parse.quote(place.somebody, safe='')}", ".playbooks")
+        expect_text(visit, ".playbooks", "The wait ends", 'group is "coupon"', "in the holdout", "frequency cap")
+        sound(visit, "customer-playbooks")
+        page.keyboard.press("8")
+        visit.answered("operations")
+        expect_text(visit, ".destination", "Expired\n7", "Withdrawn\n31")
+        page.keyboard.press("5")
+        page.get_by_role("button", name="Monthly report").click()
+        form = page.get_by_role("dialog")
+        expect("incomplete" not in visit.text("dialog option:checked"), "the default month is not a whole one")
+        (month,) = form.get_by_label("Month").select_option(index=3)
+        form.get_by_label("Language").select_option("zh")
+        with page.expect_download() as download:
+            form.get_by_role("button", name="Download").click()
+        expect(parameters(download.value.url) == {"month": month, "lang": "zh"}, f"it gets {download.value.url}")
+        expect(download.value.failure() is None, "the report was not downloaded")
+        visit.quiet()
+
+
+def demo_campaigns_have_verdicts(place: Place) -> None:
+    """The demo has a playbook that pays, and one that is too early to judge."""
+    with Visit(place) as visit:
+        visit.open("campaigns", ".campaign")
+        paying, early = (f".campaign:has(.card-head .{verdict})" for verdict in ("pays", "too_early"))
+        expect_text(visit, "h1", visit.text(f"{paying} h2"), "pays")
+        expect(visit.page.locator(f"{paying} .interval.above").count(), "no interval lies above zero")
+        expect_text(visit, early, "more customers")
+        sound(visit, "campaigns-demo")
+        visit.quiet()
