@@ -21,6 +21,15 @@ import Testing
         #expect(report(.success("{\(list)}")) == #""delivery":{"problem":null,\#(list)}"#)
     }
 
+    @Test func theCountsOfStaleActionsAreCopied() {
+        let counts = """
+            "counts":{"read":3,"skipped":0,"waiting":0,"sending":0,"done":0,"refused":0,"in_doubt":0,"discarded":0,\
+            "lost":0,"expired":1,"withdrawn":2}
+            """
+        let status = #"{"destinations":[{"name":"erp","kind":"webhook","state":"ok",\#(counts)}]}"#
+        #expect(report(.success(status)).contains(counts))
+    }
+
     @Test func aSilentSenderIsAProblem() {
         #expect(report(.failure(.init(text: "refused"))) == #""delivery":{"problem":"refused","destinations":[]}"#)
     }

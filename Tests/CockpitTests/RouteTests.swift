@@ -37,6 +37,9 @@ import Testing
         "GET /v1/backtest": .viewer,
         "POST /v1/backtest": .viewer,
         "POST /v1/suggest": .viewer,
+        "GET /v1/campaigns": .viewer,
+        "GET /v1/playbooks/reach": .viewer,
+        "GET /v1/report": .viewer,
         "GET /v1/operations": .viewer,
         "GET /v1/names": .viewer,
         "GET /v1/status": .viewer,
@@ -48,6 +51,10 @@ import Testing
         "POST /v1/contacts": .editor,
         "POST /v1/follow-up": .editor,
         "POST /v1/follow-up/{id}": .editor,
+        "POST /v1/campaigns": .editor,
+        "GET /v1/campaigns/{id}/recipients": .editor,
+        "POST /v1/campaigns/{id}/recipients": .editor,
+        "DELETE /v1/campaigns/{id}": .editor,
 
         "GET /link": .administrator,
         "GET /people": .administrator,
@@ -166,6 +173,19 @@ import Testing
         #expect(status("GET /v1/follow-up/c1", from: viewer) == 404)
         #expect(status("GET /v1/unknown", from: viewer) == 404)
         #expect(status("GET /v1/unknown", ["tier": "lost"], from: viewer) == 400)
+    }
+
+    @Test func deleteNeedsTheOwnOriginAndReachesNoOtherRoute() {
+        var request = makeRequest("DELETE /v1/campaigns/spring")
+        let cookie = authenticator.startSession(RouteTests.editor, request)
+        request.headers["cookie"] = cookie
+        // The handler is reached, and this cockpit stores no campaigns.
+        #expect(server.handle(request).status == 404)
+        request.headers["origin"] = "http://shop.example"
+        #expect(server.handle(request).status == 403)
+        for path in ["/v1/status", "/v1/follow-up", "/v1/session/end", "/v1/campaigns"] {
+            #expect(status("DELETE \(path)", from: RouteTests.editor) == 405, "\(path)")
+        }
     }
 
     @Test func aNewRouteAcceptsOnlyWhatItDeclares() {

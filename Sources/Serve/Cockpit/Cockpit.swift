@@ -17,6 +17,7 @@ package final class Cockpit: Sendable {
         package var fitHorizon: Int64?
         /// While the daemon has no churn model, the cockpit fits one for display only. If this is true, the first
         /// request that needs that fit waits for it. A long-running server calls `refreshDisplayFitIfDue` instead.
+        /// In the same way, a request then measures campaigns, instead of `updateCampaignsIfDue`.
         package var fitsOnDemand = false
         package var source = DataSource.daemon
         package var version: String
@@ -70,12 +71,17 @@ package final class Cockpit: Sendable {
     let aggregatesCache: CustomerAggregatesCache
     private let historyHolder: HistoryHolder
     let followUpStore: FollowUpStore?
+    let campaignRecorder: CampaignRecorder?
     let customerListCache = ResultCache<CustomerList>()
     let followUpCache = ResultCache<FollowUpList>()
     let followUpEffectCache = ResultCache<FollowUpEffect?>(freshAge: 600_000)
     let indexCache = ResultCache<IndexDistributions>(freshAge: 600_000)
 
-    package init(_ shards: FollowedShards, _ options: Options, followUpStore: FollowUpStore? = nil) {
+    package init(
+        _ shards: FollowedShards, _ options: Options, followUpStore: FollowUpStore? = nil,
+        campaignRecorder: CampaignRecorder? = nil
+    ) {
+        self.campaignRecorder = campaignRecorder
         (self.shards, self.options, self.followUpStore) = (shards, options, followUpStore)
         fitter = Fitter(shards, options)
         reconstructor = Reconstructor(shards)

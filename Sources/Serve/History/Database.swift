@@ -13,6 +13,7 @@ package struct DatabaseFailure: Error, Equatable, Sendable {
 package final class Database {
     package enum Value {
         case number(Int64)
+        case real(Double)
         case text(String)
         case bytes([UInt8])
         case none
@@ -23,6 +24,10 @@ package final class Database {
         fileprivate let statement: OpaquePointer
 
         package func number(_ column: Int32) -> Int64 { sqlite3_column_int64(statement, column) }
+
+        package func real(_ column: Int32) -> Double { sqlite3_column_double(statement, column) }
+
+        package func isNull(_ column: Int32) -> Bool { sqlite3_column_type(statement, column) == SQLITE_NULL }
 
         package func text(_ column: Int32) -> String { String(decoding: bytes(column), as: UTF8.self) }
 
@@ -125,6 +130,9 @@ package final class Database {
         return sqlite3_column_type(statement, 0) == SQLITE_NULL ? nil : sqlite3_column_int64(statement, 0)
     }
 
+    /// The number of rows that the latest statement inserted, updated or deleted.
+    var changedRows: Int { Int(sqlite3_changes(pointer)) }
+
     /// Inserts rows of integers. `values` holds one row after another. This is several times faster than a statement
     /// for each row.
     func insert(into table: String, columns: Int, _ values: [Int64]) throws(DatabaseFailure) {
@@ -157,6 +165,7 @@ package final class Database {
     private func bind(_ value: Value, at index: Int32, of statement: OpaquePointer) {
         switch value {
         case .number(let number): sqlite3_bind_int64(statement, index, number)
+        case .real(let real): sqlite3_bind_double(statement, index, real)
         case .text(let text): _ = rfmd_sqlite_bind_text(statement, index, text, Int32(text.utf8.count))
         case .bytes(let bytes): _ = rfmd_sqlite_bind_bytes(statement, index, bytes, Int32(bytes.count))
         case .none: sqlite3_bind_null(statement, index)
@@ -188,6 +197,8 @@ package final class Database {
         }
         if found == version { return }
         try transaction { () throws(DatabaseFailure) in
+            // Another process may have been faster.
+            if try number("PRAGMA user_version") ?? 0 >= version { return }
             try execute(schema)
             try execute("PRAGMA user_version = \(version)")
         }

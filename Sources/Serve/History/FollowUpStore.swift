@@ -1,9 +1,19 @@
-// Stores which customers were followed up, by whom and when. Users enter these marks, so they cannot be rebuilt from
-// Kafka, and the operator has to back up the file.
+// Stores which customers were followed up, by whom, when and with what outcome. Users enter these marks, so they
+// cannot be rebuilt from Kafka, and the operator has to back up the file.
 import Glibc
 import Synchronization
 
 package struct FollowUpMark: Sendable, Equatable {
+    package enum Outcome: String, Sendable, CaseIterable {
+        case reached
+        case noAnswer = "no_answer"
+        case willOrder = "will_order"
+        case notInterested = "not_interested"
+        case wrongContact = "wrong_contact"
+    }
+
+    package static let maxNoteBytes = 2_000
+
     /// Why the customer was on the follow-up list. `episode` identifies the occurrence. Both values come from the list.
     package var reason: String
     package var episode: Int64
@@ -11,8 +21,12 @@ package struct FollowUpMark: Sendable, Equatable {
     package var by: String?
     /// The time of the mark, in milliseconds.
     package var at: Int64
+    package var outcome: Outcome?
+    /// Free text, which may contain personal data.
+    package var note: String?
 
-    package init(reason: String, episode: Int64, by: String?, at: Int64) {
+    package init(reason: String, episode: Int64, by: String?, at: Int64, outcome: Outcome? = nil, note: String? = nil) {
+        (self.outcome, self.note) = (outcome, note)
         (self.reason, self.episode, self.by, self.at) = (reason, episode, by, at)
     }
 }
@@ -29,6 +43,16 @@ package final class FollowUpStore: Sendable {
     private static let schema = """
         CREATE TABLE ticks (customer BLOB, reason TEXT, episode INTEGER, by TEXT, at INTEGER,
             PRIMARY KEY (customer, reason, episode)) WITHOUT ROWID;
+        """
+    /// Outcomes have a table of their own, so that releases without them can still use the file. The triggers remove an
+    /// outcome with its mark, whichever release replaces or deletes that.
+    private static let outcomeSchema = """
+        CREATE TABLE IF NOT EXISTS outcomes (customer BLOB, reason TEXT, episode INTEGER, outcome TEXT, note TEXT,
+            PRIMARY KEY (customer, reason, episode)) WITHOUT ROWID;
+        CREATE TRIGGER IF NOT EXISTS tick_replaced AFTER INSERT ON ticks BEGIN
+            DELETE FROM outcomes WHERE customer = new.customer AND reason = new.reason AND episode = new.episode; END;
+        CREATE TRIGGER IF NOT EXISTS tick_deleted AFTER DELETE ON ticks BEGIN
+            DELETE FROM outcomes WHERE customer = old.customer AND reason = old.reason AND episode = old.episode; END;
         """
 
     /// Opens the store, and refuses a damaged file, because continuing without it would lose marks.
@@ -47,11 +71,18 @@ package final class FollowUpStore: Sendable {
         }
         let database = try FollowUpStore.open(path)
         try database.checkIntegrity()
+        try database.transaction { () throws(DatabaseFailure) in try database.execute(FollowUpStore.outcomeSchema) }
         var marks: [[UInt8]: [FollowUpMark]] = [:]
-        try database.run("SELECT customer, reason, episode, by, at FROM ticks ORDER BY at") { row in
-            let by = row.text(3)
+        let query = """
+            SELECT customer, reason, episode, by, at, outcome, note
+            FROM ticks LEFT JOIN outcomes USING (customer, reason, episode) ORDER BY at
+            """
+        try database.run(query) { row in
+            let (by, note) = (row.text(3), row.text(6))
             marks[row.bytes(0), default: []].append(
-                FollowUpMark(reason: row.text(1), episode: row.number(2), by: by.isEmpty ? nil : by, at: row.number(4)))
+                FollowUpMark(
+                    reason: row.text(1), episode: row.number(2), by: by.isEmpty ? nil : by, at: row.number(4),
+                    outcome: FollowUpMark.Outcome(rawValue: row.text(5)), note: note.isEmpty ? nil : note))
         }
         state = Mutex(State(database: database, marks: marks))
     }
@@ -71,6 +102,7 @@ package final class FollowUpStore: Sendable {
         unlink(temporaryPath)
         let database = try open(temporaryPath)
         try database.transaction { () throws(DatabaseFailure) in
+            try database.execute(outcomeSchema)
             for (customer, marks) in marks { for mark in marks { try insert(mark, of: customer, into: database) } }
         }
         database.close()
@@ -83,6 +115,10 @@ package final class FollowUpStore: Sendable {
         try database.run(
             "INSERT OR REPLACE INTO ticks VALUES (?, ?, ?, ?, ?)", .bytes(customer), .text(mark.reason),
             .number(mark.episode), mark.by.map { .text($0) } ?? .none, .number(mark.at))
+        if mark.outcome == nil && mark.note == nil { return }
+        try database.run(
+            "INSERT INTO outcomes VALUES (?, ?, ?, ?, ?)", .bytes(customer), .text(mark.reason), .number(mark.episode),
+            mark.outcome.map { .text($0.rawValue) } ?? .none, mark.note.map { .text($0) } ?? .none)
     }
 
     /// Runs a statement. If it finds the file damaged, writes the file again and repeats the statement.
@@ -104,7 +140,9 @@ package final class FollowUpStore: Sendable {
     package func add(_ mark: FollowUpMark, of customer: [UInt8]) throws(DatabaseFailure) {
         try state.withLock { state throws(DatabaseFailure) in
             try write(&state) { database throws(DatabaseFailure) in
-                try FollowUpStore.insert(mark, of: customer, into: database)
+                try database.transaction { () throws(DatabaseFailure) in
+                    try FollowUpStore.insert(mark, of: customer, into: database)
+                }
             }
             state.marks[customer, default: []].removeAll { $0.reason == mark.reason && $0.episode == mark.episode }
             state.marks[customer, default: []].append(mark)

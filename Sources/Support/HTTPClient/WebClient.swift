@@ -11,6 +11,8 @@ package final class WebClient {
         package var certificates: String?
         /// The path of a Unix socket through which to reach a server on this machine.
         package var socket: String?
+        /// The method of every request, such as DELETE, if it is neither GET nor POST.
+        package var method: String?
         /// The maximum size of a response body.
         package var maxResponseBytes: Int
         /// The timeout for a request, from its start to the last byte of the response.
@@ -67,6 +69,7 @@ package final class WebClient {
         rfmd_curl_set_long(easyHandle, CURLOPT_CONNECTTIMEOUT_MS, WebClient.connectTimeoutMilliseconds)
         rfmd_curl_set_text(easyHandle, CURLOPT_USERAGENT, "rfmd")
         if let path = options.socket { rfmd_curl_set_text(easyHandle, CURLOPT_UNIX_SOCKET_PATH, path) }
+        if let method = options.method { rfmd_curl_set_text(easyHandle, CURLOPT_CUSTOMREQUEST, method) }
         if let path = options.certificates { rfmd_curl_set_text(easyHandle, CURLOPT_CAINFO, path) }
         if let username = options.username {
             rfmd_curl_set_text(easyHandle, CURLOPT_USERNAME, username)

@@ -3,7 +3,7 @@ import CMicroHTTPD
 import Glibc
 
 package struct HTTPRequest: Sendable {
-    /// GET, HEAD or POST.
+    /// GET, HEAD, POST or DELETE.
     package var method = "GET"
     /// The path, without the query string.
     package var path: String

@@ -9,10 +9,14 @@ package final class HTTPServer: Sendable {
         package var usesThreadPerConnection = false
         /// Whether POST is accepted. GET and HEAD always are.
         package var acceptsPosts = false
+        package var acceptsDeletes = false
 
-        package init(usesThreadPerConnection: Bool = false, acceptsPosts: Bool = false) {
+        package init(usesThreadPerConnection: Bool = false, acceptsPosts: Bool = false, acceptsDeletes: Bool = false) {
             (self.usesThreadPerConnection, self.acceptsPosts) = (usesThreadPerConnection, acceptsPosts)
+            self.acceptsDeletes = acceptsDeletes
         }
+
+        var methods: [String] { ["GET", "HEAD"] + (acceptsPosts ? ["POST"] : []) + (acceptsDeletes ? ["DELETE"] : []) }
     }
 
     /// The state that the C callbacks need. It lives as long as libmicrohttpd's threads.
@@ -91,8 +95,8 @@ package final class HTTPServer: Sendable {
         }
         let context = Unmanaged<Context>.fromOpaque(pointer).takeUnretainedValue()
         let methodName = String(cString: method)
-        guard ["GET", "HEAD"].contains(methodName) || methodName == "POST" && context.options.acceptsPosts else {
-            let allowed = context.options.acceptsPosts ? "GET, HEAD, POST" : "GET, HEAD"
+        guard context.options.methods.contains(methodName) else {
+            let allowed = context.options.methods.joined(separator: ", ")
             return HTTPResponse(405, "only \(allowed) are allowed\n", headers: [("Allow", allowed)]).send(
                 to: connection)
         }

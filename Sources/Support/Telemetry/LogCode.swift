@@ -106,6 +106,8 @@ package enum LogCode: String, Sendable, CaseIterable {
     case historyStalled = "history_stalled"
     case historyDamaged = "history_damaged"
     case followUpMarksRewritten = "follow_up_marks_rewritten"
+    case campaignsStalled = "campaigns_stalled"
+    case campaignEventsLost = "campaign_events_lost"
     case alertsEvaluated = "alerts_evaluated"
     case alertsStalled = "alerts_stalled"
     case customersExported = "customers_exported"

@@ -82,6 +82,7 @@ struct CockpitCommand {
         // The link waits for the log lines of the start, which would otherwise bury it.
         let linkDueAt = TrustedClock.monotonic() + 5_000
         var nextNotifyAt: Int64 = 0
+        var watcher = CampaignSettingsWatcher(invocation.configPath)
         while !signals.wait(milliseconds: 200) {
             service.poll()
             if owesLink, service.hasLoadedState || TrustedClock.monotonic() >= linkDueAt, let link = service.link {
@@ -90,6 +91,7 @@ struct CockpitCommand {
             }
             if TrustedClock.monotonic() < nextNotifyAt { continue }
             nextNotifyAt = TrustedClock.monotonic() + 1_000
+            watcher.changedSettings().map(service.apply)
             notifier.watchdog()
             notifier.status(service.statusLine)
         }

@@ -31,7 +31,9 @@ final class CockpitListeners {
     /// A new sign-in link, or nil while the page is not being served.
     var link: String? { pageServer.map { $0.address + server.authenticator.newLink() } }
 
-    private var options: HTTPServer.Options { .init(usesThreadPerConnection: true, acceptsPosts: true) }
+    private var options: HTTPServer.Options {
+        .init(usesThreadPerConnection: true, acceptsPosts: true, acceptsDeletes: true)
+    }
 
     func start() throws(HTTPFailure) {
         if mayListen { try listen() }

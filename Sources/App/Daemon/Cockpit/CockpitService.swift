@@ -1,6 +1,7 @@
 // Wires together the cockpit (rfmd's web UI and query server): its listeners, query handling, event history and
 // followers. A follower is a thread that keeps a read-only copy of part of the daemon's state. The caller must call
 // `poll` a few times a second.
+import Analysis
 import Cockpit
 import Glibc
 import HTTPServer
@@ -25,6 +26,11 @@ final class CockpitService {
     private let fitWatcher: FitWatcher?
     private var alerts: AlertPublisher?
     private var feed: HistoryFeed?
+    /// It is nil if the cockpit's folder is not writable.
+    private let trials: TrialFeedSetup?
+    private var trialFeed: TrialFeed?
+    /// When the trial feed first caught up, on the monotonic clock.
+    private var trialsCaughtUpAt: Int64?
     private var nextMaintenanceAt: Int64 = 0
 
     /// The folder for replay mismatch reports. Under systemd it is the unit's state directory.
@@ -38,7 +44,8 @@ final class CockpitService {
     ) throws(CockpitFailure) {
         let settings = configuration.settings.cockpit
         (self.logger, self.monitor) = (logger, monitor)
-        do throws(CockpitStores.Failure) { stores = try CockpitStores(settings, logger) } catch {
+        do throws(CockpitStores.Failure) { stores = try CockpitStores(settings, configuration.campaigns, logger) } catch
+        {
             throw CockpitFailure(text: error.text)
         }
         var options = Cockpit.Options(configuration)
@@ -54,7 +61,8 @@ final class CockpitService {
                 .customersExported, "customer list exported",
                 [("person", user ?? "by link or socket"), ("question", query), ("customers", String(rows))])
         }
-        cockpit = Cockpit(shards, options, followUpStore: stores.followUps)
+        cockpit = Cockpit(shards, options, followUpStore: stores.followUps, campaignRecorder: stores.campaigns)
+        trials = stores.campaigns.map { TrialFeedSetup(configuration, logger, $0) }
         ProcessMetrics.recordStart()
         if let page {
             page.serve(cockpit)
@@ -87,6 +95,14 @@ final class CockpitService {
     /// Returns whether the history has the daily counts of a ladder, from which the page draws its trend.
     func hasTrend(of ladder: String) -> Bool { (try? stores.history?.firstDayWithRungCounts(on: ladder)) != nil }
 
+    /// Whether the trials topic has been read to its end, and the customers who were due have been measured since.
+    var hasCampaignResults: Bool {
+        guard let campaigns = stores.campaigns, trials?.isNeeded == true else { return true }
+        return trialsCaughtUpAt.map(campaigns.hasUpdated) ?? false
+    }
+
+    func apply(_ settings: CampaignSettings) { stores.campaigns?.apply(settings) }
+
     /// Follows the daemon, but keeps no history. Call it instead of `poll` while the event clock races ahead: the
     /// history derives each day's counts once, from a scan that must see all shards on the same day.
     func follow() { starter.poll(shards) }
@@ -101,6 +117,8 @@ final class CockpitService {
         if feed == nil, let store = stores.history, let partitions = starter.partitions {
             (feed, cockpit.history) = history.start(store, partitions)
         }
+        if trialFeed == nil, starter.hasStarted, let trials, trials.isNeeded { trialFeed = trials.start() }
+        if trialsCaughtUpAt == nil, trialFeed?.isCaughtUp == true { trialsCaughtUpAt = TrustedClock.monotonic() }
         if TrustedClock.monotonic() < nextMaintenanceAt { return }
         nextMaintenanceAt = TrustedClock.monotonic() + 1_000
         listeners?.poll()
@@ -108,11 +126,13 @@ final class CockpitService {
         cockpit.refreshDisplayFitIfDue()
         cockpit.saveDailyAggregatesIfDue()
         cockpit.reconstructPastIfDue()
+        cockpit.updateCampaignsIfDue()
     }
 
     func stop() {
         alerts?.requestStop()
         feed?.stop()
+        trialFeed?.stop()
         fitWatcher?.requestStop()
         shards.stop()
     }

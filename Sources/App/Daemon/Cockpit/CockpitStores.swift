@@ -1,5 +1,6 @@
 // Opens the files in which the cockpit (rfmd's web UI and query server) keeps its own data: the history of emitted
-// events, the user accounts, and the follow-up marks with which users mark a customer as done.
+// events, the user accounts, the campaigns, and the follow-up marks with which users mark a customer as done.
+import Analysis
 import Cockpit
 import Glibc
 import History
@@ -9,6 +10,7 @@ import Telemetry
 struct CockpitStores {
     let users: UserStore
     let followUps: FollowUpStore?
+    let campaigns: CampaignRecorder?
     private(set) var history: HistoryStore?
     private let logger: Logger
     /// A lock on the folder, held until the process exits, so that no other cockpit writes to it.
@@ -19,8 +21,8 @@ struct CockpitStores {
     }
 
     /// Opens the stores. If the folder is not writable, the cockpit still serves queries, but has no history and
-    /// accepts no follow-up marks.
-    init(_ settings: CockpitSettings, _ logger: Logger) throws(Failure) {
+    /// accepts no follow-up marks or campaigns.
+    init(_ settings: CockpitSettings, _ campaignSettings: CampaignSettings, _ logger: Logger) throws(Failure) {
         self.logger = logger
         let folder = settings.folder.value
         mkdir(folder, 0o750)
@@ -29,7 +31,7 @@ struct CockpitStores {
             logger.warning(
                 .cockpitFolderUnwritable, "the cockpit is running without history and follow-up marks",
                 [("reason", "\(folder): \(String(cString: strerror(errno)))")])
-            (followUps, history) = (nil, nil)
+            (followUps, history, campaigns) = (nil, nil, nil)
         } else {
             guard flock(lock, LOCK_EX | LOCK_NB) == 0 else {
                 throw Failure(text: "another cockpit writes to \(folder): each cockpit needs its own cockpit.folder")
@@ -43,6 +45,7 @@ struct CockpitStores {
             } catch { throw Failure(text: "\(folder)/history.db: \(error.text)") }
             followUps =
                 settings.acceptsFollowUpMarks ? try CockpitStores.openFollowUps("\(folder)/ticks.db", logger) : nil
+            campaigns = try CockpitStores.openCampaigns("\(folder)/campaigns.db", campaignSettings, logger)
         }
         do throws(UserStore.Failure) { users = try UserStore("\(folder)/people") } catch {
             throw Failure(text: error.text)
@@ -60,6 +63,23 @@ struct CockpitStores {
             let advice =
                 ". It holds the users' follow-up marks, which rfmd cannot rebuild: restore it from a backup, "
                 + "or move it away to start without them (docs/tasks/run-the-cockpit.md)"
+            throw Failure(text: "\(path): \(error.text)\(error.isCorrupt ? advice : "")")
+        }
+    }
+
+    private static func openCampaigns(_ path: String, _ settings: CampaignSettings, _ logger: Logger) throws(Failure)
+        -> CampaignRecorder
+    {
+        do throws(DatabaseFailure) {
+            return try CampaignRecorder(path, settings) { reason in
+                logger.log(
+                    .warning, .campaignsStalled, "campaign results are not being updated", [("reason", reason)],
+                    id: "campaigns \(reason)")
+            }
+        } catch {
+            let advice =
+                ". It holds the results of campaigns: restore it from a backup, or move it away to keep only "
+                + "what Kafka still has (docs/tasks/back-up.md)"
             throw Failure(text: "\(path): \(error.text)\(error.isCorrupt ? advice : "")")
         }
     }

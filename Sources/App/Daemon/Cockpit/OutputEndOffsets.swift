@@ -19,8 +19,8 @@ struct OutputEndOffsets {
         func partitions(_ topic: String) -> [TopicPartition] {
             (0..<(counts[topic] ?? 0)).map { TopicPartition(topic: topic, partition: $0) }
         }
-        // The topic of tags exists once a version has had tags. It stays in use while customers leave the last of them.
-        let names = topics.eventTopics(ladders: ladders, hasTags: true).filter { counts[$0] != nil }
+        // An optional topic exists once a version has needed it. It is still written when its last rule is removed.
+        let names = topics.eventTopics(ladders: ladders, using: .all).filter { counts[$0] != nil }
         let events = try reader.lastStableOffsets(of: names.flatMap(partitions))
         let journal = try reader.highWatermarks(of: partitions(topics.journal))
         return TopicEndOffsets(

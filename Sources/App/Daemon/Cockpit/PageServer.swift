@@ -38,7 +38,9 @@ final class PageServer {
         let handler = Handler()
         let listener: HTTPServer
         do throws(HTTPFailure) {
-            listener = try HTTPServer(at: address, .init(usesThreadPerConnection: true, acceptsPosts: true)) {
+            listener = try HTTPServer(
+                at: address, .init(usesThreadPerConnection: true, acceptsPosts: true, acceptsDeletes: true)
+            ) {
                 handler.respond($0)
             }
         } catch {

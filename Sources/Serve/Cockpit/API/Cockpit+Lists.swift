@@ -72,7 +72,7 @@ extension Cockpit {
         return response
     }
 
-    private func requireAllShards(_ metadata: QueryMetadata) throws(Problem) {
+    func requireAllShards(_ metadata: QueryMetadata) throws(Problem) {
         if metadata.respondingShards == metadata.shardCount { return }
         throw Problem(503, "the export would be incomplete", "a shard is unavailable: try again")
     }
@@ -97,7 +97,7 @@ extension Cockpit {
 
     /// Reports an export for the audit log. The tables that `rfmd query` prints are left out, because they are read on
     /// this machine, where every command is logged anyway.
-    private func reportExport(_ request: HTTPRequest, _ principal: Principal, rows: Int) {
+    func reportExport(_ request: HTTPRequest, _ principal: Principal, rows: Int) {
         if principal.isLocalProcess && request.path.hasSuffix(".txt") { return }
         var logged = request.parameters
         // A search text may be a contact, which must not reach the log.
@@ -169,7 +169,7 @@ extension Cockpit {
             headers: Cockpit.headers(format, name) + caveats.headers)
     }
 
-    private static func headers(_ format: RowFormat, _ name: String) -> [(name: String, value: String)] {
+    static func headers(_ format: RowFormat, _ name: String) -> [(name: String, value: String)] {
         format.isCSV ? [("Content-Disposition", "attachment; filename=\"\(name).csv\"")] : []
     }
 

@@ -165,12 +165,14 @@ extension Cockpit {
         let search = WhatIfSearch(
             rules, currency: candidate.version.money.currency, isDisconnected: request.isDisconnected)
         let metadata = try search.run(shards)
+        let reach = try reach(of: candidate.version.with(rules.fit))
         if request.parameters["as"] == "text" {
-            return HTTPResponse(200, (fit.map { $0.text + "\n" } ?? "") + search.text())
+            return HTTPResponse(200, (fit.map { $0.text + "\n" } ?? "") + search.text() + (reach?.text ?? ""))
         }
         return json { json in
             metadata.write(to: json)
             search.write(to: json)
+            if let reach { json.raw("reach", reach.json) }
             fit?.write(to: json)
         }
     }

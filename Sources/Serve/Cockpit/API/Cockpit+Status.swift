@@ -41,6 +41,16 @@ extension Cockpit {
                 }
             }
             if rules.declaresPortraits { Cockpit.writeDeclarations(version, to: json) }
+            if !version.playbooks.isEmpty {
+                json.array("playbooks") {
+                    for playbook in version.playbooks {
+                        json.object {
+                            json.string("name", playbook.name)
+                            json.string("phase", playbook.phase)
+                        }
+                    }
+                }
+            }
             json.array("features") {
                 for feature in Feature.standard {
                     let descriptor = feature.descriptor

@@ -8,9 +8,10 @@ struct Route: Sendable {
     enum Method: String, Sendable {
         case get = "GET"
         case post = "POST"
+        case delete = "DELETE"
 
         /// Treats HEAD as GET. The HTTP server rejects all other methods before they get here.
-        init(of request: HTTPRequest) { self = request.method == "POST" ? .post : .get }
+        init(of request: HTTPRequest) { self = Method(rawValue: request.method) ?? .get }
     }
 
     /// The roles in ascending order. Each role includes the permissions of those before it.
@@ -19,7 +20,7 @@ struct Route: Sendable {
         case anyone
         /// A read-only user.
         case viewer
-        /// A user who may also see contacts, export lists and mark follow-ups as done.
+        /// A user who may also see contacts, export lists, mark follow-ups as done and change campaigns.
         case editor
         /// A client of the Unix socket, or the cockpit's own process. No session has this role.
         case administrator
@@ -34,13 +35,13 @@ struct Route: Sendable {
     enum Compatibility: Sendable {
         /// Accepts only the declared method and parameters.
         case strict
-        /// Also accepts `legacyParameters`, and the other method unless that has a route of its own.
+        /// Also accepts `legacyParameters`, and the other one of GET and POST unless that has a route of its own.
         case legacy
         /// Also accepts `legacyParameters`. The other method gets 405.
         case legacyParametersOnly
         /// Also accepts `legacyParameters`. The other method gets 404.
         case legacyParametersOr404
-        /// Also accepts any parameter, and the other method unless that has a route of its own.
+        /// Also accepts any parameter, and the other one of GET and POST unless that has a route of its own.
         case unchecked
     }
 
@@ -51,7 +52,7 @@ struct Route: Sendable {
     ]
 
     let method: Method
-    /// The exact path. If it ends with `{id}`, that placeholder matches the rest of the request's path.
+    /// The exact path. It may have one `{id}`, which matches any text, including slashes.
     let path: String
     /// The names of the query parameters.
     let parameters: [String]
@@ -80,9 +81,12 @@ struct Route: Sendable {
 
     /// Returns the part of `requestPath` that `{id}` matches, or nil if there is no such part.
     func pathID(in requestPath: String) -> String? {
-        guard path.hasSuffix(Route.placeholder) else { return nil }
-        let prefix = String(path.dropLast(Route.placeholder.count))
-        return requestPath.hasPrefix(prefix) ? String(requestPath.dropFirst(prefix.count)) : nil
+        guard let start = path.utf8.firstIndex(of: UInt8(ascii: "{")) else { return nil }
+        let (prefix, suffix) = (path.utf8[..<start], path.utf8[start...].dropFirst(Route.placeholder.count))
+        guard requestPath.utf8.starts(with: prefix) else { return nil }
+        let rest = requestPath.utf8.dropFirst(prefix.count)
+        guard rest.suffix(suffix.count).elementsEqual(suffix) else { return nil }
+        return String(decoding: rest.dropLast(suffix.count), as: UTF8.self)
     }
 
     func matches(_ requestPath: String, on requestListener: Listener) -> Bool {
@@ -92,7 +96,7 @@ struct Route: Sendable {
 
     func accepts(method requestMethod: Method) -> Bool {
         switch compatibility {
-        case .legacy, .unchecked: true
+        case .legacy, .unchecked: requestMethod != .delete
         case .strict, .legacyParametersOnly, .legacyParametersOr404: requestMethod == method
         }
     }

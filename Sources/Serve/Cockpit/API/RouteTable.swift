@@ -54,6 +54,9 @@ extension Route {
         Route(.get, "/v1/changes", parameters: Parameters.changes, role: .viewer, compatibility: .legacy) {
             call throws(Problem) in try call.cockpit.changes(call.request, call.principal)
         },
+        Route(.get, "/v1/report", parameters: ["month", "lang", "as"], role: .viewer) {
+            call throws(Problem) in try call.cockpit.monthlyReport(call.request)
+        },
 
         // Customers.
         Route(.get, "/v1/customers", parameters: Parameters.customerPage, role: .viewer, compatibility: .legacy) {
@@ -104,6 +107,23 @@ extension Route {
             call throws(Problem) in try call.cockpit.setFollowUpMark(call.id, call.request, call.principal)
         },
 
+        // Campaigns.
+        Route(.get, "/v1/campaigns", parameters: ["name"], role: .viewer) {
+            call throws(Problem) in try call.cockpit.listCampaigns(call.request)
+        },
+        Route(.post, "/v1/campaigns", parameters: Parameters.oneOffCampaign, role: .editor) {
+            call throws(Problem) in try call.cockpit.createOneOffCampaign(call.request, call.principal)
+        },
+        Route(.get, "/v1/campaigns/{id}/recipients", parameters: ["excel"], role: .editor) {
+            call throws(Problem) in try call.cockpit.exportRecipients(of: call.id, call.request, call.principal)
+        },
+        Route(.post, "/v1/campaigns/{id}/recipients", parameters: Parameters.campaignSettings, role: .editor) {
+            call throws(Problem) in try call.cockpit.addRecipients(to: call.id, call.request)
+        },
+        Route(.delete, "/v1/campaigns/{id}", parameters: [], role: .editor) {
+            call throws(Problem) in try call.cockpit.deleteCampaign(call.id)
+        },
+
         // Rules. The POST routes only compute a preview and change nothing.
         Route(.get, "/v1/rules", parameters: [], role: .viewer, compatibility: .legacy) {
             call throws(Problem) in try call.cockpit.rules()
@@ -113,6 +133,9 @@ extension Route {
         },
         Route(.post, "/v1/whatif", parameters: ["as"], role: .viewer, compatibility: .legacyParametersOnly) {
             call throws(Problem) in try call.cockpit.whatIf(call.request)
+        },
+        Route(.get, "/v1/playbooks/reach", parameters: [], role: .viewer) {
+            call throws(Problem) in try call.cockpit.playbookReach()
         },
         Route(.post, "/v1/fit", parameters: ["horizon", "rules", "as"], role: .viewer) {
             call throws(Problem) in try call.cockpit.fit(call.request)
@@ -167,5 +190,7 @@ private enum Parameters {
     static let followUps: [String] = ["where", "reason", "due", "sort", "limit"]
     static let followUpFile: [String] = followUps + ["excel"]
     static let followUpPage: [String] = followUps + ["page"]
+    static let campaignSettings: [String] = ["days", "margin", "cost", "cost_per_order"]
+    static let oneOffCampaign: [String] = filter + campaignSettings + ["name", "holdout", "list", "reason", "due"]
     static let changes: [String] = ["customer", "ladder", "warning", "from", "to", "limit"]
 }

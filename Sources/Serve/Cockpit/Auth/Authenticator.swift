@@ -113,9 +113,9 @@ package final class Authenticator: Sendable {
                 : "to reach this server as '\(name)', add that name to cockpit.names"
             return Problem(421, "unknown host name", advice)
         }
-        guard request.method == "POST" else { return nil }
+        guard request.method == "POST" || request.method == "DELETE" else { return nil }
         guard let origin = request.headers["origin"], origin.lowercased().hasSuffix("://" + host) else {
-            return Problem(403, "a POST must have this server's own address as its Origin")
+            return Problem(403, "a \(request.method) must have this server's own address as its Origin")
         }
         return nil
     }

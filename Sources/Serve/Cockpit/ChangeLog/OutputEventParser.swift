@@ -13,22 +13,12 @@ final class OutputEventParser {
     /// Returns the change that an event describes and the batch that produced it, or nil if the record is not one of
     /// the daemon's events.
     func parse(_ record: RawRecord, _ headers: () -> [RecordHeader]) -> (change: Change, batch: UInt64)? {
-        guard let value = record.value, let root = document.read(value) else { return nil }
-        guard let data = root.member("data") else {
-            let headerValues = Dictionary(headers().map { ($0.name, $0.value ?? []) }) { $1 }
-            guard let type = headerValues["ce_type"], let id = headerValues["ce_id"] else { return nil }
-            return parse(root, type: String(decoding: type, as: UTF8.self), id: String(decoding: id, as: UTF8.self))
-        }
-        guard let type = root.text("type"), let id = root.text("id") else { return nil }
-        return parse(data, type: type, id: id)
-    }
-
-    private func parse(_ data: Intake.Node, type: String, id: String) -> (change: Change, batch: UInt64)? {
+        guard let (data, type, id) = document.readEvent(record, headers) else { return nil }
         // An event id has the form GENESIS-SHARD-BATCH-POSITION.
         let parts = id.split(separator: "-")
         guard type.hasPrefix("rfm."), parts.count == 4, let batch = UInt64(parts[2]),
             let customer = data.member("customer_id").map({ [UInt8]($0.bytes) }),
-            let at = data.member("decided_at").flatMap({ CivilTime.parse($0.bytes) }), let rule = data.member("rule"),
+            let at = data.time("decided_at"), let rule = data.member("rule"),
             let kind = data.member("cause")?.text("kind")
         else { return nil }
         let cause = Change.Cause.allCases.first { $0.name == kind } ?? .event
@@ -48,7 +38,26 @@ final class OutputEventParser {
     }
 }
 
+extension Document {
+    /// Parses an output event in either mode. Its data is valid until the next document is read.
+    func readEvent(_ record: RawRecord, _ headers: () -> [RecordHeader]) -> (
+        data: Intake.Node, type: String, id: String
+    )? {
+        guard let value = record.value, let root = read(value) else { return nil }
+        guard let data = root.member("data") else {
+            let headerValues = Dictionary(headers().map { ($0.name, $0.value ?? []) }) { $1 }
+            guard let type = headerValues["ce_type"], let id = headerValues["ce_id"] else { return nil }
+            return (root, String(decoding: type, as: UTF8.self), String(decoding: id, as: UTF8.self))
+        }
+        guard let type = root.text("type"), let id = root.text("id") else { return nil }
+        return (data, type, id)
+    }
+}
+
 extension Intake.Node {
+    /// Returns the timestamp called `name` in ms, or nil if it is missing or invalid.
+    func time(_ name: StaticString) -> Int64? { member(name).flatMap { $0.isString ? CivilTime.parse($0.bytes) : nil } }
+
     /// Returns the string member called `name`, or nil if it is missing or not a string.
     func text(_ name: StaticString) -> String? {
         guard let member = member(name), member.isString else { return nil }

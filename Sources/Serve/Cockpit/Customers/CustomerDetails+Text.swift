@@ -1,5 +1,5 @@
 // Explains in plain text, for a terminal, why a customer has their rung (segment) on each ladder (segmentation), which
-// warnings and tags apply, and what changes if they stay inactive.
+// warnings, tags and playbooks apply, and what changes if they stay inactive.
 import Codec
 import Engine
 import Model
@@ -58,7 +58,7 @@ extension CustomerDetails {
             lines.append("\(portrait.tags >> index & 1 == 1 ? "*" : " ") \(tag.source.name): \(tag.source.rule)")
             lines += conditions(tag.compiled.code, tag.compiled.conditionTexts, features)
         }
-        lines += ["", "if this customer stays inactive"]
+        lines += playbookLines() + ["", "if this customer stays inactive"]
         let upcoming = upcomingChanges()
         if upcoming.isEmpty { lines.append("  nothing changes") }
         lines += upcoming.map { change in
@@ -67,6 +67,7 @@ extension CustomerDetails {
                 case .rung(let from, let to): "\(change.name): \(from ?? "none") -> \(to)"
                 case .warning(let isResolved): "warning \(change.name) \(isResolved ? "is resolved" : "is raised")"
                 case .tag(let isEntered): "\(isEntered ? "enters" : "leaves") the tag \(change.name)"
+                case .playbook(let step): "playbook \(change.name): \(step.text)"
                 }
             return "  \(day(change.at))  \(description)"
         }
@@ -114,7 +115,7 @@ extension CustomerDetails {
         ]
     }
 
-    private func conditions(_ code: RuleCode, _ texts: [String], _ features: Features, isLoosened: Bool = false)
+    func conditions(_ code: RuleCode, _ texts: [String], _ features: Features, isLoosened: Bool = false)
         -> [String]
     {
         zip(code.conditions, texts).map { condition, text in

@@ -103,7 +103,9 @@ struct CustomerDetails {
         CustomerMetrics(features, reader.query).write(to: json, exponent: rules.currencyExponent)
         json.array("ladders") { for ladder in rules.ladders.indices { write(ladder, features, to: json) } }
         json.array("alerts") { writeAlerts(features, to: json) }
-        json.array("ahead") { writeUpcomingChanges(to: json) }
+        let upcoming = upcomingChanges()
+        json.array("ahead") { write(upcoming, to: json) }
+        writePlaybooks(upcoming, to: json)
         json.array("orders_kept") { writeOrders(to: json) }
         writePortrait(features, to: json)
     }
@@ -217,17 +219,20 @@ struct CustomerDetails {
 
     // MARK: Upcoming changes
 
-    /// A change of a rung, a warning or a tag.
+    /// A change of a rung, a warning or a tag, or a step of a playbook.
     struct Change {
         enum Kind {
             case rung(from: String?, to: String)
             case warning(isResolved: Bool)
             case tag(isEntered: Bool)
+            case playbook(PlaybookChange)
         }
 
         var at: Int64
         var name: String
         var kind: Kind
+
+        var isAboutPlaybook: Bool { if case .playbook = kind { true } else { false } }
     }
 
     func upcomingChanges() -> [Change] {
@@ -235,7 +240,9 @@ struct CustomerDetails {
         let end = (shard.asOf ?? 0) + CustomerDetails.horizon
         var changes: [Change] = []
         func text(_ bytes: UnsafeRawBufferPointer) -> String { String(decoding: bytes, as: UTF8.self) }
-        while changes.count < CustomerDetails.maxChanges, simulation.advanceToNextChange(before: end) {
+        while changes.count(where: { !$0.isAboutPlaybook }) < CustomerDetails.maxChanges,
+            simulation.advanceToNextChange(before: end)
+        {
             var effects = ByteReader(simulation.effects.bytes)
             while effects.remaining > 0, let effect = try? effects.readEffect() {
                 let kind: Change.Kind
@@ -245,6 +252,11 @@ struct CustomerDetails {
                 case .tagEntered, .tagLeft: kind = .tag(isEntered: effect.kind == .tagEntered)
                 // The customer does not move until a grace period ends, and that is reported as a rung change.
                 case .downgradePending, .downgradeWithdrawn: continue
+                case .trialEntered: kind = .playbook(PlaybookChange(.entered, effect))
+                case .actionDue: kind = .playbook(PlaybookChange(.actionDue, effect))
+                case .trialSkipped: kind = .playbook(PlaybookChange(.skipped, effect))
+                case .actionWithdrawn: kind = .playbook(PlaybookChange(.withdrawn, effect))
+                case .feedback: continue
                 }
                 changes.append(Change(at: effect.decidedAt, name: text(effect.name), kind: kind))
             }
@@ -253,8 +265,9 @@ struct CustomerDetails {
         return changes
     }
 
-    private func writeUpcomingChanges(to json: JSONWriter) {
-        for change in upcomingChanges() {
+    /// The steps of playbooks have a list of their own, because clients expect only these three kinds of change.
+    private func write(_ upcoming: [Change], to json: JSONWriter) {
+        for change in upcoming where !change.isAboutPlaybook {
             json.object {
                 json.timestamp("at", change.at)
                 switch change.kind {
@@ -268,6 +281,7 @@ struct CustomerDetails {
                 case .tag(let isEntered):
                     json.string("tag", change.name)
                     json.bool("entered", isEntered)
+                case .playbook: break
                 }
             }
         }

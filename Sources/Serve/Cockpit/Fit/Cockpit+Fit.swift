@@ -58,7 +58,7 @@ extension Cockpit {
         guard candidate.rules.needsFit else { return (candidate.rules, nil) }
         let active = try fitter.shards.activeRules()
         let (version, running) = (candidate.version, active.version)
-        // A tag can need more of a fit although the ladders and warnings are unchanged.
+        // A tag or a playbook can need more of a fit although the ladders and warnings are unchanged.
         let isInForce =
             version.ladders == running.ladders && version.warnings == running.warnings
             && version.scores == running.scores && candidate.rules.needsModel == active.rules.needsModel

@@ -15,7 +15,7 @@ struct FollowUpQuery: Sendable, Hashable {
     var isDueThisWeek: Bool
     /// Whether to sort by the time of the move instead of by risk and spend.
     var sortsByDue: Bool
-    /// The rule that narrows the list and all of its totals, and whether rows have contacts.
+    /// The rule that narrows the list and all of its totals, and whether rows have contacts and notes.
     var selection: CustomerQuery
 
     init(_ parameters: [String: String], _ principal: Principal) throws(Problem) {
@@ -133,7 +133,7 @@ final class FollowUpSearch: @unchecked Sendable {
             exponent: reader.query.rules.currencyExponent)
         partial.reasons = names.map { ($0, FollowUpSum()) }
         if entries.hasConsents { partial.withoutConsent = FollowUpSum() }
-        let lastColumns = YearlySpend(0, risk: nil).fields(reader.query.rules).map { $0.name }
+        let lastColumns = YearlySpend(0, risk: nil).fields(reader.query.rules).map { $0.name } + outcomeColumns
         partial.header = writer.header(FollowUpSearch.columns, last: lastColumns)
         var top = ShardRanking(reader, limit: ranking.limit, .ascending, cutoff: ranking.cutoff)
         for ordinal in 0..<reader.customerCount {
@@ -200,6 +200,9 @@ final class FollowUpSearch: @unchecked Sendable {
 
     private static let columns = ["reason", "due", "then", "value_at_risk", "typical_gap_days", "act_by"]
 
+    /// Only the list of follow-ups that are done has these columns.
+    private var outcomeColumns: [String] { criteria.reason == FollowUpList.done ? ["done_outcome", "done_note"] : [] }
+
     private func rowBytes(of ordinal: Int, _ entry: FollowUpEntry, _ entries: FollowUpEntries, _ writer: RowWriter)
         -> [UInt8]
     {
@@ -208,19 +211,27 @@ final class FollowUpSearch: @unchecked Sendable {
         let nextRung = entry.due.map { rules.ladders[0].source.rungs[$0.rung].name }
         let metrics = CustomerMetrics(reader.features(ordinal), reader.query)
         let spend = entry.spend.fields(rules)
+        let done = mark(ordinal, entry, entries)
+        let showsNote = criteria.selection.showsContacts
+        var lastCells = spend.map { CellWriter.Cell.money($0.amount, exponent) }
+        if !outcomeColumns.isEmpty {
+            lastCells += [.text(done?.outcome?.rawValue ?? ""), .text(showsNote ? done?.note ?? "" : "")]
+        }
         let out = ByteBuffer(capacity: 1_024)
         writer.append(
             ordinal, to: out,
-            fields: { [self] json in
+            fields: { json in
                 json.string("reason", reason)
                 json.timestamp("due", entry.due?.at)
                 json.string("then", nextRung)
                 metrics.write(to: json, exponent: exponent)
                 for field in spend { json.money(field.name, field.amount, exponent: exponent) }
-                guard let mark = mark(ordinal, entry, entries) else { return json.string("done", nil) }
+                guard let mark = done else { return json.string("done", nil) }
                 json.object("done") {
                     json.string("by", mark.by)
                     json.timestamp("at", mark.at)
+                    json.string("outcome", mark.outcome?.rawValue)
+                    if showsNote { json.string("note", mark.note) }
                 }
             },
             cells: [
@@ -228,7 +239,7 @@ final class FollowUpSearch: @unchecked Sendable {
                 .money(metrics.typicalGapTenths, 1),
                 // The last day on which an order would keep the customer on their rung.
                 .formatted(entry.due.map { dayText(rules.zone.day(of: $0.at - 1)) } ?? ""),
-            ], last: spend.map { CellWriter.Cell.money($0.amount, exponent) })
+            ], last: lastCells)
         return out.array
     }
 }

@@ -9,6 +9,46 @@ import Rules
 import Synchronization
 import Worker
 
+/// The body of a request that sets or removes a mark.
+private struct MarkRequest {
+    var isDone: Bool
+    var outcome: FollowUpMark.Outcome?
+    var note: String?
+
+    init(_ body: [UInt8]) throws(Problem) {
+        let document = Document()
+        // Each member that is not null, with its text unless it is an object or a list.
+        var members: [String: (text: String, isString: Bool)] = [:]
+        body.withUnsafeBytes { bytes in
+            guard let root = document.read(bytes), root.isObject else { return }
+            for member in root.children where !member.isNull {
+                let text = member.isContainer ? "" : String(decoding: member.bytes, as: UTF8.self)
+                members[String(decoding: member.key, as: UTF8.self)] = (text, member.isString)
+            }
+        }
+        withExtendedLifetime(document) {}
+        guard let done = members["done"].flatMap({ Bool($0.text) }) else {
+            throw Problem(400, "the field 'done' is required", "{\"done\": true} or {\"done\": false}")
+        }
+        isDone = done
+        if let (text, isString) = members["outcome"], !(isString && text.isEmpty) {
+            guard let known = FollowUpMark.Outcome(rawValue: text) else {
+                let names = FollowUpMark.Outcome.allCases.map(\.rawValue).joined(separator: ", ")
+                throw Problem(400, "the field 'outcome' is invalid", "expected one of \(names)")
+            }
+            outcome = known
+        }
+        if let (text, isString) = members["note"] {
+            guard isString, text.utf8.count <= FollowUpMark.maxNoteBytes else {
+                throw Problem(
+                    400, "the field 'note' is invalid",
+                    "expected a string of at most \(FollowUpMark.maxNoteBytes) bytes")
+            }
+            note = text.isEmpty ? nil : text
+        }
+    }
+}
+
 extension Cockpit {
     /// Sets or removes a follow-up mark. A mark applies to the customer's current reason only, so a new reason puts the
     /// customer back on the list.
@@ -18,14 +58,7 @@ extension Cockpit {
                 404, "this cockpit does not store follow-up marks",
                 "cockpit.ticks is false, or the cockpit's folder is not writable")
         }
-        let document = Document()
-        let isDone: Bool? = request.body.withUnsafeBytes { bytes in
-            guard let done = document.read(bytes)?.member("done") else { return nil }
-            return done.bytes.elementsEqual("true".utf8) ? true : done.bytes.elementsEqual("false".utf8) ? false : nil
-        }
-        guard let isDone else {
-            throw Problem(400, "the field 'done' is required", "{\"done\": true} or {\"done\": false}")
-        }
+        let body = try MarkRequest(request.body)
         let customer = Array(id.utf8)
         guard let (reason, episode) = try reason(of: customer) else {
             throw Problem(
@@ -34,9 +67,10 @@ extension Cockpit {
             )
         }
         do throws(DatabaseFailure) {
-            if isDone {
+            if body.isDone {
                 let mark = FollowUpMark(
-                    reason: reason, episode: episode, by: principal.name, at: TrustedClock.systemClocks().real)
+                    reason: reason, episode: episode, by: principal.name, at: TrustedClock.systemClocks().real,
+                    outcome: body.outcome, note: body.note)
                 try followUpStore.add(mark, of: customer)
             } else {
                 try followUpStore.remove(reason: reason, episode: episode, of: customer)

@@ -41,6 +41,7 @@ package final class PastRecorder {
         case .warningRaised: kind = .raised
         case .warningResolved: kind = .resolved
         case .downgradePending, .downgradeWithdrawn, .tagEntered, .tagLeft: return
+        case .actionDue, .actionWithdrawn, .trialEntered, .trialSkipped, .feedback: return
         }
         let subject = index(of: effect.name)
         let (from, to) = kind == .rung ? (index(of: effect.from), index(of: effect.to)) : (-1, -1)

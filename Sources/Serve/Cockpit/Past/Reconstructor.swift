@@ -20,6 +20,8 @@ final class Reconstructor: Sendable {
         var isRunning = false
     }
 
+    /// The reach of playbooks comes from the same rebuilt past, but is computed on request.
+    let reachReplays = ReachReplays()
     private let shards: AllShards
     private let state = Mutex(State())
     /// The shortest pause between two checks, in ms. It is longer if checks would take more than a hundredth of the time.

@@ -10,6 +10,7 @@ import Rules
 struct StateReconstruction {
     private let shards: AllShards
     private let store: HistoryStore
+    /// The running rules without their playbooks, so that a changed playbook causes no new reconstruction.
     let version: Version
     let today: Int64
     /// The days that get rung counts.
@@ -26,7 +27,7 @@ struct StateReconstruction {
 
     /// Returns nil if there is no customer, or if the recorded history reaches back as far as the state's orders do.
     init?(_ shards: AllShards, _ store: HistoryStore) throws(Problem) {
-        (self.shards, self.store, version) = (shards, store, try shards.activeRules().version)
+        (self.shards, self.store, version) = (shards, store, try shards.activeRules().version.withoutPlaybooks)
         guard let now = try shards.scan({ _, time in time }).compactMap(\.self).min() else { return nil }
         let zone = version.zone
         today = zone.day(of: now)
@@ -51,10 +52,11 @@ struct StateReconstruction {
         try writing { () throws(DatabaseFailure) in try store.deleteReconstruction(from: days.lowerBound, until: end) }
         var gaps = RebuiltEvents.Gaps()
         let size = max(1, StateReconstruction.chunkSize / sample.shardCount)
+        let query = Query(against: version.ruleset(with: version.fit))
         for first in stride(from: 0, to: sample.largestShard, by: size) {
             let parts = try shards.scan { [end] engine, _ in
                 let ordinals = (first..<first + size).clamped(to: 0..<engine.customerCount)
-                return RebuiltEvents(CustomerReader(engine), ordinals, before: end)
+                return RebuiltEvents(CustomerReader(engine, query, at: end), ordinals, before: end)
             }
             for part in parts {
                 gaps.add(part.gaps)

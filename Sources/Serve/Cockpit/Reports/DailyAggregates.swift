@@ -88,6 +88,18 @@ struct DailyAggregates {
         return try history?.store.rungCounts(on: aggregates.rules.ladders[ladder].source.name, [day])[day]
     }
 
+    /// Returns the day whose counts stand for some days: today for the current period, and otherwise their last day.
+    func countingDay(_ days: DayRange) -> Int64 {
+        days.upperBound == aggregates.lastWholeDay ? aggregates.today : days.upperBound
+    }
+
+    /// Returns how many customers made each net move on a ladder, or nil if not all changes of these days are stored.
+    func moves(on ladder: String, in days: DayRange) throws(DatabaseFailure) -> [HistoryStore.Move: Int]? {
+        guard let history, try history.hasMoves(on: ladder, in: days) else { return nil }
+        let (after, until) = aggregates.rules.zone.bounds(of: days)
+        return try history.store.moves(on: ladder, after: after, until: until)
+    }
+
     /// Returns true if a day's rung counts were reconstructed from far less data than today's. The rules' windows were
     /// then nearly empty, and a comparison would mostly measure how much data there is.
     func isTooEarlyToCompare(_ day: Int64) throws(DatabaseFailure) -> Bool {

@@ -44,6 +44,11 @@ struct DestinationsReport {
         }
         json.object("counts") {
             for name in DestinationsReport.counts { copyNumber(name, of: destination.member("counts")) }
+            // A sender that has not been restarted since an upgrade lacks these.
+            for name in ["expired", "withdrawn"] as [StaticString]
+            where destination.member("counts")?.member(name) != nil {
+                copyNumber(name, of: destination.member("counts"))
+            }
         }
         copyNumber("lag", of: destination)
         copyNumber("oldest_seconds", of: destination)

@@ -47,7 +47,7 @@ struct Overview {
         var counts: [(before: HistoryStore.Counts?, atEnd: HistoryStore.Counts?)] = []
         for ladder in aggregates.ladders.indices {
             let before = comparesCounts ? try daily.rungCounts(on: ladder, compared.upperBound) : nil
-            counts.append((before, try daily.rungCounts(on: ladder, countingDay(period.days))))
+            counts.append((before, try daily.rungCounts(on: ladder, daily.countingDay(period.days))))
         }
         json.array("ladders") {
             for (index, ladder) in aggregates.rules.ladders.enumerated() {
@@ -59,11 +59,6 @@ struct Overview {
         }
         let alerts = try Alerts.heldBackRefit(aggregates.filter == nil ? heldBackRefit : nil) + Alerts(daily).alerts
         json.array("alerts") { for alert in alerts { alert.write(to: json) } }
-    }
-
-    /// Returns the day whose counts stand for some days: today for the current period, and otherwise their last day.
-    private func countingDay(_ days: DayRange) -> Int64 {
-        days.upperBound == aggregates.lastWholeDay ? aggregates.today : days.upperBound
     }
 
     private func write(
@@ -94,14 +89,14 @@ struct Overview {
             for days in ranges { values[days] = try value(days) }
             return values
         }
-        let at = countingDay(period.days)
+        let at = daily.countingDay(period.days)
         let revenue = try values { days in daily.revenue(days).map { Double($0) } }
         var kpis = [
             KPI(id: "revenue", unit: .money, better: "up", values: revenue, link: daily.link(orderedIn: period.days))
         ]
         if let top = TopRung(aggregates.rules) {
             let best = try values { days throws(DatabaseFailure) in
-                try daily.rungCounts(on: 0, countingDay(days)).map { Double($0[top.name] ?? 0) }
+                try daily.rungCounts(on: 0, daily.countingDay(days)).map { Double($0[top.name] ?? 0) }
             }
             // A rule can only select the customers who are on the rung today.
             let condition = period.isCurrent ? aggregates.narrowed(RuleExpression.isOn(top.ladder, top.name)) : nil
@@ -118,7 +113,7 @@ struct Overview {
                     id: "churn_rate", unit: .share, better: "down", values: try daily.churnRates(ranges),
                     link: try daily.link(lost.arrivals(in: period.days))))
         }
-        let atRisk = try values { days throws(DatabaseFailure) in try daily.atRisk(countingDay(days)) }
+        let atRisk = try values { days throws(DatabaseFailure) in try daily.atRisk(daily.countingDay(days)) }
         kpis.append(KPI(id: "value_at_risk", unit: .money, better: "down", at: at, values: atRisk))
         return kpis
     }

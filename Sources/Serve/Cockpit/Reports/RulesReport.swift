@@ -1,5 +1,5 @@
 // The cockpit's rules report, which lists the rule of each rung (segment), warning and tag with the number of
-// customers that it matches. Also parses the drafts with which users preview changed rules.
+// customers that it matches, and the playbooks. Also parses the drafts with which users preview changed rules.
 import Codec
 import Engine
 import History
@@ -62,6 +62,7 @@ struct RulesReport {
                 }
             }
         }
+        writePlaybooks(to: json)
         if version.tags.isEmpty { return }
         json.array("tags") {
             for tag in version.tags {
@@ -70,6 +71,19 @@ struct RulesReport {
                     write(tag.rule, to: json)
                     json.number("customers", Int64(tagCounts[tag.name] ?? 0))
                     json.string("where", "tagged(\"\(tag.name)\")")
+                }
+            }
+        }
+    }
+
+    private func writePlaybooks(to json: JSONWriter) {
+        if version.playbooks.isEmpty { return }
+        json.array("playbooks") {
+            for playbook in version.playbooks {
+                json.object {
+                    json.string("playbook", playbook.name)
+                    playbook.writeSettings(to: json)
+                    write(playbook.condition, to: json)
                 }
             }
         }
@@ -186,6 +200,11 @@ struct RuleDraft {
             case .tag(let index, let problem):
                 let name = version.tags[index].name
                 throw Problem(422, "invalid rule", problem.message, offset: problem.offset) { $0.string("tag", name) }
+            case .playbook(let index, let problem):
+                // A draft cannot edit a playbook, but its rules can use up the windows that a playbook needs.
+                let name = version.playbooks[index].name
+                let detail = "this change breaks 'when' of the playbook '\(name)': \(problem.message)"
+                throw Problem(422, "invalid rules", detail, extraMembers: { $0.string("playbook", name) })
             case .shape(let text): throw Problem(422, "invalid rules", text)
             }
         }

@@ -14,12 +14,8 @@ struct TiersReport {
 
     func write(to json: JSONWriter) throws(DatabaseFailure) {
         let source = aggregates.rules.ladders[ladder].source
-        var moves: [HistoryStore.Move: Int]?
+        let moves = try daily.moves(on: source.name, in: period.days)
         let since = try daily.history?.store.firstDayWithRungCounts(on: source.name)
-        if let history = daily.history, try history.hasMoves(on: source.name, in: period.days) {
-            let (after, until) = aggregates.rules.zone.bounds(of: period.days)
-            moves = try history.store.moves(on: source.name, after: after, until: until)
-        }
         period.write(firstDay: daily.firstDay, to: json)
         json.string("ladder", source.name)
         json.string("since", since.map(dayText))
@@ -49,18 +45,15 @@ struct TiersReport {
             ratio("average_order", totals?.revenue, totals?.orders ?? 0, digits: digits)
             ratio("orders_per_customer", totals.map { Int128($0.orders) * 100 }, rung.customers, digits: 2)
             ratio("mean_recency", Int128(rung.recencySum) * 10, rung.buyers, digits: 1)
-            json.number("entered", moves.map { Int64($0.filter { $0.key.to == name }.values.reduce(0, +)) })
-            json.number("left", moves.map { Int64($0.filter { $0.key.from == name }.values.reduce(0, +)) })
+            json.number("entered", moves.map { Int64($0.arrivals(at: name)) })
+            json.number("left", moves.map { Int64($0.departures(from: name)) })
             json.string("where", aggregates.narrowed(RuleExpression.isOn(source.name, name)))
         }
     }
 
     private func write(_ moves: [HistoryStore.Move: Int], on ladder: String, to json: JSONWriter) {
-        let sorted = moves.sorted {
-            ($1.value, $0.key.to, $0.key.from ?? "") < ($0.value, $1.key.to, $1.key.from ?? "")
-        }
         json.array("flows") {
-            for (move, count) in sorted {
+            for (move, count) in moves.largestFirst {
                 json.object {
                     json.string("from", move.from)
                     json.string("to", move.to)
@@ -135,5 +128,15 @@ struct TiersReport {
                 json.string("where", aggregates.narrowed(condition))
             }
         }
+    }
+}
+
+extension [HistoryStore.Move: Int] {
+    func arrivals(at rung: String) -> Int { filter { $0.key.to == rung }.values.reduce(0, +) }
+
+    func departures(from rung: String) -> Int { filter { $0.key.from == rung }.values.reduce(0, +) }
+
+    var largestFirst: [Element] {
+        sorted { ($1.value, $0.key.to, $0.key.from ?? "") < ($0.value, $1.key.to, $1.key.from ?? "") }
     }
 }

@@ -1,0 +1,51 @@
+// Starts consuming the trials topic into the cockpit's campaign store.
+import Cockpit
+import Codec
+import History
+import KafkaTransport
+import Rules
+import Telemetry
+import Worker
+
+struct TrialFeedSetup {
+    private let configuration: Configuration
+    private let logger: Logger
+    private let recorder: CampaignRecorder
+    /// Whether the topic was in use when the cockpit started. A playbook that was removed may have left unread events.
+    private let wasInUse: Bool
+
+    init(_ configuration: Configuration, _ logger: Logger, _ recorder: CampaignRecorder) {
+        (self.configuration, self.logger, self.recorder) = (configuration, logger, recorder)
+        let (version, topic) = (configuration.version, configuration.outputs.trials)
+        wasInUse =
+            !version.playbooks.isEmpty || version.contact.readsFeedback
+            || (try? recorder.store.offsets(of: topic))?.isEmpty == false
+    }
+
+    /// Whether the daemon writes, or has written, to the topic.
+    var isNeeded: Bool { wasInUse || recorder.expectsEvents }
+
+    func start() -> TrialFeed {
+        let topic = configuration.outputs.trials
+        var client = ClientOptions(configuration, instance: "\(configuration.instance)-trials")
+        client.onLog = FollowerLog(logger: logger).librdkafkaHandler
+        let (clock, name, counter) = (TrustedClock(), client.instance, TopicPartitionCounter(client))
+        let ports = TrialFeed.Ports(
+            partitionCount: { () throws(TransportFailure) in try counter.fetch()[topic] ?? 0 },
+            source: { [client] count throws(TransportFailure) in
+                try GroupConsumer(
+                    client, name: name, topics: nil, prefetch: PrefetchLimits(followedPartitions: Int(count)),
+                    now: { clock.now() })
+            },
+            reader: { [client] () throws(TransportFailure) in try PartitionReader(client, name: "\(name)-reader") },
+            reportLoss: { [logger] partition, count in
+                logger.log(
+                    .warning, .campaignEventsLost, "campaign events were deleted before the cockpit read them",
+                    [("topic", topic), ("partition", String(partition.partition)), ("records", String(count))],
+                    id: "trials \(partition.partition)")
+            })
+        let feed = TrialFeed(topic: topic, ports, recorder)
+        feed.start()
+        return feed
+    }
+}

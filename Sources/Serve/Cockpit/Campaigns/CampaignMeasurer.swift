@@ -1,0 +1,114 @@
+// Measures what the members of campaigns bought, from the orders in the shards, and stores it for good.
+import Analysis
+import Engine
+import History
+import Model
+import Rules
+import Worker
+
+struct CampaignMeasurer: Sendable {
+    let store: CampaignStore
+    let shards: FollowedShards
+    /// The number of members that one query looks up, during which the shards apply no updates.
+    var batchSize = 10_000
+
+    /// A shard that lags by more than this, in ms, may be in a recount, and then lacks orders that are older than its clock.
+    private static let maxLag: Int64 = 60_000
+    /// For this long after a member's measurement, in ms, orders that are imported later still count.
+    static let correctionPeriod = 7 * CivilTime.millisecondsPerDay
+
+    /// Measures every member who is due. Returns false if it had to stop because the shards are not current.
+    func measureDue(now: Int64) throws(DatabaseFailure) -> Bool {
+        while true {
+            guard shards.isCaughtUp(within: CampaignMeasurer.maxLag),
+                let clock = shards.status.flatMap(\.shards).compactMap(\.asOf).min()
+            else { return false }
+            let due = try store.unmeasured(endedBy: clock - Campaign.measuringDelay, limit: batchSize)
+            if due.isEmpty { return true }
+            guard let measured = measure(due) else { return false }
+            try store.save(measured, at: now)
+        }
+    }
+
+    /// Measures the recently measured members again, because nothing shows whether an import was complete at that time.
+    /// Only further orders replace an outcome, so a recount that has lost orders changes nothing.
+    func correctRecent(now: Int64) throws(DatabaseFailure) {
+        func hasGrown(_ new: WindowTotals?, _ old: WindowTotals?) -> Bool { new?.orders ?? -1 > old?.orders ?? -1 }
+        var previous: MemberMeasurement?
+        while true {
+            let stored = try store.measured(
+                since: now - CampaignMeasurer.correctionPeriod, after: previous, limit: batchSize)
+            guard !stored.isEmpty, let measured = measure(stored) else { return }
+            var corrected: [MemberMeasurement] = []
+            for (var member, again) in zip(stored, measured) {
+                guard let old = member.outcome, let new = again.outcome else { continue }
+                member.outcome = MemberOutcome(
+                    after: hasGrown(new.after, old.after) ? new.after : old.after,
+                    before: hasGrown(new.before, old.before) ? new.before : old.before)
+                if member.outcome != old { corrected.append(member) }
+            }
+            try store.save(corrected, at: now)
+            previous = stored.last
+        }
+    }
+
+    private struct ShardOutcomes: Sendable {
+        var clock: Int64?
+        var keptFrom = Int64.min
+        var outcomes: [(index: Int, outcome: MemberOutcome)] = []
+    }
+
+    /// Returns the members with their outcomes, or nil unless every shard responded and is current.
+    private func measure(_ members: [MemberMeasurement]) -> [MemberMeasurement]? {
+        guard shards.isCaughtUp(within: CampaignMeasurer.maxLag),
+            let parts = try? AllShards(shards).scan({ CampaignMeasurer.read(members, $0, at: $1) }),
+            shards.isCaughtUp(within: CampaignMeasurer.maxLag), let clock = parts.compactMap(\.clock).min(),
+            members.allSatisfy({ $0.enteredAt + $0.window + Campaign.measuringDelay <= clock })
+        else { return nil }
+        var outcomes = members.map { _ in MemberOutcome(after: WindowTotals(), before: WindowTotals()) }
+        for (index, outcome) in parts.flatMap(\.outcomes) { outcomes[index] = outcome }
+        // Beyond the retention, nobody is measured. Otherwise only those who did not buy would be.
+        let keptFrom = parts.map(\.keptFrom).max() ?? .min
+        return zip(members, outcomes).map { member, outcome in
+            var member = member
+            member.outcome = MemberOutcome(
+                after: member.enteredAt >= keptFrom ? outcome.after : nil,
+                before: member.enteredAt - member.window >= keptFrom ? outcome.before : nil)
+            return member
+        }
+    }
+
+    /// Returns the earliest time from which a shard certainly still keeps all orders one by one.
+    static func keptFrom(_ engine: Engine, at clock: Int64?) -> Int64 {
+        // With files, an archive keeps all orders.
+        guard let clock, engine.archive == nil else { return .min }
+        // Orders are rolled up by calendar day, so the oldest day may be gone.
+        let kept = Int64(engine.rules.retentionDays - 1) * CivilTime.millisecondsPerDay
+        // A shard that is low on space rolls orders up earlier.
+        return max(clock - kept, engine.latestRolledUpAt + 1)
+    }
+
+    private static func read(_ members: [MemberMeasurement], _ engine: Engine, at clock: Int64?) -> ShardOutcomes {
+        guard let clock else { return ShardOutcomes() }
+        var result = ShardOutcomes(clock: clock, keptFrom: keptFrom(engine, at: clock))
+        let reader = CustomerReader(engine)
+        for (index, member) in members.enumerated() {
+            guard let ordinal = member.customer.withUnsafeBytes({ reader.ordinal(of: $0) }) else { continue }
+            let retained = reader.orders(of: ordinal).filter { !$0.isRefunded }.map {
+                (at: $0.at, netAmount: $0.netAmount)
+            }
+            let orders = retained + (engine.archive?.orders(of: ordinal) ?? [])
+            let rolledUp = engine.archive == nil ? reader.rolledUp(of: ordinal) : nil
+            func totals(from start: Int64) -> WindowTotals? {
+                let span = start..<start + member.window
+                if let rolledUp, rolledUp.first < span.upperBound, rolledUp.last >= start { return nil }
+                let counted = orders.filter { span.contains($0.at) }
+                return WindowTotals(orders: counted.count, spend: counted.reduce(0) { $0 + $1.netAmount })
+            }
+            let outcome = MemberOutcome(
+                after: totals(from: member.enteredAt), before: totals(from: member.enteredAt - member.window))
+            result.outcomes.append((index, outcome))
+        }
+        return result
+    }
+}

@@ -1,0 +1,156 @@
+// Keeps the campaign store up to date with the configuration, the sender and the shards, and caches its summaries.
+import Analysis
+import Codec
+import History
+import Intake
+import Model
+import Rules
+import Synchronization
+import Worker
+
+package final class CampaignRecorder: Sendable {
+    private struct State {
+        var settings: CampaignSettings
+        var isUpdating = false
+        /// These times are on the monotonic clock, in ms.
+        var nextUpdateAt = Int64.min
+        var nextCorrectionAt = Int64.min
+        var lastCompleteUpdate: Int64?
+        var expectsEvents = false
+    }
+
+    private struct Cache {
+        var summaries: [CampaignSummary]
+        var revision: Int64
+        /// Until then the summaries are used even if the store has changed.
+        var keptUntil: Int64
+    }
+
+    package let store: CampaignStore
+    /// Reports why results are not being updated.
+    let reportProblem: @Sendable (String) -> Void
+    private let state: Mutex<State>
+    private let cache = Mutex<Cache?>(nil)
+
+    private static let updateInterval: Int64 = 2_000
+    private static let correctionInterval: Int64 = 600_000
+    /// Summaries that took longer than this, in ms, are kept for ten times as long as they took.
+    private static let slowSummary: Int64 = 500
+
+    /// Opens the store at `path`, and applies the configured economics to what it holds.
+    package init(
+        _ path: String, _ settings: CampaignSettings, reportProblem: @escaping @Sendable (String) -> Void
+    ) throws(DatabaseFailure) {
+        (store, self.reportProblem) = (try CampaignStore(path), reportProblem)
+        state = Mutex(State(settings: settings))
+        try saveEconomics()
+    }
+
+    var settings: CampaignSettings { state.withLock { $0.settings } }
+
+    package func apply(_ settings: CampaignSettings) {
+        guard state.withLock({ exchange(&$0.settings, with: settings) }) != settings else { return }
+        do throws(DatabaseFailure) { try saveEconomics() } catch { report(error) }
+        invalidateSummaries()
+    }
+
+    /// Whether the daemon's running rules have a playbook or read feedback. A reload of the daemon can change that.
+    package var expectsEvents: Bool { state.withLock { $0.expectsEvents } }
+
+    /// Returns true if an update that began after `time`, on the monotonic clock, has measured everyone who was due.
+    package func hasUpdated(after time: Int64) -> Bool { state.withLock { $0.lastCompleteUpdate ?? .min > time } }
+
+    func report(_ failure: DatabaseFailure) { reportProblem("\(store.path): \(failure.text)") }
+
+    func record(_ events: [TrialEvent], offsets: [Int32: Int64], of topic: String) throws(DatabaseFailure) {
+        try store.record(
+            events, offsets: offsets, of: topic, playbooks: Set(settings.playbooks.keys), window: settings.window)
+        try saveEconomics()
+    }
+
+    // MARK: Updates
+
+    func updateInBackgroundIfDue(_ shards: FollowedShards, _ options: Cockpit.Options) {
+        let starts = state.withLock { state in
+            if state.isUpdating || TrustedClock.monotonic() < state.nextUpdateAt { return false }
+            state.isUpdating = true
+            return true
+        }
+        guard starts else { return }
+        SystemThread.detached("campaigns") { [self] in
+            SystemThread.lowerPriority()
+            do throws(DatabaseFailure) { try update(shards, options) } catch { report(error) }
+            state.withLock {
+                ($0.isUpdating, $0.nextUpdateAt) = (false, TrustedClock.monotonic() + CampaignRecorder.updateInterval)
+            }
+        }
+    }
+
+    /// Stores the sender's counts, and measures the members who are due.
+    func update(_ shards: FollowedShards, _ options: Cockpit.Options) throws(DatabaseFailure) {
+        let startedAt = TrustedClock.monotonic()
+        let version = try? AllShards(shards).activeRules().version
+        if let version {
+            state.withLock { $0.expectsEvents = !version.playbooks.isEmpty || version.contact.readsFeedback }
+        }
+        if version?.playbooks.isEmpty == false, let status = try? options.senderStatus?().get() {
+            try saveDelivered(status)
+        }
+        let measurer = CampaignMeasurer(store: store, shards: shards)
+        guard try measurer.measureDue(now: options.now()) else { return }
+        let corrects = state.withLock { state in
+            state.lastCompleteUpdate = startedAt
+            if startedAt < state.nextCorrectionAt { return false }
+            state.nextCorrectionAt = startedAt + CampaignRecorder.correctionInterval
+            return true
+        }
+        if corrects { try measurer.correctRecent(now: options.now()) }
+    }
+
+    /// The store keeps the economics, so that a playbook's results outlive its configuration.
+    private func saveEconomics() throws(DatabaseFailure) {
+        func record(_ costs: CampaignEconomics.Costs) -> CampaignRecord.Costs {
+            .init(perCustomer: costs.perCustomer, perOrder: costs.perOrder)
+        }
+        for (name, economics) in settings.playbooks {
+            try store.setEconomics(
+                ofPlaybook: name, margin: economics.margin, spendLimit: economics.spendLimit,
+                costs: economics.costs.mapValues(record), defaultCosts: record(economics.defaultCosts))
+        }
+    }
+
+    /// An arm can have counts at several destinations, because its destination can change within a phase.
+    private func saveDelivered(_ senderStatus: String) throws(DatabaseFailure) {
+        let document = Document()
+        var counts: [[String]: Int] = [:]
+        Array(senderStatus.utf8).withUnsafeBytes { body in
+            guard let destinations = document.read(body)?.member("destinations") else { return }
+            for action in destinations.children.compactMap({ $0.member("actions") }).flatMap(\.children) {
+                guard let playbook = action.text("playbook"), let phase = action.text("phase"),
+                    let arm = action.text("arm"), let delivered = action.member("delivered"),
+                    let count = UInt32(String(decoding: delivered.bytes, as: UTF8.self))
+                else { continue }
+                counts[[playbook, phase, arm], default: 0] += Int(count)
+            }
+        }
+        withExtendedLifetime(document) {}
+        for (key, count) in counts { try store.setDelivered(count, playbook: key[0], phase: key[1], arm: key[2]) }
+    }
+
+    // MARK: Summaries
+
+    func summaries() throws(DatabaseFailure) -> [CampaignSummary] {
+        try cache.withLock { cache throws(DatabaseFailure) in
+            let (revision, startedAt) = (try store.revision(), TrustedClock.monotonic())
+            if let cache, cache.revision == revision || startedAt < cache.keptUntil { return cache.summaries }
+            let summaries = try CampaignSummary.all(in: store, defaultMargin: settings.margin)
+            let duration = TrustedClock.monotonic() - startedAt
+            let keptUntil = duration > CampaignRecorder.slowSummary ? startedAt + 10 * duration : .min
+            cache = Cache(summaries: summaries, revision: revision, keptUntil: keptUntil)
+            return summaries
+        }
+    }
+
+    /// Makes a user's change show at once.
+    func invalidateSummaries() { cache.withLock { $0 = nil } }
+}

@@ -1,0 +1,109 @@
+// Parses and checks the parameters and the body of the requests that create or change a campaign.
+import HTTPServer
+import History
+import Intake
+import Model
+import Rules
+
+struct CampaignRequest {
+    let request: HTTPRequest
+
+    /// The times in ms from 1973 to 2286. Unix time in seconds lies below them, and in microseconds above.
+    private static let sendingTimes: Range<Int64> = 100_000_000_000..<10_000_000_000_000
+    private static let maxCost = 1e9
+
+    /// A name must fit into a path, from which browsers remove `.` and `..`.
+    static func check(name: String) throws(Problem) {
+        let hasControls = name.unicodeScalars.contains { $0.properties.generalCategory == .control }
+        if (1...Limits.campaignNameBytes).contains(name.utf8.count), !hasControls, name != ".", name != ".." { return }
+        throw .invalidParameter("name", name, "give the campaign a name of at most \(Limits.campaignNameBytes) bytes")
+    }
+
+    /// Refuses any body but `{}`, because ignoring a selection in it would enrol every customer.
+    func requireEmptyBody() throws(Problem) {
+        let bytes = request.body.filter { $0 > 0x20 }
+        if bytes.isEmpty || bytes.elementsEqual("{}".utf8) { return }
+        throw Problem(
+            400, "the body must be empty",
+            "the selection and the settings are query parameters, as in ?name=spring&where=recency%3E40")
+    }
+
+    /// Returns nil if the parameter is absent or empty.
+    private func number(_ name: String, in range: ClosedRange<Double>, _ expected: String) throws(Problem) -> Double? {
+        guard let text = request.parameters[name], !text.isEmpty else { return nil }
+        guard let value = Double(text), range.contains(value) else { throw .invalidParameter(name, text, expected) }
+        return value
+    }
+
+    /// Returns the held-out share in buckets.
+    func holdout() throws(Problem) -> Int {
+        let most = Double(PlaybookSource.holdouts.upperBound) / Double(Assignment.buckets)
+        let share = try number("holdout", in: 0...most, "expected a share from 0 to below 1, such as 0.2") ?? 0.2
+        return Int((share * Double(Assignment.buckets)).rounded())
+    }
+
+    func changes(currencyExponent: Int) throws(Problem) -> CampaignChanges {
+        var changes = CampaignChanges()
+        if let text = request.parameters["days"], !text.isEmpty {
+            let most = PlaybookSource.lifetimes.upperBound / CivilTime.millisecondsPerDay
+            guard let days = Int64(text), (1...most).contains(days) else {
+                throw .invalidParameter("days", text, "expected a whole number from 1 to \(most)")
+            }
+            changes.window = days * CivilTime.millisecondsPerDay
+        }
+        changes.margin = try number("margin", in: 0...1, "expected a share from 0 to 1, such as 0.4")
+        let minorUnits = (0..<currencyExponent).reduce(1.0) { units, _ in units * 10 }
+        func cost(_ name: String) throws(Problem) -> Double? {
+            try number(name, in: 0...CampaignRequest.maxCost, "expected an amount such as 0.02").map { $0 * minorUnits }
+        }
+        (changes.costPerCustomer, changes.costPerOrder) = (try cost("cost"), try cost("cost_per_order"))
+        return changes
+    }
+
+    /// Returns the recipients in the body, which may be empty.
+    func recipients() throws(Problem) -> [CampaignMember] {
+        if request.body.isEmpty { return [] }
+        let document = Document()
+        let rows: [Result<CampaignMember, Mistake>]? = request.body.withUnsafeBytes { bytes in
+            guard let list = document.read(bytes)?.member("recipients"), list.isArray else { return nil }
+            return list.children.map(CampaignRequest.member)
+        }
+        withExtendedLifetime(document) {}
+        guard let rows else {
+            throw Problem(
+                400, "the field 'recipients' is required", "{\"recipients\": [[\"c7\", \"holdout\", 1767225600000]]}")
+        }
+        var members: [CampaignMember] = []
+        for (index, row) in rows.enumerated() {
+            do throws(Mistake) { members.append(try row.get()) } catch {
+                throw Problem(400, "invalid recipient", "recipient \(index + 1): \(error.text)")
+            }
+        }
+        return members
+    }
+
+    private struct Mistake: Error {
+        var text: String
+    }
+
+    private static func member(_ row: Intake.Node) -> Result<CampaignMember, Mistake> {
+        let cells = row.isArray ? Array(row.children) : []
+        guard cells.count == 3 else { return .failure(.init(text: "expected a customer id, an arm and a time")) }
+        let (id, arm, time) = (cells[0], cells[1], cells[2])
+        guard id.isString || id.isNumber, (1...Limits.customerIDBytes).contains(id.bytes.count) else {
+            return .failure(.init(text: "the customer id must be a string of 1 to \(Limits.customerIDBytes) bytes"))
+        }
+        guard arm.isNull || arm.isString && arm.bytes.count <= Limits.campaignNameBytes else {
+            return .failure(
+                .init(text: "the arm must be null or a string of at most \(Limits.campaignNameBytes) bytes"))
+        }
+        guard time.isNumber, let sentAt = Int64(String(decoding: time.bytes, as: UTF8.self)),
+            sendingTimes.contains(sentAt)
+        else { return .failure(.init(text: "the time must be a whole number of milliseconds since 1970")) }
+        let name =
+            arm.isNull || arm.bytes.isEmpty
+            ? PlaybookSource.Arm.defaultName : String(decoding: arm.bytes, as: UTF8.self)
+        let group = ["control", Assignment.holdoutName].contains(name.lowercased()) ? Assignment.holdoutName : name
+        return .success(CampaignMember(customer: [UInt8](id.bytes), arm: group, enteredAt: sentAt))
+    }
+}

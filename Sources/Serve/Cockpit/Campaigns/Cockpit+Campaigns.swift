@@ -1,0 +1,230 @@
+// HTTP handlers that list, create, export, change and delete campaigns.
+import Analysis
+import Codec
+import HTTPServer
+import History
+import Intake
+import Model
+import Rules
+import Worker
+
+extension Cockpit {
+    /// Measures the members who are due and stores the sender's counts, in the background. Call it once a second.
+    package func updateCampaignsIfDue() { campaignRecorder?.updateInBackgroundIfDue(shards, options) }
+
+    /// Returns every phase of every campaign, newest first, including configured playbooks that nobody has entered.
+    func campaigns() throws(Problem) -> [Campaign] { try campaignSummaries().map(\.campaign) }
+
+    private func campaignSummaries() throws(Problem) -> [CampaignSummary] {
+        guard let recorder = campaignRecorder else { return [] }
+        let playbooks = try AllShards(shards).activeRules().version.playbooks
+        var summaries: [CampaignSummary]
+        do throws(DatabaseFailure) {
+            if options.fitsOnDemand { try recorder.update(shards, options) }
+            summaries = try recorder.summaries()
+            for playbook in playbooks {
+                let phases = summaries.compactMap { $0.campaign.name == playbook.name ? $0.campaign.phase : nil }
+                if phases.contains(playbook.phase) { continue }
+                var defaults = CampaignEconomics()
+                defaults.margin = recorder.settings.margin
+                var summary = CampaignSummary(playbook, recorder.settings.playbooks[playbook.name] ?? defaults)
+                if phases.isEmpty {
+                    summary.campaign.skipped = try recorder.store.skips(of: playbook.name, in: .min ..< .max)
+                }
+                summaries.append(summary)
+            }
+        } catch { throw .campaignStore(error) }
+        return summaries.sorted {
+            ($1.campaign.lastEntryAt ?? .max, $0.campaign.name) < ($0.campaign.lastEntryAt ?? .max, $1.campaign.name)
+        }
+    }
+
+    func listCampaigns(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
+        let exponent = try AllShards(shards).activeRules().rules.currencyExponent
+        let name = request.parameters["name"] ?? ""
+        let summaries = try campaignSummaries().filter { name.isEmpty || $0.campaign.name == name }
+        let metadata = shards.query { _ in }
+        return json { json in
+            metadata.write(to: json)
+            json.array("campaigns") {
+                for summary in summaries {
+                    let result = JSONWriter()
+                    CampaignResult(summary.campaign).write(to: result, exponent: exponent)
+                    json.object {
+                        json.members(result.out.array.dropFirst().dropLast())
+                        json.number("unmeasurable", Int64(summary.unmeasurable))
+                    }
+                }
+            }
+        }
+    }
+
+    func createOneOffCampaign(_ request: HTTPRequest, _ principal: Principal) throws(Problem) -> HTTPResponse {
+        let (recorder, name) = (try requireCampaignRecorder(), request.parameters["name"] ?? "")
+        try CampaignRequest.check(name: name)
+        let (rules, parameters) = (try AllShards(shards).activeRules(), CampaignRequest(request: request))
+        try parameters.requireEmptyBody()
+        let holdout = try parameters.holdout()
+        let changes = try parameters.changes(currencyExponent: rules.rules.currencyExponent)
+        if try kind(ofCampaign: name, recorder, rules.version) != nil { throw .campaignNameTaken(name) }
+        let drawn = try OneOffDraw(
+            name: name, holdout: holdout, try CustomerQuery(request: request, principal),
+            of: try campaignCandidates(request, principal), try displayFit()
+        ).run(shards)
+        let heldOut = drawn.members.count { $0.arm == Assignment.holdoutName }
+        if heldOut == drawn.members.count {
+            throw Problem(
+                422, "the campaign would have no recipients",
+                "of the selected customers, \(drawn.leftOut) may not be contacted and \(heldOut) would be held out")
+        }
+        let shares = Assignment.shares(
+            holdout: Double(holdout) / Double(Assignment.buckets), weights: [(PlaybookSource.Arm.defaultName, 1)])
+        let campaign = CampaignRecord(name: name, kind: .oneOff, window: recorder.settings.window, shares: shares)
+        _ = try add(drawn.members, to: campaign, changes, recorder)
+        return json { json in
+            json.string("name", name)
+            json.number("recipients", Int64(drawn.members.count - heldOut))
+            json.number("held_out", Int64(heldOut))
+            json.number("left_out", Int64(drawn.leftOut))
+        }
+    }
+
+    /// Returns the customers of the follow-up list if the parameter `list` names it, because no rule can select them.
+    private func campaignCandidates(_ request: HTTPRequest, _ principal: Principal) throws(Problem) -> Candidates {
+        let (parameters, movement) = (request.parameters, try MovementQuery(request.parameters))
+        guard let list = parameters["list"] else {
+            for name in ["reason", "due"] {
+                if let value = parameters[name] { throw .invalidParameter(name, value, "it needs list=follow-up") }
+            }
+            return try candidates(movement)
+        }
+        guard list == "follow-up", movement == nil else {
+            throw .invalidParameter("list", list, "expected follow-up, without 'moved'")
+        }
+        let followUps = try FollowUpSearch(
+            try FollowUpQuery(parameters, principal), options.followUpRule, try displayFit(), .json,
+            limit: max(1, AllShards(shards).customerCount), marks: followUpStore?.marks ?? [:],
+            isDisconnected: { false }
+        ).run(shards)
+        try requireAllShards(followUps.metadata)
+        let document = Document()
+        return .listed(
+            followUps.rows.compactMap { row in
+                row.withUnsafeBytes { document.read($0)?.member("customer_id").map { [UInt8]($0.bytes) } }
+            })
+    }
+
+    func exportRecipients(of name: String, _ request: HTTPRequest, _ principal: Principal) throws(Problem)
+        -> HTTPResponse
+    {
+        let (recorder, format) = (try requireCampaignRecorder(), try RowFormat(csv: request.parameters))
+        let count: Int?
+        do throws(DatabaseFailure) {
+            let isOneOff = try recorder.store.kind(of: name) == .oneOff
+            count = isOneOff ? try recorder.store.memberCount(of: name, arm: PlaybookSource.Arm.defaultName) : nil
+        } catch { throw .campaignStore(error) }
+        guard let count else { throw Problem(404, "there is no one-off campaign '\(name)'") }
+        try shards.query { _ in }.requireCurrentConsents()
+        let stream = RecipientStream(name, recorder.store, shards, try displayFit(), format)
+        reportExport(request, principal, rows: count)
+        return HTTPResponse(
+            200, .parts { stream.nextPart() }, type: format.contentType, headers: Cockpit.headers(format, "recipients"))
+    }
+
+    /// Creates or extends an external campaign. Without recipients, it changes the settings of an existing campaign.
+    func addRecipients(to name: String, _ request: HTTPRequest) throws(Problem) -> HTTPResponse {
+        let recorder = try requireCampaignRecorder()
+        try CampaignRequest.check(name: name)
+        let (rules, parameters) = (try AllShards(shards).activeRules(), CampaignRequest(request: request))
+        let changes = try parameters.changes(currencyExponent: rules.rules.currencyExponent)
+        let members = try parameters.recipients()
+        let check = try RecipientCheck(members, shards)
+        let keptFrom: Int64? = try AllShards(shards).scan(CampaignMeasurer.keptFrom).filter { $0 > Int64.min }.max()
+        if let window = changes.window { try requireOrders(toMeasure: name, for: window, recorder) }
+        var added = 0
+        switch try kind(ofCampaign: name, recorder, rules.version) {
+        case .playbook: throw Problem(409, "'\(name)' is a playbook", "change it in the configuration")
+        case nil where members.isEmpty: throw .unknownCampaign(name)
+        case _ where members.isEmpty:
+            do throws(DatabaseFailure) { try recorder.store.change(name, changes) } catch {
+                throw .campaignStore(error)
+            }
+            recorder.invalidateSummaries()
+        default:
+            let campaign = CampaignRecord(name: name, kind: .external, window: recorder.settings.window)
+            added = try add(members, to: campaign, changes, recorder)
+        }
+        return json { json in
+            json.string("name", name)
+            json.number("added", Int64(added))
+            json.number("known", Int64(check.known))
+            json.timestamp("first_order_at", check.firstOrderAt)
+            json.timestamp("orders_kept_from", keptFrom)
+        }
+    }
+
+    /// A new window discards a campaign's results, so it is refused unless the members can be measured again.
+    private func requireOrders(toMeasure name: String, for window: Int64, _ recorder: CampaignRecorder) throws(Problem)
+    {
+        let needed: Int64?
+        do throws(DatabaseFailure) { needed = try recorder.store.startOfOrders(toMeasure: name, for: window) } catch {
+            throw .campaignStore(error)
+        }
+        guard let needed, try AllShards(shards).scan(CampaignMeasurer.keptFrom).contains(where: { $0 > needed })
+        else { return }
+        throw Problem(
+            409, "the window of '\(name)' can no longer change",
+            "its orders are no longer kept: measure an export with 'rfmd campaigns measure'", parameter: "days")
+    }
+
+    func deleteCampaign(_ name: String) throws(Problem) -> HTTPResponse {
+        let recorder = try requireCampaignRecorder()
+        let hasDeleted: Bool
+        do throws(DatabaseFailure) { hasDeleted = try recorder.store.delete(name) } catch {
+            throw .campaignStore(error)
+        }
+        guard hasDeleted else { throw .unknownCampaign(name) }
+        recorder.invalidateSummaries()
+        return HTTPResponse(204, "")
+    }
+
+    private func requireCampaignRecorder() throws(Problem) -> CampaignRecorder {
+        if let campaignRecorder { return campaignRecorder }
+        throw Problem(404, "this cockpit does not store campaigns", "the cockpit's folder is not writable")
+    }
+
+    private func kind(ofCampaign name: String, _ recorder: CampaignRecorder, _ version: Version) throws(Problem)
+        -> CampaignRecord.Kind?
+    {
+        if version.playbooks.contains(where: { $0.name == name }) { return .playbook }
+        do throws(DatabaseFailure) { return try recorder.store.kind(of: name) } catch { throw .campaignStore(error) }
+    }
+
+    /// Returns the number of new members.
+    private func add(
+        _ members: [CampaignMember], to campaign: CampaignRecord, _ changes: CampaignChanges,
+        _ recorder: CampaignRecorder
+    ) throws(Problem) -> Int {
+        let added: Int?
+        do throws(DatabaseFailure) { added = try recorder.store.add(members, to: campaign, changes) } catch {
+            throw .campaignStore(error)
+        }
+        guard let added else { throw .campaignNameTaken(campaign.name) }
+        recorder.invalidateSummaries()
+        return added
+    }
+}
+
+extension Problem {
+    fileprivate static func campaignStore(_ failure: DatabaseFailure) -> Problem {
+        Problem(500, "the campaigns cannot be read or saved", failure.text)
+    }
+
+    fileprivate static func campaignNameTaken(_ name: String) -> Problem {
+        Problem(409, "there is already a campaign '\(name)'", "choose another name", parameter: "name")
+    }
+
+    fileprivate static func unknownCampaign(_ name: String) -> Problem {
+        Problem(404, "nothing is stored about a campaign '\(name)'")
+    }
+}

@@ -1,0 +1,97 @@
+// Divides a selection of customers at random into the recipients and the holdout of a one-off campaign.
+import Codec
+import Engine
+import History
+import Model
+import Rules
+import Synchronization
+import Worker
+
+final class OneOffDraw: Sendable {
+    struct Outcome {
+        var members: [CampaignMember] = []
+        /// The selected customers who may not be contacted. They are in neither group.
+        var leftOut = 0
+    }
+
+    private let name: String
+    private let holdout: Int
+    private let criteria: CustomerQuery
+    private let candidates: Candidates
+    private let display: DisplayFit
+    private let result = Mutex((outcome: Outcome(), problem: Problem?.none))
+
+    /// `holdout` is a number of buckets.
+    init(name: String, holdout: Int, _ criteria: CustomerQuery, of candidates: Candidates, _ display: DisplayFit) {
+        (self.name, self.holdout, self.criteria, self.candidates) = (name, holdout, criteria, candidates)
+        self.display = display
+    }
+
+    func run(_ shards: FollowedShards) throws(Problem) -> Outcome {
+        let metadata = shards.query { [self] in draw($0) }
+        let (outcome, problem) = result.withLock { $0 }
+        if let problem { throw problem }
+        try metadata.requireCurrentConsents()
+        return outcome
+    }
+
+    private func draw(_ shard: ShardView) {
+        let query: Query
+        do throws(Problem) { query = try criteria.compiled(for: shard, display) } catch {
+            return result.withLock { $0.problem = error }
+        }
+        let reader = CustomerReader(shard, query)
+        let (isFound, consent) = (criteria.searchFilter(reader), ContactConsent(shard))
+        // An order at the shard's own time came before the campaign.
+        let enteredAt = (shard.asOf ?? 0) + 1
+        var drawn = Outcome()
+        for index in 0..<candidates.count(reader) {
+            guard let ordinal = candidates.ordinal(index, reader), isFound?(ordinal) != false else { continue }
+            if let orders = criteria.orders, orders.matches(ordinal, reader) != true { continue }
+            if !query.matches(reader.features(ordinal)) { continue }
+            guard consent.allows(ordinal) else {
+                drawn.leftOut += 1
+                continue
+            }
+            let rung = query.rules.ladders.isEmpty ? nil : reader.rung(of: ordinal, on: 0)
+            let member = reader.withID(ordinal) { id in
+                let isHeldOut = Assignment.arm(of: id, salt: name, holdout: holdout, weights: [1]) == nil
+                return CampaignMember(
+                    customer: [UInt8](id), arm: isHeldOut ? Assignment.holdoutName : PlaybookSource.Arm.defaultName,
+                    rung: rung ?? "", enteredAt: enteredAt)
+            }
+            drawn.members.append(member)
+        }
+        result.withLock {
+            $0.outcome.members += drawn.members
+            $0.outcome.leftOut += drawn.leftOut
+        }
+    }
+}
+
+extension QueryMetadata {
+    /// A shard that lags may not have applied the latest opt-outs.
+    func requireCurrentConsents() throws(Problem) {
+        if respondingShards == shardCount && staleShards.isEmpty { return }
+        throw Problem(503, "the customers are not up to date", "a shard is unavailable or catching up: try again")
+    }
+}
+
+/// Decides by the `contact` section, as a playbook does, whether a shard's customers may be contacted. It is valid only
+/// while the shard is being queried.
+struct ContactConsent {
+    private let reader: CustomerReader
+    private let fields: [Int]
+    private let isRequired: Bool
+
+    init(_ shard: ShardView) {
+        reader = CustomerReader(shard.engine)
+        fields = shard.version.contact.consentFields(in: shard.engine.rules.schema) ?? []
+        isRequired = shard.version.contact.requiresConsent
+    }
+
+    func allows(_ ordinal: Int) -> Bool {
+        let answers = fields.isEmpty ? [] : fields.compactMap(reader.portrait(of: ordinal).flag)
+        return !answers.contains(false) && (!isRequired || answers.contains(true))
+    }
+}

@@ -1,0 +1,24 @@
+// Compares the recipients of an external campaign with the customers, to reveal a list that would be measured as zeros.
+import Engine
+import History
+import Rules
+import Worker
+
+struct RecipientCheck {
+    /// The number of recipients who are customers.
+    private(set) var known = 0
+    /// The time of the shop's earliest order, in ms.
+    private(set) var firstOrderAt: Int64?
+
+    init(_ members: [CampaignMember], _ shards: FollowedShards) throws(Problem) {
+        let parts = try AllShards(shards).scan { engine, _ in
+            let reader = CustomerReader(engine)
+            return (
+                known: members.count { $0.customer.withUnsafeBytes(reader.ordinal(of:)) != nil },
+                firstOrderAt: (0..<reader.customerCount).lazy.map(reader.features).filter { $0.ordersTotal > 0 }
+                    .map(\.firstOrder).min()
+            )
+        }
+        (known, firstOrderAt) = (parts.reduce(0) { $0 + $1.known }, parts.compactMap(\.firstOrderAt).min())
+    }
+}

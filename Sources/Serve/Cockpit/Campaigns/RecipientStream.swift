@@ -1,0 +1,65 @@
+// Streams the recipients of a one-off campaign as CSV. It leaves out those who have opted out since the draw.
+import Engine
+import HTTPServer
+import History
+import Model
+import Rules
+import Synchronization
+import Worker
+
+/// A stream is used by one thread at a time, which is the thread that sends the response.
+final class RecipientStream: @unchecked Sendable {
+    private let name: String
+    private let store: CampaignStore
+    private let shards: FollowedShards
+    private let display: DisplayFit
+    private let format: RowFormat
+    private var lastCustomer: [UInt8]?
+    private var hasSentHeader = false
+
+    private static let chunkSize = 20_000
+
+    init(
+        _ name: String, _ store: CampaignStore, _ shards: FollowedShards, _ display: DisplayFit, _ format: RowFormat
+    ) {
+        (self.name, self.store, self.shards, self.display, self.format) = (name, store, shards, display, format)
+    }
+
+    private final class Chunk: Sendable {
+        let text = Mutex((header: [UInt8](), rows: [UInt8]()))
+    }
+
+    func nextPart() -> HTTPResponse.Part {
+        while true {
+            guard
+                let ids = try? store.customers(
+                    of: name, arm: PlaybookSource.Arm.defaultName, after: lastCustomer, limit: RecipientStream.chunkSize
+                )
+            else { return .aborted }
+            if ids.isEmpty && hasSentHeader { return .end }
+            let chunk = Chunk()
+            let metadata = shards.query { [self] in write(ids, $0, to: chunk) }
+            guard (try? metadata.requireCurrentConsents()) != nil else { return .aborted }
+            let (header, rows) = chunk.text.withLock { $0 }
+            let bytes = hasSentHeader ? rows : header + rows
+            (lastCustomer, hasSentHeader) = (ids.last, true)
+            if !bytes.isEmpty { return .bytes(bytes) }
+        }
+    }
+
+    private func write(_ ids: [[UInt8]], _ shard: ShardView, to chunk: Chunk) {
+        let (reader, consent) = (ScoredReader(shard, display), ContactConsent(shard))
+        let writer = RowWriter(format, reader, showsContacts: true)
+        let out = ByteBuffer(capacity: 1 << 16)
+        for id in ids {
+            guard let ordinal = id.withUnsafeBytes({ reader.decisions.ordinal(of: $0) }), consent.allows(ordinal)
+            else { continue }
+            writer.append(ordinal, to: out)
+        }
+        let (header, rows) = (writer.header(), out.array)
+        chunk.text.withLock {
+            $0.header = header
+            $0.rows += rows
+        }
+    }
+}

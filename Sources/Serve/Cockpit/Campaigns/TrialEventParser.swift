@@ -1,0 +1,73 @@
+// Parses the events of the trials topic (docs/events.md) into what the campaign store records.
+import History
+import Intake
+import Model
+import Rules
+import Worker
+
+final class TrialEventParser {
+    private let document = Document()
+    /// Feedback carries the rung at the time when it was read. Later than this, in ms, the campaign itself may have changed
+    /// that rung, and results by rung would be biased.
+    private static let maxRungDelay: Int64 = 3_600_000
+
+    /// Returns nil if the record is not one of the daemon's trial events.
+    func parse(_ record: RawRecord, _ headers: () -> [RecordHeader]) -> TrialEvent? {
+        guard let (data, type, _) = document.readEvent(record, headers),
+            let customer = data.member("customer_id").map({ [UInt8]($0.bytes) }), !customer.isEmpty,
+            let decidedAt = data.time("decided_at")
+        else { return nil }
+        switch type {
+        case "rfm.trial.entered.v1": return entry(data, customer, at: decidedAt)
+        case "rfm.trial.feedback.v1": return feedback(data, customer, readAt: decidedAt)
+        case "rfm.trial.skipped.v1":
+            guard let playbook = data.text("playbook"), let reason = data.text("reason"),
+                let triggeredAt = data.time("triggered_at")
+            else { return nil }
+            return .skipped(
+                playbook: playbook, customer: customer, reason: reason, triggeredAt: triggeredAt, at: decidedAt)
+        default: return nil
+        }
+    }
+
+    private func entry(_ data: Intake.Node, _ customer: [UInt8], at time: Int64) -> TrialEvent? {
+        func text(_ bytes: UnsafeRawBufferPointer) -> String { String(decoding: bytes, as: UTF8.self) }
+        guard let playbook = data.text("playbook"), let phase = data.text("phase"), let arm = data.text("arm"),
+            let endsAt = data.time("ends_at"), let holdout = data.member("holdout").flatMap({ Double(text($0.bytes)) }),
+            let weights = data.member("weights")?.children.map({ (text($0.key), Double(text($0.bytes)) ?? 0) })
+        else { return nil }
+        let campaign = CampaignRecord(
+            name: playbook, kind: .playbook, phase: phase, window: endsAt - time,
+            shares: Assignment.shares(holdout: holdout, weights: weights))
+        return .entered(
+            campaign, CampaignMember(customer: customer, arm: arm, rung: data.text("rung") ?? "", enteredAt: time))
+    }
+
+    private func feedback(_ data: Intake.Node, _ customer: [UInt8], readAt: Int64) -> TrialEvent? {
+        guard let campaign = data.text("campaign"), let kind = data.text("feedback").flatMap(FeedbackKind.init),
+            let occurredAt = data.time("occurred_at")
+        else { return nil }
+        let mark: CampaignMark? =
+            switch kind {
+            case .sent: .sent
+            case .opened: .opened
+            case .clicked: .clicked
+            case .unsubscribed: .unsubscribed
+            case .heldOut: nil
+            }
+        let arm = kind == .heldOut ? Assignment.holdoutName : data.text("arm") ?? PlaybookSource.Arm.defaultName
+        let rung = readAt - occurredAt <= TrialEventParser.maxRungDelay ? data.text("rung") : nil
+        let member = CampaignMember(customer: customer, arm: arm, rung: rung ?? "", enteredAt: occurredAt)
+        return .feedback(campaign: campaign, member, mark: mark, joins: kind == .sent || kind == .heldOut)
+    }
+}
+
+extension Assignment {
+    /// Returns the planned share of each arm, and that of the holdout if there is one.
+    static func shares(holdout: Double, weights: [(arm: String, weight: Double)]) -> [String: Double] {
+        let total = max(1, weights.reduce(0) { $0 + $1.weight })
+        var shares = holdout > 0 ? [holdoutName: holdout] : [:]
+        for (arm, weight) in weights { shares[arm] = (1 - holdout) * weight / total }
+        return shares
+    }
+}

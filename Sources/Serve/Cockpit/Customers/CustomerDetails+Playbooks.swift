@@ -1,0 +1,127 @@
+// Writes where a customer stands in each playbook, and what the playbooks will do if the customer stays inactive.
+import Engine
+import Model
+import Rules
+
+extension CustomerDetails {
+    /// An upcoming entry, action, skip or withdrawal.
+    struct PlaybookChange {
+        enum Event: String {
+            case entered
+            case actionDue = "action_due"
+            case skipped, withdrawn
+        }
+
+        let event: Event
+        let arm: String?
+        let reason: String?
+
+        init(_ event: Event, _ effect: Effect) {
+            self.event = event
+            arm = effect.to.isEmpty ? nil : String(decoding: effect.to, as: UTF8.self)
+            reason = effect.from.map { String(decoding: $0, as: UTF8.self) }
+        }
+
+        var text: String {
+            switch event {
+            case .entered: "enters \(CustomerDetails.text(ofArm: arm))"
+            case .actionDue: "the action is due"
+            case .skipped: "is skipped (\(reason ?? ""))"
+            case .withdrawn: "the action is withdrawn (\(reason ?? ""))"
+            }
+        }
+    }
+
+    private struct Standing {
+        enum State: String {
+            case waiting
+            case actionDue = "action_due"
+            case entered
+        }
+
+        var state: State
+        var arm: String?
+        var since: Int64
+        var until: Int64?
+    }
+
+    private static func text(ofArm arm: String?) -> String {
+        arm == Assignment.holdoutName ? "the holdout" : "the arm \(arm ?? "")"
+    }
+
+    /// Returns the arm that the running configuration gives the customer. An entry does not store its arm.
+    private func arm(in playbook: PlaybookSource) -> String {
+        reader.withID(ordinal) { playbook.arm(of: $0) }?.name ?? Assignment.holdoutName
+    }
+
+    /// Returns the customer's due action or else their latest entry, followed by their wait.
+    private func standings(in playbook: PlaybookSource) -> [Standing] {
+        let (state, now) = (reader.playbooks(of: ordinal), reader.timestamp)
+        let steps = state.steps.filter { $0.playbook == playbook.name }
+        var standings: [Standing] = []
+        if let action = steps.first(where: { $0.isAction && $0.until > now }) {
+            standings.append(Standing(state: .actionDue, arm: action.arm, since: action.since, until: action.until))
+        } else if let entry = state.entries.last(where: { $0.playbook == playbook.name }) {
+            let again = entry.time + playbook.again
+            standings.append(
+                Standing(state: .entered, arm: arm(in: playbook), since: entry.time, until: again > now ? again : nil))
+        }
+        return standings
+            + steps.filter { !$0.isAction }.map { Standing(state: .waiting, since: $0.since, until: $0.until) }
+    }
+
+    func writePlaybooks(_ upcoming: [Change], to json: JSONWriter) {
+        if rules.playbooks.isEmpty { return }
+        if !rules.hasLadder(named: "playbooks") {
+            json.array("playbooks") {
+                for playbook in rules.playbooks.map(\.source) {
+                    for standing in standings(in: playbook) {
+                        json.object {
+                            json.string("playbook", playbook.name)
+                            json.string("state", standing.state.rawValue)
+                            json.string("arm", standing.arm)
+                            json.timestamp("since", standing.since)
+                            json.timestamp("until", standing.until)
+                        }
+                    }
+                }
+            }
+        }
+        if rules.hasLadder(named: "playbooks_ahead") { return }
+        json.array("playbooks_ahead") {
+            for change in upcoming {
+                guard case .playbook(let step) = change.kind else { continue }
+                json.object {
+                    json.timestamp("at", change.at)
+                    json.string("playbook", change.name)
+                    json.string("event", step.event.rawValue)
+                    json.string("arm", step.arm)
+                    json.string("reason", step.reason)
+                }
+            }
+        }
+    }
+
+    func playbookLines() -> [String] {
+        if rules.playbooks.isEmpty { return [] }
+        var lines = ["", "playbooks"]
+        let features = reader.features(ordinal)
+        for playbook in rules.playbooks {
+            let (source, standings) = (playbook.source, standings(in: playbook.source))
+            let mark = standings.contains { $0.state != .entered } ? "*" : " "
+            let condition = source.condition.map { ": \($0)" } ?? ""
+            lines.append("\(mark) \(source.name), in \(CustomerDetails.text(ofArm: arm(in: source)))\(condition)")
+            if let rule = playbook.condition { lines += conditions(rule.code, rule.conditionTexts, features) }
+            if standings.isEmpty { lines.append("    has not entered") }
+            lines += standings.map { standing in
+                let (since, until) = (day(standing.since), standing.until.map(day))
+                return switch standing.state {
+                case .waiting: "    triggered on \(since), and waits until \(until ?? "")"
+                case .actionDue: "    entered on \(since); the action is due, and expires on \(until ?? "")"
+                case .entered: "    entered on \(since)" + (until.map { ", and cannot enter again before \($0)" } ?? "")
+                }
+            }
+        }
+        return lines
+    }
+}

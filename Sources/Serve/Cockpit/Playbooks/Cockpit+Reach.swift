@@ -1,0 +1,36 @@
+// Handles GET /v1/playbooks/reach, and computes the same for the configuration of a what-if.
+import Analysis
+import Codec
+import HTTPServer
+import Synchronization
+
+/// Replays the past for one request at a time, so that concurrent requests multiply neither its memory nor its work.
+final class ReachReplays: Sendable {
+    fileprivate let running = Mutex(())
+    fileprivate let cache = ResultCache<PlaybookReach>()
+}
+
+extension Cockpit {
+    /// Responds with the reach of the running playbooks. It may be a few minutes old.
+    func playbookReach() throws(Problem) -> HTTPResponse {
+        let (active, replays) = (try fitter.shards.activeRules(), reconstructor.reachReplays)
+        let reach = try replays.running.withLock { _ throws(Problem) in
+            try replays.cache.value("\(active.digest)", requiresFresh: false) { () throws(Problem) in
+                try replay(active.version)
+            }
+        }
+        return HTTPResponse(200, .whole(reach.json), type: RowFormat.json.contentType)
+    }
+
+    /// Returns the reach of the playbooks of a valid version, or nil if it has none.
+    func reach(of version: Version) throws(Problem) -> PlaybookReach? {
+        if version.playbooks.isEmpty { return nil }
+        return try reconstructor.reachReplays.running.withLock { _ throws(Problem) in try replay(version) }
+    }
+
+    private func replay(_ version: Version) throws(Problem) -> PlaybookReach {
+        let end = try fitter.shards.scan { _, time in time }.compactMap(\.self).max() ?? options.now()
+        if version.playbooks.isEmpty { return PlaybookReach(end: end, playbooks: []) }
+        return try PlaybookReach(fitter.shards, version, until: end)
+    }
+}

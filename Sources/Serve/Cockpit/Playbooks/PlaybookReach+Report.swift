@@ -1,0 +1,90 @@
+// Writes the reach of playbooks as JSON for the API and `rfmd replay`, and as sentences for `rfmd whatif`.
+import Analysis
+import Model
+import Rules
+
+extension PlaybookReach {
+    /// The reach as one JSON object.
+    package var json: [UInt8] {
+        let json = JSONWriter()
+        json.object {
+            json.timestamp("from", start)
+            json.timestamp("to", end)
+            json.bool("estimate", playbooks.contains { !$0.estimates.isEmpty })
+            json.array("playbooks") { for counts in playbooks { json.object { counts.write(to: json) } } }
+        }
+        return json.out.array
+    }
+
+    /// The reach as lines of text.
+    var text: String { playbooks.flatMap(\.lines).map { $0 + "\n" }.joined() }
+}
+
+extension PlaybookReach.Counts {
+    private var orderedSkips: [(reason: String, count: Int)] {
+        PlaybookReason.allCases.compactMap { reason in skipped[reason].map { (reason.rawValue, $0) } }
+    }
+
+    fileprivate func write(to json: JSONWriter) {
+        json.string("name", playbook.name)
+        json.number("triggered", Int64(triggered))
+        json.number("entered", Int64(entered))
+        json.number("customers", Int64(customers))
+        json.number("held_out", Int64(heldOut))
+        json.number("actions", Int64(actions))
+        json.object("skipped") { for (reason, count) in orderedSkips { json.number(reason, Int64(count)) } }
+        json.measurement("conversion", conversion)
+        json.measurement("window_days", PlaybookSource.days(playbook.window))
+        json.decimal("holdout", Int128(playbook.holdout), digits: 4)
+        json.measurement("detectable_lift", detectableLift(holdout: holdoutShare))
+        json.measurement("detectable_lift_at_half", detectableLift(holdout: 0.5))
+        json.array("estimated") { for estimate in estimates { json.string(nil, estimate.rawValue) } }
+    }
+
+    private var holdoutShare: Double { Double(playbook.holdout) / Double(Assignment.buckets) }
+
+    fileprivate var lines: [String] {
+        let reasons = orderedSkips.map { "\($0.count) \($0.reason)" }.joined(separator: ", ")
+        var lines = [
+            "playbook \(playbook.name) would have reached \(estimates.isEmpty ? "" : "about ")\(customers.counted("customer")) in the last 90 days",
+            "  \(triggered.counted("trigger")): \(actions.counted("action")), \(heldOut) held out, \(triggered - entered) skipped"
+                + (reasons.isEmpty ? "" : " (\(reasons))"),
+        ]
+        let window = playbook.window.quotientAndRemainder(dividingBy: CivilTime.millisecondsPerDay)
+        let within = window.remainder == 0 ? window.quotient.counted("day") : "the window of measure.for"
+        if let conversion {
+            lines.append("  \(percent(conversion)) ordered within \(within) anyway")
+            if playbook.holdout == 0 {
+                lines.append("  without a holdout, its effect cannot be measured")
+            } else if playbook.holdout != Assignment.buckets / 2 {
+                let share = JSONWriter.decimal(Int128(playbook.holdout), digits: 2)
+                lines.append(liftLine("\(share) %", holdout: holdoutShare))
+            }
+            lines.append(liftLine("half", holdout: 0.5))
+        } else if entered > 0 {
+            lines.append("  no entry is old enough to tell how many order within \(within) anyway")
+        }
+        return lines + estimates.map { "  this is an estimate, because \($0.explanation)" }
+    }
+
+    private func liftLine(_ share: String, holdout: Double) -> String {
+        let result = detectableLift(holdout: holdout).map { "could reveal a lift in conversion of \(percent($0))" }
+        return "  with \(share) held out, a quarter \(result ?? "is too short to reveal a lift")"
+    }
+
+    private func percent(_ share: Double) -> String { "\(Int((share * 100).rounded())) %" }
+}
+
+extension PlaybookReach.Estimate {
+    fileprivate var explanation: String {
+        switch self {
+        case .sample: "it is extrapolated from a sample of the customers"
+        case .clicks: "the state does not keep past clicks; 'rfmd replay' of the events counts them"
+        case .portraits: "its rules read portraits, whose attributes are as of today"
+        case .consents: "consents are as of today"
+        case .fit: "it uses today's fit for the past"
+        case .refundDates: "the state does not keep the dates of refunds"
+        case .rolledUpOrders: "the state keeps only the totals of old orders"
+        }
+    }
+}

@@ -1,0 +1,24 @@
+// Describes a playbook's trigger and settings for the rules report.
+import Model
+import Rules
+
+extension PlaybookSource {
+    static func days(_ milliseconds: Int64) -> Double { Double(milliseconds) / Double(CivilTime.millisecondsPerDay) }
+
+    func writeSettings(to json: JSONWriter) {
+        json.object("trigger") {
+            switch trigger {
+            case .warning(let name): json.string("warning", name)
+            case .tag(let name): json.string("tag", name)
+            case .ladder(let name, let from, let to):
+                json.string("ladder", name)
+                json.array("from") { for rung in from { json.string(nil, rung) } }
+                json.array("to") { for rung in to { json.string(nil, rung) } }
+            }
+        }
+        json.measurement("wait_days", PlaybookSource.days(wait))
+        json.measurement("again_days", PlaybookSource.days(again))
+        json.decimal("holdout", Int128(holdout), digits: 4)
+        json.array("arms") { for arm in arms { json.string(nil, arm.name) } }
+    }
+}

@@ -1,0 +1,204 @@
+// Reads the campaign store for measuring, reports and exports, without holding all members in memory.
+
+extension CampaignStore {
+    // MARK: Measuring
+
+    private static let measurementColumns = """
+        SELECT c.id, m.customer, m.entered_at, c.span, m.measured_at, m.orders, m.spend, m.orders_before, m.spend_before
+        """
+
+    private static func measurement(_ row: Database.Row) -> MemberMeasurement {
+        MemberMeasurement(
+            campaign: row.number(0), customer: row.bytes(1), enteredAt: row.number(2), window: row.number(3),
+            outcome: row.outcome(from: 4))
+    }
+
+    /// Returns up to `limit` members who are not measured, and whose window had ended at `time`.
+    package func unmeasured(endedBy time: Int64, limit: Int) throws(DatabaseFailure) -> [MemberMeasurement] {
+        var due: [MemberMeasurement] = []
+        try read { database throws(DatabaseFailure) in
+            try database.run(
+                """
+                \(CampaignStore.measurementColumns) FROM campaigns c CROSS JOIN members m INDEXED BY unmeasured
+                WHERE m.campaign = c.id AND m.measured_at IS NULL AND m.entered_at <= ? - c.span LIMIT ?
+                """, .number(time), .number(Int64(limit))
+            ) { due.append(CampaignStore.measurement($0)) }
+        }
+        return due
+    }
+
+    /// Returns the next `limit` members after `previous` who were first measured at `time` or later.
+    package func measured(since time: Int64, after previous: MemberMeasurement?, limit: Int) throws(DatabaseFailure)
+        -> [MemberMeasurement]
+    {
+        var recent: [MemberMeasurement] = []
+        try read { database throws(DatabaseFailure) in
+            try database.run(
+                """
+                \(CampaignStore.measurementColumns) FROM members m CROSS JOIN campaigns c
+                WHERE c.id = m.campaign AND (m.campaign, m.customer) > (?, ?) AND m.measured_at >= ?
+                ORDER BY m.campaign, m.customer LIMIT ?
+                """, .number(previous?.campaign ?? 0), .bytes(previous?.customer ?? [0]), .number(time),
+                .number(Int64(limit))
+            ) { recent.append(CampaignStore.measurement($0)) }
+        }
+        return recent
+    }
+
+    /// Stores outcomes, except where the entry or the window has changed since the member was read.
+    package func save(_ measurements: [MemberMeasurement], at time: Int64) throws(DatabaseFailure) {
+        if measurements.isEmpty { return }
+        try write { database throws(DatabaseFailure) in
+            for member in measurements {
+                let totals: [Database.Value] = [member.outcome?.after, member.outcome?.before].flatMap {
+                    totals -> [Database.Value] in
+                    guard let totals else { return [.none, .none] }
+                    return [.number(Int64(totals.orders)), .number(totals.spend)]
+                }
+                try database.run(
+                    """
+                    UPDATE members SET measured_at = coalesce(measured_at, ?5), orders = ?6, spend = ?7,
+                        orders_before = ?8, spend_before = ?9
+                    WHERE campaign = ?1 AND customer = ?2 AND entered_at = ?3
+                        AND ?4 = (SELECT span FROM campaigns WHERE id = ?1)
+                    """,
+                    all: [
+                        .number(member.campaign), .bytes(member.customer), .number(member.enteredAt),
+                        .number(member.window), .number(time),
+                    ] + totals)
+            }
+        }
+    }
+
+    /// Returns the time from which orders are needed to replace the results of a campaign without phases by those for
+    /// another window. It returns nil if there are no results, or if the window is the same.
+    package func startOfOrders(toMeasure name: String, for window: Int64) throws(DatabaseFailure) -> Int64? {
+        var start: Int64?
+        try read { database throws(DatabaseFailure) in
+            // Without a holdout, the window before the entry is needed too.
+            start = try database.number(
+                """
+                SELECT min(m.entered_at) - ?2 * (1 - max(m.arm = 'holdout')) FROM campaigns c CROSS JOIN members m
+                WHERE c.name = ?1 AND c.phase = '' AND c.span != ?2 AND m.campaign = c.id AND m.orders IS NOT NULL
+                """, .text(name), .number(window))
+        }
+        return start
+    }
+
+    // MARK: Reports
+
+    /// A number that changes with every change of the store.
+    package func revision() throws(DatabaseFailure) -> Int64 {
+        var revision: Int64 = 0
+        try read { database throws(DatabaseFailure) in revision = try database.number("SELECT total_changes()") ?? 0 }
+        return revision
+    }
+
+    package func campaigns() throws(DatabaseFailure) -> [CampaignRecord] {
+        var campaigns: [Int64: CampaignRecord] = [:]
+        try read { database throws(DatabaseFailure) in
+            try database.run(
+                "SELECT id, name, kind, phase, span, margin, spend_limit, cost, cost_per_order FROM campaigns"
+            ) { row in
+                var campaign = CampaignRecord(
+                    name: row.text(1), kind: .init(rawValue: row.text(2)) ?? .external, phase: row.text(3),
+                    window: row.number(4))
+                campaign.margin = row.isNull(5) ? nil : row.real(5)
+                campaign.spendLimit = row.isNull(6) ? nil : row.number(6)
+                campaign.costs = .init(perCustomer: row.real(7), perOrder: row.real(8))
+                campaigns[row.number(0)] = campaign
+            }
+            try database.run("SELECT campaign, arm, share, cost, cost_per_order, delivered FROM arms") { row in
+                let (id, arm) = (row.number(0), row.text(1))
+                campaigns[id]?.shares[arm] = row.real(2)
+                if !row.isNull(3) {
+                    campaigns[id]?.armCosts[arm] = .init(perCustomer: row.real(3), perOrder: row.real(4))
+                }
+                if !row.isNull(5) { campaigns[id]?.delivered[arm] = Int(row.number(5)) }
+            }
+        }
+        return campaigns.sorted { $0.key < $1.key }.map(\.value)
+    }
+
+    package struct MemberRow {
+        package let arm: String
+        package let rung: String
+        package let enteredAt: Int64
+        /// It is nil if they have not been measured yet.
+        package let outcome: MemberOutcome?
+        fileprivate let marks: Int64
+
+        package func has(_ mark: CampaignMark) -> Bool { marks & mark.rawValue != 0 }
+    }
+
+    /// Calls `body` for each member. Feedback names no phase, so a playbook's member has only the marks of their window.
+    package func forEachMember(of campaign: CampaignRecord, _ body: (MemberRow) -> Void) throws(DatabaseFailure) {
+        try read { database throws(DatabaseFailure) in
+            guard let id = try database.id(of: campaign.name, phase: campaign.phase) else { return }
+            try database.run(
+                """
+                SELECT arm, rung, entered_at, measured_at, orders, spend, orders_before, spend_before,
+                    (SELECT sum(mark) FROM marks WHERE name = ?2 AND marks.customer = members.customer
+                        AND (?3 = '' OR last_at >= entered_at AND first_at < entered_at + ?4))
+                FROM members WHERE campaign = ?1
+                """, .number(id), .text(campaign.name), .text(campaign.phase), .number(campaign.window)
+            ) { row in
+                body(
+                    MemberRow(
+                        arm: row.text(0), rung: row.text(1), enteredAt: row.number(2), outcome: row.outcome(from: 3),
+                        marks: row.number(8)))
+            }
+        }
+    }
+
+    /// Counts by reason how often a playbook skipped a customer in a span of time.
+    package func skips(of playbook: String, in span: Range<Int64>) throws(DatabaseFailure) -> [String: Int] {
+        var counts: [String: Int] = [:]
+        try read { database throws(DatabaseFailure) in
+            try database.run(
+                "SELECT reason, count(*) FROM skips WHERE name = ? AND at >= ? AND at < ? GROUP BY reason",
+                .text(playbook), .number(span.lowerBound), .number(span.upperBound)
+            ) { counts[$0.text(0)] = Int($0.number(1)) }
+        }
+        return counts
+    }
+
+    // MARK: Exports
+
+    /// Returns the next `limit` members after `previous` in one arm of a campaign that has no phases.
+    package func customers(of name: String, arm: String, after previous: [UInt8]?, limit: Int) throws(DatabaseFailure)
+        -> [[UInt8]]
+    {
+        var customers: [[UInt8]] = []
+        try read { database throws(DatabaseFailure) in
+            guard let id = try database.id(of: name, phase: "") else { return }
+            // SQLite sorts every number before every blob.
+            try database.run(
+                "SELECT customer FROM members WHERE campaign = ? AND customer > ? AND arm = ? ORDER BY customer LIMIT ?",
+                .number(id), previous.map(Database.Value.bytes) ?? .number(0), .text(arm), .number(Int64(limit))
+            ) { customers.append($0.bytes(0)) }
+        }
+        return customers
+    }
+
+    /// Returns the number of members in one arm of a campaign that has no phases.
+    package func memberCount(of name: String, arm: String) throws(DatabaseFailure) -> Int {
+        var count: Int64?
+        try read { database throws(DatabaseFailure) in
+            guard let id = try database.id(of: name, phase: "") else { return }
+            count = try database.number(
+                "SELECT count(*) FROM members WHERE campaign = ? AND arm = ?", .number(id), .text(arm))
+        }
+        return Int(count ?? 0)
+    }
+}
+
+extension Database.Row {
+    /// Reads the columns from `measured_at` to `spend_before`, of which the first has the index `first`.
+    fileprivate func outcome(from first: Int32) -> MemberOutcome? {
+        func totals(_ column: Int32) -> WindowTotals? {
+            isNull(column) ? nil : WindowTotals(orders: Int(number(column)), spend: number(column + 1))
+        }
+        return isNull(first) ? nil : MemberOutcome(after: totals(first + 1), before: totals(first + 3))
+    }
+}

@@ -1,0 +1,86 @@
+// Tests what the cockpit says about playbooks: their reach, the rules report, and that they leave the past alone.
+import Codec
+import History
+import Rules
+import Testing
+
+@testable import Cockpit
+
+@Suite struct PlaybookReportTests {
+    private func version(_ trigger: PlaybookSource.Trigger, when condition: String? = nil) -> Version {
+        var (version, playbook) = (NamedShop.version, PlaybookSource(name: "win_back", trigger: trigger))
+        playbook.condition = condition
+        version.playbooks = [playbook]
+        return version
+    }
+
+    private func whatIf(_ candidate: Version) throws -> TestShop.JSON {
+        try NamedShop.make(candidate: candidate).json("/v1/whatif", post: "{}").object("reach")
+    }
+
+    /// "007" falls silent three times, and the customer with the long id once. Both refuse SMS. "bo" refuses nothing.
+    @Test func reachRespectsTodaysConsentsAndSaysSo() throws {
+        var candidate = version(.warning("quiet"))
+        let reach = try whatIf(candidate)
+        let counts = try #require(reach.objects("playbooks").first)
+        #expect(counts["skipped"] as? [String: Int] == ["consent": 4])
+        #expect(["triggered", "actions", "conversion"].map(counts.number) == [5, 1, 0])
+        #expect(reach["estimate"] as? Bool == true && counts["estimated"] as? [String] == ["consents"])
+
+        candidate.contact.consent = "marketing"
+        let wider = try #require(try whatIf(candidate).objects("playbooks").first)
+        #expect(wider["skipped"] as? [String: Int] == ["again": 2] && wider.number("customers") == 3)
+    }
+
+    @Test func onlyTheRulesOfAPlaybookMakeItAnEstimate() throws {
+        func reasons(_ version: Version) throws -> [String]? {
+            try whatIf(version).objects("playbooks").first?["estimated"] as? [String]
+        }
+        #expect(try reasons(version(.tag("regular"))) == ["consents"])
+        #expect(try reasons(version(.tag("east"))) == ["portraits", "consents"])
+        #expect(try reasons(version(.warning("quiet"), when: "idle >= 5d")) == ["clicks", "consents"])
+    }
+
+    @Test func theRouteReportsTheRunningPlaybooks() throws {
+        let shop = try NamedShop.make(version(.warning("quiet")))
+        let counts = try shop.json("/v1/playbooks/reach").objects("playbooks")
+        #expect(counts.map { $0.string("name") } == ["win_back"] && counts.first?.number("triggered") == 5)
+    }
+
+    @Test func withoutPlaybooksNoResponseMentionsThem() throws {
+        let shop = try NamedShop.make()
+        #expect(try (shop.json("/v1/playbooks/reach")["playbooks"] as? [Any])?.count == 0)
+        #expect(try shop.json("/v1/whatif", post: "{}")["reach"] == nil)
+        for path in ["/v1/rules", "/v1/customers/bo"] { #expect(try !shop.text(path).contains("playbook")) }
+    }
+
+    @Test func theRulesReportListsPlaybooks() throws {
+        let shop = try NamedShop.make(version(.ladder("tier", from: ["top"], to: []), when: "spend_total >= 20"))
+        let playbook = try #require(try shop.json("/v1/rules").objects("playbooks").first)
+        #expect(playbook.string("playbook") == "win_back" && playbook.string("expression") == "spend_total >= 20")
+        #expect(playbook.object("trigger")["from"] as? [String] == ["top"])
+        #expect(playbook.number("again_days") == 30 && playbook["arms"] as? [String] == ["action"])
+    }
+
+    @Test func aDraftThatUsesUpTheWindowsNamesThePlaybookThatItBreaks() throws {
+        let rule = (1...8).map { "orders(\($0)d) > 0" }.joined(separator: " || ")
+        let body = Array(#"{"ladders": {"tier": {"top": "\#(rule)"}}}"#.utf8)
+        let draft = try RuleDraft(body, of: version(.warning("quiet"), when: "orders(11d) == 0"))
+        let problem = #expect(throws: Problem.self) { try draft.rules() }
+        #expect(problem?.status == 422 && problem?.detail?.contains("the playbook 'win_back'") == true)
+    }
+
+    /// A reconstruction drops the tags, so the trigger would no longer compile.
+    @Test func aPlaybookDoesNotChangeTheReconstructedPast() throws {
+        let yesterday = TestShop.now / TestShop.day - 1
+        let pasts = try [NamedShop.version, version(.tag("regular"))].map { version in
+            let shop = try NamedShop.make(version)
+            let store = try HistoryStore(":memory:", .init(days: 400, bytes: 1 << 30))
+            let work = try #require(try StateReconstruction(AllShards(shop.cockpit.shards), store))
+            try work.run { _ in }
+            return (version: work.version, counts: try store.rungCounts(on: "tier", [yesterday - 25, yesterday]))
+        }
+        #expect(pasts[0].version == pasts[1].version && pasts[0].counts == pasts[1].counts)
+        #expect(pasts[0].counts.count == 2)
+    }
+}
