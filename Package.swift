@@ -87,7 +87,8 @@ let package = Package(
             ],
             assets: ["Page", "openapi.json"]),
         library(
-            "Serve/Delivery", ["CCrypto", "CSodium", "Model", "Codec", "Intake", "Worker", "HTTPClient", "History"],
+            "Serve/Delivery",
+            ["CCrypto", "CSodium", "Model", "Rules", "Codec", "Intake", "Worker", "HTTPClient", "History"],
             optimised),
 
         // Support: logs, metrics, HTTP and embedded files. It knows nothing about customers.
@@ -171,7 +172,10 @@ let package = Package(
         tests("HTTPServerTests", ["HTTPServer", "TestSupport"]),
         tests(
             "CockpitTests",
-            ["Cockpit", "Codec", "Engine", "History", "HTTPServer", "Model", "Rules", "TestSupport", "Worker"]),
+            [
+                "Analysis", "Cockpit", "Codec", "Engine", "History", "HTTPServer", "Model", "Rules", "TestSupport",
+                "Worker",
+            ]),
         tests("SystemdTests", ["TestSupport"]),
         tests("DemoTests", ["CRDKafka", "Demo", "TestSupport"]),
         tests("KafkaTransportTests", ["CRDKafka", "KafkaTransport", "Worker", "TestSupport"]),
@@ -196,7 +200,8 @@ let package = Package(
         tests(
             "DeliveryTests",
             [
-                "Delivery", "Daemon", "History", "HTTPClient", "HTTPServer", "Intake", "Model", "Settings", "Worker",
+                "Delivery", "Daemon", "History", "HTTPClient", "HTTPServer", "Intake", "Model", "Rules", "Settings",
+                "Worker",
                 "TestSupport",
             ]),
         tests("OptionsTests", ["Options", "TestSupport"]),

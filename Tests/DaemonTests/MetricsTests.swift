@@ -15,6 +15,7 @@ import Testing
     /// Returns the metrics of a daemon in which everything has happened at least once, so that no metric is omitted.
     static func text(
         schema: PortraitSchema = PortraitSchema(attributes: [.init("region", .text)]),
+        playbooks: [PlaybookSource] = [PlaybookSource(name: "win_back", trigger: .warning("overdue"))],
         _ change: (inout WorkerStatus) -> Void = { _ in }
     ) -> String {
         var worker = WorkerStatus()
@@ -49,7 +50,8 @@ import Testing
         let metrics = DaemonMetrics(
             workers: [worker], intake: intake, isReady: true,
             settings: .init(
-                memoryLimit: 1 << 30, bytesPerShard: 1 << 29, snapshotIntervalMilliseconds: 300_000, schema: schema),
+                memoryLimit: 1 << 30, bytesPerShard: 1 << 29, snapshotIntervalMilliseconds: 300_000, schema: schema,
+                playbooks: playbooks),
             fits: fits,
             now: 1_796_083_200_000,
             monotonicNow: 1_000_000)
@@ -126,6 +128,29 @@ import Testing
         #expect(declared["events_received_total", "shop/purchase"] == 0)
         let plain = Self.text(schema: PortraitSchema())
         #expect(!plain.contains("portrait") && !plain.contains("profile"))
+    }
+
+    @Test func playbookMetricsStartAtZeroAndExistOnlyWithPlaybooks() {
+        let sent: [(EffectKind, from: String, to: String, count: UInt64)] = [
+            (.trialEntered, "", "action", 5), (.trialEntered, "", "holdout", 2), (.trialSkipped, "cap", "", 3),
+            (.actionDue, "", "action", 4), (.actionWithdrawn, "ordered", "action", 1),
+            (.actionWithdrawn, "ordered", "coupon", 6),
+        ]
+        let text = Self.text { status in
+            for (kind, from, to, count) in sent {
+                status.totals.sent.events[.init(kind: kind, type: "t", name: "win_back", from: from, to: to)] = count
+            }
+        }
+        for sample in [
+            #"playbook_entries_total{playbook="win_back",arm="action"} 5"#,
+            #"playbook_entries_total{playbook="win_back",arm="holdout"} 2"#,
+            #"playbook_skips_total{playbook="win_back",reason="cap"} 3"#,
+            #"playbook_skips_total{playbook="win_back",reason="consent"} 0"#,
+            #"actions_due_total{playbook="win_back",arm="action"} 4"#,
+            #"actions_withdrawn_total{playbook="win_back",reason="ordered"} 7"#,
+        ] { #expect(text.contains("\nrfmd_\(sample)\n"), "\(sample)") }
+        let plain = Self.text(playbooks: [])
+        #expect(!plain.contains("playbook") && !plain.contains("rfmd_actions") && !plain.contains("feedback"))
     }
 
     @Test func statusShowsTheFitAndAHeldBackRefit() {

@@ -15,7 +15,7 @@ import Worker
     private static func preparation() throws -> TopicPreparation {
         TopicPreparation(
             inputs: ["in"], sources: [], eventPartitions: 12, outputs: outputs,
-            ladders: [LadderSource(name: "tier", rungs: [])], hasTags: false, snapshotIntervalMilliseconds: 1,
+            ladders: [LadderSource(name: "tier", rungs: [])], optionalOutputs: [], snapshotIntervalMilliseconds: 1,
             admin: try KafkaAdmin(ClientOptions(bootstrap: "", group: "g", instance: "i")))
     }
 

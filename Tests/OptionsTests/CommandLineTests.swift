@@ -49,7 +49,7 @@ private func usageError(_ arguments: String...) -> String {
     /// The commands that read the configuration.
     private static let configuredCommands: Set<String> = [
         "run", "status", "top", "validate", "import", "replay", "cockpit", "query", "explain", "whatif", "fit", "dlq",
-        "recount", "backtest", "suggest", "reload", "explore", "deliver",
+        "recount", "backtest", "suggest", "reload", "explore", "deliver", "campaigns", "report",
     ]
 
     @Test func everyCommandThatReadsTheConfigurationAcceptsBothSpellings() throws {
@@ -206,9 +206,9 @@ private func usageError(_ arguments: String...) -> String {
     }
 
     @Test func completionsOfferCommandsOptionsAndOperands() throws {
-        #expect(try bashCompletions("rep") == ["replay"])
+        #expect(try bashCompletions("repl") == ["replay"])
         #expect(try bashCompletions("completion", "") == ["bash", "zsh", "fish"])
-        #expect(try bashCompletions("help", "r") == ["run", "reload", "replay", "recount"])
+        #expect(try bashCompletions("help", "r").sorted() == ["recount", "reload", "replay", "report", "run"])
         #expect(
             try bashCompletions("bench", "") == [
                 "engine", "decode", "workers", "snapshot", "restore", "deadlines", "questions", "fit", "deliver",

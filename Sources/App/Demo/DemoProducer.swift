@@ -8,6 +8,7 @@ package struct DemoSentCounts: Equatable, Sendable {
     package var purchases = 0
     package var refunds = 0
     package var clicks = 0
+    package var feedback = 0
     package var duplicates = 0
     package var bad = 0
     /// The number of customers with at least one valid record.
@@ -56,6 +57,7 @@ package final class DemoProducer {
             case .purchase: counts.purchases += 1
             case .refund: counts.refunds += 1
             case .click: counts.clicks += 1
+            case .feedback: counts.feedback += 1
             case .duplicate: counts.duplicates += 1
             case .bad: counts.bad += 1
             }

@@ -74,6 +74,9 @@ package final class DemoShop {
         try producer.finish()
     }
 
+    /// Mails a shopper, who reads it on the next day. `run` allows this during `afterDay`.
+    package func mail(_ shopper: String, from playbook: String) { generator.mail(shopper, from: playbook) }
+
     /// Sends a few visits that happen now. After `run`, they keep the event clock up with the wall clock.
     package func sendVisits() throws(DemoFailure) {
         try producer.send(generator.visits(at: Clock.wall, partitions: partitions))

@@ -3,7 +3,7 @@
 import Model
 
 package struct DemoRecord: Equatable, Sendable {
-    package enum Kind: Sendable { case purchase, refund, click, duplicate, bad }
+    package enum Kind: Sendable { case purchase, refund, click, feedback, duplicate, bad }
 
     package var kind: Kind
     package var key: [UInt8]
@@ -36,6 +36,9 @@ package struct ShopperGenerator: Sendable {
         var stopDay = Int64.max
         /// The day on which the shopper starts buying again.
         var returnDay = Int64.max
+        /// The playbook whose mail reaches the shopper today, and the day of the extra order that a mail has won.
+        var mail: String?
+        var extraOrderDay: Int64?
         var lastOrder: (id: String, amount: Int64)?
         var tastes: ShopperTastes
     }
@@ -77,6 +80,7 @@ package struct ShopperGenerator: Sendable {
         var records: [DemoRecord] = []
         for index in shoppers.indices {
             updateInterest(index)
+            readMail(index, &records)
             browse(index, &records)
             if shoppers[index].remainingOrders > 0, day >= shoppers[index].nextPurchaseDay,
                 day < shoppers[index].stopDay
@@ -89,6 +93,11 @@ package struct ShopperGenerator: Sendable {
         day += 1
         // Swift's sort is stable, so records with the same time keep their order.
         return records.sorted { $0.occurredAt < $1.occurredAt }
+    }
+
+    /// Lets a playbook's mail reach a shopper on the next day.
+    package mutating func mail(_ name: String, from playbook: String) {
+        if let index = shoppers.firstIndex(where: { $0.name == name }) { shoppers[index].mail = playbook }
     }
 
     /// Returns a visit at `time` by one active shopper of each partition. They move every shard's event clock there.
@@ -136,6 +145,24 @@ package struct ShopperGenerator: Sendable {
         shoppers[index].fadeDay = day
         shoppers[index].stopDay = stopDay
         if random.chance(percent: 20) { shoppers[index].returnDay = stopDay + random.number(25...120) }
+    }
+
+    /// The mail works far better than a real one, because the shop is too small to reveal a modest lift.
+    private mutating func readMail(_ index: Int, _ records: inout [DemoRecord]) {
+        let shopper = shoppers[index]
+        if shopper.extraOrderDay == day {
+            buy(index, &records)
+            shoppers[index].nextPurchaseDay = shopper.nextPurchaseDay
+            shoppers[index].remainingOrders = shopper.remainingOrders
+        }
+        guard let playbook = exchange(&shoppers[index].mail, with: nil) else { return }
+        let steps = ["sent", "opened", "clicked"].prefix(random.chance(percent: 70) ? 3 : Int(random.number(1...2)))
+        let time = randomTime()
+        for step in steps {
+            let fields = "\"campaign\":\"\(playbook)\",\"feedback\":\"\(step)\""
+            records.append(record(.feedback, shopper.name, newID(), at: time, fields))
+        }
+        if steps.count == 3 && shopper.usualAmount > 0 { shoppers[index].extraOrderDay = day + random.number(1...3) }
     }
 
     private mutating func browse(_ index: Int, _ records: inout [DemoRecord]) {

@@ -4,7 +4,7 @@ package enum OptionTable {
     package static let defaultConfig = "/etc/rfmd/rfmd.yaml"
 
     /// Returns the option that names the configuration file. Commands differ only in its default and its description.
-    private static func configOption(
+    static func configOption(
         defaultText: String? = nil, help: String = "the configuration file"
     ) -> Option {
         Option("config", "FILE", letter: "c", defaultText: defaultText, help: help)
@@ -15,7 +15,7 @@ package enum OptionTable {
         "state", "FILE",
         help: "instead of the daemon, query this file of events, or one from 'rfmd replay --state NAME.snapshot'")
     package static let stateAdvice = "To read a file of events or a saved state instead of Kafka, add --state FILE."
-    private static let input = Option(
+    static let input = Option(
         "input", "TOPIC[=FILE]",
         help:
             "use this input's mapping for the operands, or for the FILE after '=' (default: the first input); may be repeated"
@@ -34,7 +34,7 @@ package enum OptionTable {
         Option("json", help: "print JSON"), state,
     ]
     /// The options that say how to read a shop's exports.
-    private static let exportOptions = [
+    static let exportOptions = [
         Option("zone", "NAME", help: "the time zone for times that have none, such as Europe/Berlin"),
         Option("currency", "CODE", help: "the currency for amounts that have none, such as EUR"),
         Option(
@@ -380,6 +380,8 @@ package enum OptionTable {
                 nothing.
                 """,
             options: backtestOptions, operands: "[FILE...|-]", operandCount: 0...10_000),
+        campaigns,
+        report,
         CommandSpec(
             "dlq", "inspect dead letters, and replay them to their input topics", group: .operations,
             details: """

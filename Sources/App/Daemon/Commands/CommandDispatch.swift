@@ -76,6 +76,8 @@ private func run(_ invocation: Invocation) -> Int32 {
     case "fit": return FitCommand.run(invocation)
     case "backtest": return BacktestCommand.run(invocation, .backtest)
     case "suggest": return BacktestCommand.run(invocation, .suggest)
+    case "campaigns": return CampaignsCommand.run(invocation)
+    case "report": return ReportCommand.run(invocation)
     case "bench": return BenchCommand.run(invocation)
     case "version":
         printOut("rfmd \(programVersion), engine \(Engine.revision)\n")

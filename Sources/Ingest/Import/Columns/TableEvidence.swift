@@ -204,7 +204,7 @@ struct DateOrderEvidence {
 }
 
 /// Detects numbers that have lost their last digits, such as 2.31085E+18 or 2310845517064390000.
-private struct TruncationDetector {
+struct TruncationDetector {
     let column: Int
     private var scientific: (text: String, row: Int)?
     private var zeros: (text: String, row: Int)?

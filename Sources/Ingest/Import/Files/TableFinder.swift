@@ -16,13 +16,18 @@ enum TableFinder {
     /// A list of customers may have too few familiar column names for its header to be recognised. With
     /// `mayListCustomers`, its first row is then the header.
     static func contents(of file: any ImportFile, mayListCustomers: Bool = false) throws(Refusal) -> Contents {
+        if try isArchive(file) { return try zipContents(file, mayListCustomers) }
+        return try delimitedContents(file, name: file.shortName, mayListCustomers)
+    }
+
+    /// Returns true for a workbook or another zip archive, and false for text. Throws for any other file.
+    static func isArchive(_ file: any ImportFile) throws(Refusal) -> Bool {
         let firstBytes = try file.firstBytes(512)
         if firstBytes.allSatisfy({ $0 <= 0x20 }) && file.size <= 512 { throw Refusal("\(file.shortName) is empty") }
         for (signature, advice) in unsupportedFormats where firstBytes.starts(with: signature) {
             throw Refusal("\(file.shortName) is \(advice)")
         }
-        if firstBytes.starts(with: ZipArchive.signature) { return try zipContents(file, mayListCustomers) }
-        return try delimitedContents(file, name: file.shortName, mayListCustomers)
+        return firstBytes.starts(with: ZipArchive.signature)
     }
 
     /// The signatures of unsupported formats that users are likely to have, each with advice on what to do.

@@ -84,7 +84,9 @@ struct DemoCockpit {
         }
     }
 
-    private var isComplete: Bool { service.isCaughtUp(within: 5_000) && ladders.allSatisfy(service.hasTrend) }
+    private var isComplete: Bool {
+        service.isCaughtUp(within: 5_000) && ladders.allSatisfy(service.hasTrend) && service.hasCampaignResults
+    }
 
     func stop() {
         sender.stop()

@@ -21,6 +21,8 @@ final class DemoCommand {
     private var stopRequested = false
     private static let input = "shop.events"
     private static let group = "rfmd-demo"
+    /// The playbook to which the shoppers respond. The other one has too few customers to be judged.
+    private static let reminder = "cart_reminder"
     private static let nextStep = "see your own customers with 'rfmd explore orders.csv'"
     /// The time limit for joining the group, in milliseconds. The embedded broker takes 3 s.
     private static let startMilliseconds: Int64 = 30_000
@@ -102,8 +104,9 @@ final class DemoCommand {
         do throws(DemoFailure) {
             shop = try DemoShop(
                 duration: duration, inputTopic: DemoCommand.input,
-                eventTopics: outputs.eventTopics(ladders: ladders, hasTags: false),
-                otherTopics: [(outputs.deadLetters, 4), (outputs.journal, 4), (outputs.versions, 1)])
+                eventTopics: outputs.eventTopics(ladders: ladders, using: []),
+                otherTopics: [outputs.deadLetters, outputs.journal, outputs.actions, outputs.trials].map { ($0, 4) }
+                    + [(outputs.versions, 1)])
         } catch { throw Failure(text: error.description) }
         show(
             """
@@ -180,6 +183,20 @@ final class DemoCommand {
             attributes: { region: text, born: date, customer_type: text, marketing: consent, name: contact, email: contact }
             dimensions: [category, product, channel, coupon]
             actions: [view, cart, share, review]
+            contact: { quiet: "21:00-09:00" }
+            campaigns: { feedback: true, margin: 40% }
+            playbooks:
+              - { name: \(DemoCommand.reminder), trigger: { tag: abandoned_cart }, holdout: 50%, again: 60d,
+                  favourite: category, cost: "0.05", measure: { for: 7d } }
+              - name: win_back
+                trigger: { warning: overdue }
+                wait: 1d
+                when: spend_total >= 100
+                again: 60d
+                holdout: 30%
+                arms:
+                  - { name: letter, cost: "0.80" }
+                  - { name: coupon, with: { code: BACK10 }, cost: "0.05", cost_per_order: "10" }
             snapshots: { folder: '\(escapedFolder)', every: 5s }
             cockpit: { folder: '\(escapedFolder)/cockpit' }
             \(delivery ?? "")
@@ -231,6 +248,10 @@ final class DemoCommand {
                     if shop.changes.tierChanges > 0 { cockpit?.follow() }
                     cockpit?.pollSender(show: show)
                     do throws(CommandFailure) { try fitter.endDay(records).map(show) } catch { fitFailure = error }
+                    // The topic of actions can be days behind the simulation, which would make the result depend on the machine.
+                    for action in fitter.dueActions where action.playbook == DemoCommand.reminder {
+                        shop.mail(action.customer, from: action.playbook)
+                    }
                 })
         } catch { throw Failure(text: error.description) }
         if let fitFailure { throw Failure(text: fitFailure.message) }

@@ -15,6 +15,9 @@ final class DemoFitter {
     private let engine: Engine
     private let applier: RecordApplier
     private var days: Int64 = 0
+    /// The actions that became due in the copy on the latest day. The copy has no fit, so they equal the daemon's only for
+    /// playbooks that need none.
+    private(set) var dueActions: [(customer: String, playbook: String)] = []
 
     init(_ configuration: Configuration) {
         self.configuration = configuration
@@ -29,8 +32,12 @@ final class DemoFitter {
             _ = record.value.withUnsafeBytes { applier.applyStandalone($0, context, isKeyed: false) }
         }
         repeat { engine.finishSlice(advancingTo: nil) } while !engine.isSettled
-        engine.effects.removeAll()
-        engine.effectCount = 0
+        dueActions = []
+        engine.takeEffects { [self] effect in
+            guard effect.kind == .actionDue else { return }
+            dueActions.append(
+                (String(decoding: effect.customer, as: UTF8.self), String(decoding: effect.name, as: UTF8.self)))
+        }
         days += 1
         let sinceFirstFit = (days - 1 - ChurnModel.minHistoryDays) * CivilTime.millisecondsPerDay
         guard sinceFirstFit >= 0, sinceFirstFit % configuration.settings.fit.interval == 0 else { return nil }

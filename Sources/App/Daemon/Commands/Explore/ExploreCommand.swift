@@ -26,7 +26,9 @@ enum ExploreCommand {
             options.fitHorizon = files.configuration.fitHorizon
             options.source = .files(names: files.names, until: shop.time, report: files.report + shop.report)
             server.serve(
-                try CommandExit.reporting(invocation) { () throws(CommandFailure) in try shop.cockpit(options) })
+                try CommandExit.reporting(invocation) { () throws(CommandFailure) in
+                    try shop.cockpit(options, files.configuration.campaigns)
+                })
             // From here on, a signal is the normal way to stop.
             for number in [SIGINT, SIGTERM] { signal(number) { _ in _exit(ExitCode.success) } }
             let zoneHint = files.locale.isZoneChosen ? "" : "If the shop's days begin in another zone, add --zone\n"

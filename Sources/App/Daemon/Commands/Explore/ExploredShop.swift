@@ -51,7 +51,9 @@ struct ExploredShop {
     }
 
     /// Plays the events on several processors, each with its own customers. Returns the parts that have customers.
-    private func play(_ events: EventLog, _ title: String, prepare: (Part) -> Void = { _ in }) -> [Part] {
+    private func play(_ events: EventLog, _ version: Version, _ title: String, prepare: (Part) -> Void = { _ in })
+        -> [Part]
+    {
         let parts = (0..<min(max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN))), 8)).map { _ in Part(version) }
         for part in parts { prepare(part) }
         let threads = parts.enumerated().map { [time, history] index, part in
@@ -78,8 +80,12 @@ struct ExploredShop {
     }
 
     private mutating func fit(_ events: EventLog, _ configuration: Configuration) {
+        // The fit needs no playbooks, unless one of them makes the engine retain orders for longer.
+        let lean = version.withoutPlaybooks
+        let retainsEnough = lean.ruleset(with: lean.fit).retentionDays == configuration.rules.retentionDays
         let fit = Fit(
-            play(events, "Fitting").map(\.engine), rules: configuration.rules, currency: version.money.currency,
+            play(events, retainsEnough ? lean : version, "Fitting").map(\.engine), rules: configuration.rules,
+            currency: version.money.currency,
             horizon: configuration.fitHorizon)
         if let reason = fit.reasonNotToApply(for: configuration.rules) {
             report += "There is no fit, so the rules use their fallbacks: \(fit.missingModelReason ?? reason)\n"
@@ -94,7 +100,7 @@ struct ExploredShop {
         let today = version.zone.day(of: time)
         let firstDay = today - ExploredShop.historyDays
         let newRecorder = { PastRecorder($0, days: firstDay...today - 1, firstDayWithChanges: firstDay) }
-        let parts = play(events, "Reconstructing the past") { part in
+        let parts = play(events, version, "Reconstructing the past") { part in
             (part.engine.archive, part.recorder) = (OrderArchive(), newRecorder(part.engine.rules))
         }
         if let failure = parts.compactMap(\.failure).first { throw failure }
@@ -127,17 +133,23 @@ struct ExploredShop {
         }
     }
 
-    /// Returns a cockpit for this shop. Follow-up marks last until the process ends.
-    func cockpit(_ options: Cockpit.Options) throws(CommandFailure) -> Cockpit {
+    /// Returns a cockpit for this shop. Follow-up marks and campaigns last until the process ends.
+    func cockpit(_ options: Cockpit.Options, _ settings: CampaignSettings = CampaignSettings()) throws(CommandFailure)
+        -> Cockpit
+    {
         let shards = FollowedShards()
         shards.start(engines.enumerated().map { StaticShard($1, version, index: Int32($0)) })
         var options = options
         options.fitsOnDemand = true
         let marks: FollowUpStore
-        do throws(DatabaseFailure) { marks = try FollowUpStore(Database.inMemory) } catch {
-            throw CommandFailure(message: "cannot store follow-up marks: \(error.text)")
+        let campaigns: CampaignRecorder
+        do throws(DatabaseFailure) {
+            marks = try FollowUpStore(Database.inMemory)
+            campaigns = try CampaignRecorder(Database.inMemory, settings) { printError("rfmd explore: \($0)\n") }
+        } catch {
+            throw CommandFailure(message: "cannot store follow-up marks and campaigns: \(error.text)")
         }
-        let cockpit = Cockpit(shards, options, followUpStore: marks)
+        let cockpit = Cockpit(shards, options, followUpStore: marks, campaignRecorder: campaigns)
         cockpit.history = HistoryQueries(history, nil) { printError("rfmd explore: \($0)\n") }
         return cockpit
     }

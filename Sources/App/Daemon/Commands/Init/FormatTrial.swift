@@ -124,7 +124,7 @@ struct FormatTrial {
                     case .text, .integer: attributes.insert(value.field)
                     case .dimension: dimensions.insert(value.field)
                     case .action: actions.insert(value.field)
-                    case .cleared: break
+                    case .cleared, .campaign, .arm: break
                     }
                 }
             }

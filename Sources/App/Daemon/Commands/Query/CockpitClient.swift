@@ -47,6 +47,7 @@ struct CockpitClient {
         }
         var options = WebClient.Options(maxResponseBytes: CockpitClient.maxResponseBytes)
         (options.socket, options.timeoutMilliseconds) = (socket, CockpitClient.timeoutMilliseconds)
+        if request.method == "DELETE" { options.method = request.method }
         let parameters = request.parameters.sorted { $0.key < $1.key }.map {
             "\(CockpitClient.encoded($0.key))=\(CockpitClient.encoded($0.value))"
         }

@@ -18,8 +18,9 @@ struct ListDelivery {
         var destinations: [String] = []
         if let folder = list.folder?.value { destinations.append(try write(into: folder)) }
         if !list.mail.isEmpty {
-            try send(to: list.mail.map(\.value))
-            destinations.append(list.mail.map(\.value).joined(separator: ", "))
+            let addresses = list.mail.map(\.value)
+            do { try Sendmail.send(message(to: addresses), to: addresses) } catch { throw Failure(text: error.message) }
+            destinations.append(addresses.joined(separator: ", "))
         }
         return destinations
     }
@@ -62,48 +63,6 @@ struct ListDelivery {
     }
 
     // MARK: Mail
-
-    private static let programs = ["/usr/sbin/sendmail", "/usr/lib/sendmail"]
-
-    private func send(to addresses: [String]) throws(Failure) {
-        guard
-            let program = ListDelivery.findInPath("sendmail")
-                ?? ListDelivery.programs.first(where: { access($0, X_OK) == 0 })
-        else {
-            throw Failure(
-                text: "there is no sendmail on this machine: install a mail server, such as Debian's msmtp-mta")
-        }
-        var pipeEnds: [Int32] = [0, 0]
-        guard pipe(&pipeEnds) == 0 else { throw Failure(text: String(cString: strerror(errno))) }
-        for end in pipeEnds { _ = fcntl(end, F_SETFD, FD_CLOEXEC) }
-        var actions = posix_spawn_file_actions_t()
-        posix_spawn_file_actions_init(&actions)
-        defer { posix_spawn_file_actions_destroy(&actions) }
-        posix_spawn_file_actions_adddup2(&actions, pipeEnds[0], STDIN_FILENO)
-        // `-i` stops a line with a single dot from ending the message. `--` stops an address from being read as an
-        // option.
-        let arguments = [program, "-i", "--"] + addresses
-        var pointers = arguments.map { strdup($0) } + [nil]
-        defer { for pointer in pointers { free(pointer) } }
-        var child: pid_t = 0
-        let code = posix_spawn(&child, program, &actions, nil, &pointers, environ)
-        close(pipeEnds[0])
-        guard code == 0 else {
-            close(pipeEnds[1])
-            throw Failure(text: "\(program): \(String(cString: strerror(code)))")
-        }
-        signal(SIGPIPE, SIG_IGN)
-        let isWritten = ListDelivery.write(message(to: addresses), to: pipeEnds[1])
-        close(pipeEnds[1])
-        var status: Int32 = 0
-        while waitpid(child, &status, 0) < 0 && errno == EINTR {}
-        guard isWritten, status == 0 else { throw Failure(text: "\(program) did not accept the mail") }
-    }
-
-    private static func findInPath(_ name: String) -> String? {
-        let folders = (getenv("PATH").map { String(cString: $0) } ?? "").split(separator: ":")
-        return folders.map { "\($0)/\(name)" }.first { access($0, X_OK) == 0 }
-    }
 
     /// Builds the MIME message. Its headers contain no customer data, only the list name and the addresses, which were
     /// validated with the configuration.

@@ -153,8 +153,8 @@ enum QueryCommand {
             let response = try runner.send(request)
             if isJSON || response.status != 200 { return show(response, newLine: isJSON) }
             let lines = response.text.split(separator: "\n").map { $0.split(separator: "\t").map { String($0) } }
-            // Lines with several cells are table rows that count customers who change segment. The note on the model
-            // and the summary have one cell each.
+            // Lines with several cells are table rows that count customers who change segment. The note on the model,
+            // the summary and the lines on playbooks have one cell each.
             let (moves, sentences) = (lines.filter { $0.count > 1 }, lines.filter { $0.count == 1 }.joined())
             for line in TextTable.lines(moves) + sentences { printOut(line + "\n") }
             return ExitCode.success

@@ -61,7 +61,7 @@ final class MergedRecords {
         sources[index].time = min(time, record.timestamp ?? .max)
     }
 
-    /// Returns the event time in milliseconds, or nil if the record is skipped or rejected.
+    /// Returns the event time in milliseconds, or nil if the record is skipped or rejected, or has no time.
     private func time(of record: OfflineRecord, _ input: OfflineInput) throws(CommandFailure) -> Int64? {
         let decoder = decoders[input.mappingIndex]
         guard let mapper = mappers[input.topic] else {
@@ -81,6 +81,7 @@ final class MergedRecords {
         switch decoded {
         case .skipped, .rejected: return nil
         case .event, .pendingOrder:
+            if event.occurredAt == RecordDecoder.unknownTime { return nil }
             return event.kind == .order ? decoder.orderState.pointee.updatedAt ?? event.occurredAt : event.occurredAt
         }
     }

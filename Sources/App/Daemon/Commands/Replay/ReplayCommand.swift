@@ -1,6 +1,7 @@
 // `rfmd replay` runs files or topics through the daemon's decoder and engine, and prints the events. It writes nothing
 // to Kafka.
 import Analysis
+import Cockpit
 import Codec
 import Engine
 import Model
@@ -13,6 +14,8 @@ final class ReplayCommand {
     private let configuration: Configuration
     private let replayer: Replayer
     private let encoder: EventEncoder
+    /// It is nil if there are no playbooks.
+    private let reach: ReachCounter?
     private let output = Output.standard()
     private let errors = Output.error()
     private var emitted = 0
@@ -57,6 +60,7 @@ final class ReplayCommand {
     private init(_ configuration: Configuration, _ plan: ReplayPlan) {
         self.configuration = configuration
         replayer = Replayer(configuration, plan)
+        reach = configuration.rules.playbooks.isEmpty ? nil : ReachCounter(replayer.engine)
         encoder = EventEncoder(
             source: EventEncoder.source(cluster: "replay", group: configuration.settings.kafka.group),
             rules: configuration.rules,
@@ -92,6 +96,7 @@ final class ReplayCommand {
         encoder.appendStructured(effect, idPrefix: ReplayCommand.idPrefix, position: emitted, to: output.buffer)
         output.buffer.append(UInt8(0x0A))
         emitted += 1
+        reach?.record(effect)
         output.flushIfNeeded()
     }
 
@@ -158,7 +163,12 @@ final class ReplayCommand {
             errors.buffer.appendJSON(kind)
         }
         errors.buffer.append(text: "],\"refund_unmatched\":\(counts.unmatchedRefunds),")
-        errors.buffer.append(text: "\"reasons\":{\(reasons)},\"events_out\":\(emitted)}\n")
+        errors.buffer.append(text: "\"reasons\":{\(reasons)},\"events_out\":\(emitted)")
+        if let reach, let end = replayer.engine.clock {
+            errors.buffer.append(contentsOf: ",\"reach\":")
+            errors.buffer.append(contentsOf: reach.reach(until: end).json)
+        }
+        errors.buffer.append(contentsOf: "}\n")
         errors.flush()
     }
 

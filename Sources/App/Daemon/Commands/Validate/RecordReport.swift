@@ -85,7 +85,9 @@ final class RecordInspector {
         money = configuration.version.money
         maxFuture = configuration.version.maxFuture
         schema = configuration.settings.schema
-        decoder = RecordDecoder(configuration.version.mappings[input.mappingIndex], money: money, schema: schema)
+        decoder = RecordDecoder(
+            configuration.version.mappings[input.mappingIndex], money: money, schema: schema,
+            contact: configuration.version.contact)
         mapper = input.source.map { OfflineMapper($0, owners: InMemoryOrderOwners(), configuration.registry) }
         mapper?.mapper.recordsExplanations = true
         var unmapped = SourceMapping(topic: input.topic, events: [], money: money)
@@ -157,6 +159,7 @@ final class RecordInspector {
         var report = fields { finding.paths[$0] ?? "" }
         let evidence = finding.decidingValues.map(RecordInspector.text).joined(separator: ", ")
         report.lines.insert(.init(name: "event", value: decoder.event.pointee.kind.name, path: evidence), at: 0)
+        report.lines += feedbackLines { finding.feedbackPaths[$0] ?? "" }
         report.lines += portraitLines(event.portraitPaths ?? PortraitPaths())
         return report
     }
@@ -166,7 +169,7 @@ final class RecordInspector {
             switch finding.kind {
             case .purchase, .order: [.orderID, .customerID, .amount, .occurredAt]
             case .refund: [.orderID, .customerID, .occurredAt]
-            case .click, .profile: [.customerID, .occurredAt]
+            case .click, .profile, .feedback: [.customerID, .occurredAt]
             default: []
             }
         let fields = needed.filter { finding.paths[$0] == nil }
@@ -219,6 +222,8 @@ final class RecordInspector {
         var report = fields { path($0, record) }
         let kind = decoder.event.pointee.kind.name
         report.lines.insert(.init(name: "event", value: kind, path: path(decoder.mapping.kindSource, record)), at: 0)
+        report.lines += feedbackLines { field in decoder.mapping.feedback.sources[field].map { path($0, record) } ?? ""
+        }
         if let value = record.value {
             report.lines += portraitLines(finder.paths(of: decoder.mapping.portrait, in: value))
         }
@@ -229,8 +234,12 @@ final class RecordInspector {
     /// Describes the value at the path of the field that caused the rejection.
     private func observed(_ rejection: Rejection, _ record: OfflineRecord) -> String {
         let field = Field.allCases.first { $0.name == rejection.field }
+        let feedbackSource = FeedbackField(rawValue: rejection.field ?? "").flatMap {
+            decoder.mapping.feedback.sources[$0]
+        }
         let source =
-            rejection.field == "type" ? decoder.mapping.kindSource : field.flatMap { decoder.mapping.fields[$0] }
+            rejection.field == "type"
+            ? decoder.mapping.kindSource : field.flatMap { decoder.mapping.fields[$0] } ?? feedbackSource
         guard case .pointers(let pointers)? = source else { return "" }
         let observed = record.value.flatMap { finder.first(pointers, in: $0) }
         return observed.map(RecordInspector.text) ?? "at \(pointers.joined(separator: " or "))"
@@ -279,12 +288,32 @@ final class RecordInspector {
     /// clock to advance.
     private func futureTimeRejection(_ record: OfflineRecord) -> Rejection? {
         let latest = min(record.timestamp ?? now, now + 86_400_000) + maxFuture
-        return decoder.event.pointee.occurredAt > latest
+        return decoder.event.pointee.occurredAt > latest && !decoder.redateUnsubscribe(to: RecordDecoder.unknownTime)
             ? Rejection(.tooFarInFuture, field: Field.occurredAt.name) : nil
     }
 
+    /// Shows the campaign, the kind and the arm of a feedback event, and the consents that it withdraws.
+    private func feedbackLines(_ path: (FeedbackField) -> String) -> [RecordReport.Line] {
+        guard decoder.event.pointee.kind == .feedback else { return [] }
+        var lines: [RecordReport.Line] = []
+        // Only an unsubscribe can lack a campaign.
+        var kind = FeedbackKind.unsubscribed
+        for value in PortraitUpdate(decoder.event.pointee.portrait) {
+            if value.kind == .integer {
+                lines.append(.init(name: schema.attributes[value.field].name, value: "refused", path: path(.feedback)))
+                continue
+            }
+            if value.kind == .campaign { kind = FeedbackKind.allCases[value.field] }
+            let field: FeedbackField = value.kind == .campaign ? .campaign : .arm
+            lines.append(
+                .init(name: field.rawValue, value: String(decoding: value.bytes, as: UTF8.self), path: path(field)))
+        }
+        return [RecordReport.Line(name: "feedback", value: kind.rawValue, path: path(.feedback))] + lines
+    }
+
     private func portraitLines(_ paths: PortraitPaths) -> [RecordReport.Line] {
-        PortraitReport(schema: schema, paths: paths).lines(
+        if decoder.event.pointee.kind == .feedback { return [] }
+        return PortraitReport(schema: schema, paths: paths).lines(
             PortraitUpdate(decoder.event.pointee.portrait), dropped: Int(decoder.droppedPortraitValues - droppedValues))
     }
 
@@ -298,7 +327,7 @@ final class RecordInspector {
             report.lines.append(.init(name: name, value: value, path: paths.joined(separator: ", ")))
         }
         add("customer", String(decoding: event.customer, as: UTF8.self), .customerID)
-        if event.kind != .click && event.kind != .profile {
+        if event.kind.concernsOrder {
             add("order", String(decoding: event.order, as: UTF8.self), .orderID)
             add("amount", amount(event), .amount, .currency)
         }
@@ -308,7 +337,8 @@ final class RecordInspector {
             if let returned = orderState.returned { add("returned", formatInRecordCurrency(returned), .returned) }
             if let updatedAt = orderState.updatedAt { add("updated", CivilTime.text(updatedAt), .updatedAt) }
         }
-        add("time", CivilTime.text(event.occurredAt), .occurredAt)
+        let isDated = event.occurredAt != RecordDecoder.unknownTime
+        add("time", isDated ? CivilTime.text(event.occurredAt) : "(when it is read)", .occurredAt)
         return report
     }
 

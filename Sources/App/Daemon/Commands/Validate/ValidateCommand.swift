@@ -105,8 +105,8 @@ struct ValidateCommand {
             invocation.suggestedCommand(["whatif"], operands: [invocation.configPath]))
     }
 
-    /// Returns a paragraph that lists the changed attributes, dimensions, actions and tags, or an empty string if none
-    /// is known to change.
+    /// Returns a paragraph that lists the changed attributes, dimensions, actions, tags and playbooks, or an empty
+    /// string if none is known to change.
     private static func changeNote(_ configuration: Configuration) -> String {
         let lines = configuration.portraitChanges.map { "  \(TextTable.wrapped($0.text, indent: 2))\n" }
         return lines.isEmpty

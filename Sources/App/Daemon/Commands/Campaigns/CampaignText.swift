@@ -1,0 +1,177 @@
+// Lays out the JSON of campaign results for a terminal.
+import Analysis
+import Codec
+import Intake
+import Model
+
+struct CampaignText {
+    private let zone: ZoneTable
+    private let currency: String
+    private let showsRungs: Bool
+    /// The time in ms. It is nil for files, on which nobody is measured later.
+    private let now: Int64?
+
+    init(_ version: Version, showsRungs: Bool, now: Int64?) {
+        self.now = now
+        (zone, currency, self.showsRungs) = (version.zone, version.money.currency, showsRungs)
+    }
+
+    /// Returns the text for each element of `campaigns`. It is empty if there is none.
+    func text(_ json: [UInt8]) -> String {
+        let campaigns = Document.reading(json) { root in
+            root.elements("campaigns").map { lines($0).map { $0 + "\n" }.joined() }
+        }
+        return (campaigns ?? []).joined(separator: "\n")
+    }
+
+    private func lines(_ campaign: Node) -> [String] {
+        let kind =
+            (campaign["kind"] ?? "").replacing("_", with: "-") + (campaign["phase"].map { ", phase \($0)" } ?? "")
+        let hasHoldout = campaign["comparison"] == "holdout"
+        var lines = ["\(campaign["name"] ?? "") (\(kind)): \(verdict(campaign) ?? "a before-and-after comparison")"]
+        lines += [explanation(campaign), facts(campaign)].map { "  " + TextTable.wrapped($0, indent: 2) }
+        guard campaign["entered"] != "0" else { return lines }
+
+        let arms = campaign.elements("arms")
+        let header = ["group", "entered", "delivered", "measured", "buyers", "conversion", "revenue per customer"]
+        let groups = ([campaign.member("baseline")].compactMap(\.self).filter(\.isObject) + arms).map { group in
+            [
+                group["name"], group["entered"], group["delivered"], group["measured"], group["buyers"],
+                percent(group["conversion"]), group["revenue_per_customer"],
+            ].map { $0 ?? "-" }
+        }
+        lines += [""] + TextTable.lines([header] + groups).map { "  " + $0 }
+        for arm in arms {
+            let rows = details(arm, hasHoldout: hasHoldout)
+            if rows.isEmpty { continue }
+            let baseline = hasHoldout ? "the holdout" : "the same customers before"
+            lines += ["", "  \(arm["name"] ?? "") compared with \(baseline)\(verdict(arm).map { ": \($0)" } ?? "")"]
+            lines += TextTable.lines(rows).map { "    " + $0 }
+        }
+
+        let rungs = campaign.elements("by_rung").flatMap { rung in
+            rung.elements("arms").map { arm in
+                let baseline = rung.member("baseline").flatMap { $0["measured"] }
+                return [rung["rung"] ?? "unknown", arm["name"], arm["measured"], baseline, uplift(arm, "profit")].map {
+                    $0 ?? "-"
+                }
+            }
+        }
+        guard showsRungs, !rungs.isEmpty else { return lines }
+        return lines + [
+            "", "  By tier. This is exploratory: test a difference in a new campaign before you rely on it.",
+        ]
+            + TextTable.lines([["tier", "arm", "measured", "holdout", "profit per customer"]] + rungs).map {
+                "    " + $0
+            }
+    }
+
+    private func verdict(_ node: Node) -> String? { node["verdict"]?.replacing("_", with: " ") }
+
+    private func explanation(_ campaign: Node) -> String {
+        if campaign["entered"] != "0", campaign["unmeasurable"] == campaign["entered"] {
+            return
+                "This campaign can never be measured here. Measure it on an order export with 'rfmd campaigns measure'."
+        }
+        switch (campaign["verdict"], campaign["problem"]) {
+        case (_, "sample_ratio"):
+            return
+                "The groups' sizes differ from the planned shares by more than chance explains, so they are not comparable."
+        case (_, "not_delivered"): return "Almost none of an arm's actions were delivered. Check 'rfmd deliver status'."
+        case (_, "unknown_costs"): return "Its costs are unknown. Add the playbook to the cockpit's configuration file."
+        case ("pays", _): return "At least one arm earned more than the holdout, after its costs."
+        case ("costs", _): return "Every arm earned less than the holdout, after its costs."
+        case (nil, _):
+            return
+                "There is no control group, so the differences are not the campaign's effect: they include the season and the orders that would have come anyway."
+        default:
+            if campaign["measured"] == "0" { return "No customer has been measured yet." }
+            let needed = campaign["customers_needed"].map {
+                "If the present difference holds, a verdict takes about \($0) more measured customers."
+            }
+            let lift = percent(campaign["detectable_lift"]).map {
+                " So far, the test could reveal a lift in conversion of \($0)."
+            }
+            return
+                (needed ?? "There are too few buyers, or the groups differ too little, to say when a verdict will come.")
+                + (lift ?? "")
+        }
+    }
+
+    private func facts(_ campaign: Node) -> String {
+        func date(_ key: StaticString) -> String? {
+            campaign[key].flatMap { CivilTime.parse($0) }.map { CivilTime.text(day: zone.day(of: $0)) }
+        }
+        var facts: [String] = []
+        if let first = date("first_entry_at"), let last = date("last_entry_at") {
+            facts.append(
+                first == last ? "Customers entered on \(first)." : "Customers entered from \(first) to \(last).")
+        }
+        let days = campaign["window_days"].map { $0 == "1" ? "1 day" : "\($0) days" } ?? "-"
+        facts.append("Orders count for \(days), in \(currency), at a margin of \(percent(campaign["margin"]) ?? "-").")
+        if let limit = campaign["spend_limit"] {
+            let hidden = ([campaign.member("baseline")].compactMap(\.self) + campaign.elements("arms")).map {
+                "\($0["hidden_revenue"] ?? "-") in \($0["name"] ?? "")"
+            }
+            facts.append("A customer's spend counts up to \(limit), which hides \(hidden.joined(separator: ", ")).")
+        }
+        if let now, let due = campaign["next_result_at"].flatMap({ CivilTime.parse($0) }) {
+            let day = CivilTime.text(day: zone.day(of: due))
+            facts.append(
+                due <= now ? "The next customers are being measured now." : "The next customers are measured on \(day)."
+            )
+        }
+        if let count = campaign["unmeasurable"].flatMap({ Int($0) }), count > 0 {
+            facts.append(
+                "\(count.counted("customer")) cannot be measured, because their orders from that time are no longer kept."
+            )
+        }
+        let skipped = campaign.elements("skipped").map {
+            "\(String(decoding: $0.bytes, as: UTF8.self)) (\(String(decoding: $0.key, as: UTF8.self)))"
+        }
+        if !skipped.isEmpty { facts.append("Skipped: \(skipped.joined(separator: ", ")).") }
+        return facts.joined(separator: " ")
+    }
+
+    private func details(_ arm: Node, hasHoldout: Bool) -> [[String]] {
+        let feedback = [arm["opened"], arm["clicked"], arm["unsubscribed"]].map { $0 ?? "0" }
+        let roi = percent(arm["roi"]).map { ", an ROI of \($0)" } ?? ""
+        let rows: [(String, String?)] = [
+            ("conversion, in points", uplift(arm, "conversion_uplift", hundredfold)),
+            ("revenue per customer", uplift(arm, "revenue_uplift")),
+            ("profit per customer", uplift(arm, "profit")),
+            // A total would pass for what the campaign earned, which only a holdout can show.
+            (
+                "total profit",
+                hasHoldout
+                    ? arm["total_profit"].map { "\(signed($0)) after costs of \(arm["cost"] ?? "-")\(roi)" } : nil
+            ),
+            (
+                "feedback",
+                feedback == ["0", "0", "0"]
+                    ? nil : "\(feedback[0]) opened, \(feedback[1]) clicked, \(feedback[2]) unsubscribed"
+            ),
+        ]
+        return rows.compactMap { name, value in value.map { [name, $0] } }
+    }
+
+    /// Returns a difference with its interval, such as `+0.77 (+0.30 to +1.24)`.
+    private func uplift(_ arm: Node, _ key: StaticString, _ format: (String) -> String = { $0 }) -> String? {
+        guard let uplift = arm.member(key), let value = uplift["value"] else { return nil }
+        guard let low = uplift["low"], let high = uplift["high"] else { return signed(format(value)) }
+        return "\(signed(format(value))) (\(signed(format(low))) to \(signed(format(high))))"
+    }
+
+    private func signed(_ number: String) -> String { number.hasPrefix("-") ? number : "+" + number }
+
+    private func percent(_ share: String?) -> String? {
+        share.map(hundredfold).map { ($0.hasSuffix(".00") ? String($0.dropLast(3)) : $0) + "%" }
+    }
+
+    /// Returns a share times 100, with two decimal places.
+    private func hundredfold(_ share: String) -> String {
+        Double(share).flatMap { Int64(exactly: ($0 * 10_000).rounded()) }.map {
+            Decimal(coefficient: $0, scale: 2).text
+        } ?? "-"
+    }
+}

@@ -1,0 +1,351 @@
+// Reads the recipients of a campaign from a CSV, TSV or XLSX file (docs/campaigns.md).
+import Codec
+import Model
+
+package struct RecipientList {
+    /// The options of `rfmd campaigns` that say how to read a list.
+    package struct Choices {
+        package var customerColumn: String?
+        /// The value `none` means that all rows are one group.
+        package var groupColumn: String?
+        package var sentColumn: String?
+        package var control: String?
+        /// The time of sending for rows that have none, in ms.
+        package var sentAt: Int64?
+        package var dateOrder: DateOrder?
+
+        package init() {}
+    }
+
+    /// Each customer once, in the order of the file.
+    package private(set) var recipients: [ListedRecipient] = []
+    /// Says which columns were read, and which rows were left out.
+    package private(set) var report = ""
+
+    /// A row whose group and time can only be interpreted once all rows are known.
+    private struct Entry {
+        var customer: String
+        var group: String?
+        var sent: CellTime?
+        var sheet: Int
+        var row: Int
+    }
+
+    private typealias Sheet = (name: String, title: String?, rows: any RowSource)
+
+    private let choices: Choices
+    private var sheets: [Sheet] = []
+    private var entries: [Entry] = []
+    private var ambiguousDate: (text: String, entry: Int)?
+    /// The first cell that names a control group, but is not in the column of groups.
+    private var strayControl: (text: String, column: String, entry: Int)?
+
+    private static let maxGroups = 20
+    private static let headerSearchRows = 60
+    private static let customerNames: Set<String> = ["id", "recipient", "recipient id", "external id", "收件人"]
+    private static let groupNames: Set<String> = [
+        "group", "arm", "variant", "variation", "treatment", "test group", "gruppe", "variante", "组", "组别", "分组",
+    ]
+    private static let sentWords = ["sent", "send date", "send time", "gesendet", "versand", "发送"]
+    private static let timeNames: Set<String> = ["date", "time", "timestamp", "datum", "日期", "时间"]
+    private static let controlNames: Set<String> = [
+        "control", "control group", "holdout", "hold out", "held out", "kontrolle", "kontrollgruppe", "对照", "对照组",
+    ]
+
+    /// `zone` applies to times that name none. `now` is the wall-clock time in ms.
+    package init(_ file: any ImportFile, _ choices: Choices, zone: ZoneTable, now: Int64) throws(Refusal) {
+        self.choices = choices
+        if try TableFinder.isArchive(file) {
+            sheets = try TableFinder.contents(of: file, mayListCustomers: true).tables.map {
+                ($0.name, $0.sheet, $0.rows)
+            }
+        } else {
+            // A list of nothing but ids has no separator to detect.
+            let text = try TextStream(file, try TextEncoding.detect(file))
+            let dialect = try Dialect.detect(text) ?? Dialect(separator: 0x2C)
+            sheets = [(file.shortName, nil, DelimitedRows(text, dialect, name: file.shortName))]
+        }
+        var headers: [(sheet: Int, row: Int, columns: [ColumnName])] = []
+        for index in sheets.indices {
+            if let header = try header(of: sheets[index].rows) { headers.append((index, header.row, header.columns)) }
+        }
+        if headers.isEmpty {
+            throw Refusal(
+                choices.customerColumn.map { "--recipient: \(file.shortName) has no column '\($0)'" }
+                    ?? "\(file.shortName) has no column that identifies customers: call it 'customer id' in the first row, or name it with --recipient COLUMN"
+            )
+        }
+        for header in headers {
+            try read(header.sheet, below: header.row, header.columns, isOneOfMany: headers.count > 1)
+        }
+        if entries.isEmpty { throw Refusal("\(file.shortName) has no recipients") }
+        try requireNoOverlookedControl()
+        let (arms, times) = (try arms(), try times(zone: zone, now: now))
+        try collect(arms, times)
+    }
+
+    // MARK: Columns
+
+    /// Returns the first row that names a column of customers. A bare list of ids has the header row 0.
+    private func header(of rows: any RowSource) throws(Refusal) -> (row: Int, columns: [ColumnName])? {
+        try rows.rewind()
+        var (count, isBareList) = (0, choices.customerColumn == nil)
+        var single: (row: Int, columns: [ColumnName])?
+        while count < Self.headerSearchRows, let row = try rows.next() {
+            if row.isBlank { continue }
+            let looksLikeID = row.text(0).contains { $0.isNumber || $0 == "@" }
+            if count == 0 && !looksLikeID || row.filledCount > 1 { isBareList = false }
+            count += 1
+            let columns = row.texts.map(ColumnName.init)
+            guard customerColumn(columns) != nil else { continue }
+            if row.filledCount > 1 { return (row.number, columns) }
+            // A single cell may be a title above the real header.
+            single = single ?? (row.number, columns)
+        }
+        return single ?? (isBareList && count > 0 ? (0, []) : nil)
+    }
+
+    private func customerColumn(_ columns: [ColumnName]) -> Int? {
+        if let name = choices.customerColumn { return Self.column(named: name, columns) }
+        // A value such as customer-7 or user@shop.example is no column name.
+        let names = columns.indices.filter { !columns[$0].text.contains { $0.isNumber || $0 == "@" } }
+        let plain = names.filter { !columns[$0].hasUnknownWord }
+        func first(_ concepts: ColumnName.Concepts...) -> Int? {
+            plain.first { concepts.contains(columns[$0].concepts) }
+        }
+        return first([.customer, .number]) ?? first(.customer, .login, [.customer, .login])
+            ?? names.first { Self.customerNames.contains(columns[$0].normalised) }
+            ?? plain.first { columns[$0].has(.email) && !columns[$0].hasAny([.time, .status, .number]) }
+            ?? plain.first { columns[$0].has(.phone) }
+    }
+
+    private static func column(named name: String, _ columns: [ColumnName]) -> Int? {
+        columns.firstIndex { $0.text == name } ?? columns.firstIndex { $0.normalised == ColumnName.normalised(name) }
+    }
+
+    private mutating func read(_ sheet: Int, below headerRow: Int, _ columns: [ColumnName], isOneOfMany: Bool)
+        throws(Refusal)
+    {
+        let (name, title, rows) = sheets[sheet]
+        func chosen(_ requested: String?, _ problem: String) throws(Refusal) -> Int? {
+            guard let requested else { return nil }
+            if let column = Self.column(named: requested, columns) { return column }
+            let known = columns.isEmpty ? "no header" : "the columns " + columns.map(\.text).joined(separator: ", ")
+            throw Refusal("\(problem): '\(requested)'. \(name) has \(known)")
+        }
+        let customer = customerColumn(columns) ?? 0
+        let hasGroups = choices.groupColumn?.lowercased() != "none"
+        // Beside a column such as `group`, a segment describes the customer.
+        let segment: Int? = columns.firstIndex { hasGroups && $0.normalised == "segment" }
+        let group =
+            try chosen(hasGroups ? choices.groupColumn : nil, "--group names no column")
+            ?? columns.firstIndex { hasGroups && Self.groupNames.contains($0.normalised) }
+            ?? segment
+        let detected = try sentColumn(columns, rows, below: headerRow)
+        let sent =
+            try chosen(choices.sentColumn, "--sent is neither a date such as 2026-11-23 nor a column") ?? detected
+        let isPhone = customer < columns.count && columns[customer].has(.phone)
+
+        let used: [Int?] = [customer, group, sent]
+        let unused: [Int] = choices.groupColumn == nil ? columns.indices.filter { !used.contains($0) } : []
+
+        var (truncation, anonymous) = (TruncationDetector(customer), [Int]())
+        try rows.rewind()
+        while let row = try rows.next() {
+            if row.number <= headerRow || row.isBlank { continue }
+            if customer < columns.count && row.text(customer) == columns[customer].text { continue }
+            truncation.add(row)
+            guard let id = CustomerText.identifier(row[customer], isPhone: isPhone) else {
+                anonymous.append(row.number)
+                continue
+            }
+            var entry = Entry(
+                customer: id, group: group.map(row.text) ?? (isOneOfMany && hasGroups ? title : nil), sheet: sheet,
+                row: row.number)
+            if let sent, !row[sent].isEmpty {
+                entry.sent = Self.time(row, sent)
+                guard let time = entry.sent else {
+                    throw refusal(
+                        entry, "'\(row.text(sent))' in '\(columns[sent].text)' is not a date: write it like 2026-11-23")
+                }
+                if time.isAmbiguous && ambiguousDate == nil { ambiguousDate = (row.text(sent), entries.count) }
+            }
+            for column in unused where strayControl == nil && isControl(row.text(column)) {
+                strayControl = (row.text(column), columns[column].text, entries.count)
+            }
+            entries.append(entry)
+        }
+        if let example = truncation.example {
+            throw Refusal(
+                "\(name), row \(example.row): a spreadsheet has truncated the id '\(example.text)'. Export the list again, and keep that column as text"
+            )
+        }
+
+        let roles: [(String, Int?)] = [("the customer", customer), ("the group", group), ("the date", sent)]
+        let read = roles.compactMap { role, column in
+            column.flatMap { $0 < columns.count ? "'\(columns[$0].text)' is \(role)" : nil }
+        }
+        report += "\(name): \(read.isEmpty ? "each row is a customer" : read.joined(separator: ", "))\n"
+        if let first = anonymous.first {
+            report += "Left out: \(anonymous.count.counted("row")) without a customer, first row \(first)\n"
+        }
+    }
+
+    /// Returns the first column that is named like the time of sending and has a date, so not one like `Emails sent`.
+    private func sentColumn(_ columns: [ColumnName], _ rows: any RowSource, below headerRow: Int) throws(Refusal)
+        -> Int?
+    {
+        let named = columns.indices.filter { index in
+            let name = " " + columns[index].normalised
+            return Self.sentWords.contains { name.contains(" " + $0) }
+        }
+        let candidates = named + columns.indices.filter { Self.timeNames.contains(columns[$0].normalised) }
+        if candidates.isEmpty { return nil }
+        try rows.rewind()
+        while let row = try rows.next() {
+            if row.number > headerRow, let column = candidates.first(where: { Self.time(row, $0) != nil }) {
+                return column
+            }
+        }
+        return nil
+    }
+
+    private static func time(_ row: Row, _ column: Int) -> CellTime? {
+        if row[column].isEmpty { return nil }
+        return CellTime(row[column]) ?? CellTime(number: row[column], serialDateOffset: row.serialDateOffset)
+    }
+
+    // MARK: Values
+
+    private func refusal(_ entry: Entry, _ problem: String) -> Refusal {
+        Refusal("\(sheets[entry.sheet].name), row \(entry.row): \(problem)")
+    }
+
+    private func isControl(_ text: String) -> Bool {
+        let name = text.lowercased()
+        return Self.controlNames.contains(name) || name == choices.control?.lowercased()
+    }
+
+    /// Refuses a list whose only control group is in a column that was not read.
+    private func requireNoOverlookedControl() throws(Refusal) {
+        guard let stray = strayControl, !entries.contains(where: { isControl($0.group ?? "") }) else { return }
+        throw refusal(
+            entries[stray.entry],
+            "'\(stray.text)' in '\(stray.column)' looks like a control group: add --group '\(stray.column)', or --group none to ignore it"
+        )
+    }
+
+    /// Returns each entry's arm. Spellings that differ only in case are one group.
+    private mutating func arms() throws(Refusal) -> [String] {
+        var names: [String] = []
+        var indices: [String: Int] = [:]
+        var groups: [Int] = []
+        for entry in entries {
+            let name = entry.group ?? ListedRecipient.defaultArm
+            if name.isEmpty { throw refusal(entry, "the group is empty: fill it in, or add --group none") }
+            let index = indices[name.lowercased()] ?? names.count
+            if index == Self.maxGroups {
+                throw refusal(
+                    entry,
+                    "there are more than \(Self.maxGroups) groups: name the right column with --group, or add --group none"
+                )
+            }
+            if index == names.count {
+                indices[name.lowercased()] = index
+                names.append(name)
+            }
+            groups.append(index)
+        }
+        let listed = names.map { "'\($0)'" }.joined(separator: ", ")
+        var arms = names
+        if let control = choices.control {
+            guard let index = indices[control.lowercased()], entries[0].group != nil else {
+                let known =
+                    entries[0].group == nil ? "Name the column of groups with --group" : "Its groups are \(listed)"
+                throw Refusal("--control: the list has no group '\(control)'. \(known)")
+            }
+            arms[index] = Assignment.holdoutName
+            // The cockpit takes both names for the control group.
+            let reserved = ["control", Assignment.holdoutName]
+            if arms.count(where: { reserved.contains($0.lowercased()) }) > 1 {
+                throw Refusal(
+                    "--control: only the control group can be called 'control' or '\(Assignment.holdoutName)': rename that group"
+                )
+            }
+        } else {
+            arms = names.map { Self.controlNames.contains(ColumnName.normalised($0)) ? Assignment.holdoutName : $0 }
+            if names.count > 1 && !arms.contains(Assignment.holdoutName) {
+                report += "If one of \(listed) is a control group, name it with --control\n"
+            }
+        }
+        return groups.map { arms[$0] }
+    }
+
+    /// Returns each entry's time of sending. A date stands for the start of that day.
+    private func times(zone: ZoneTable, now: Int64) throws(Refusal) -> [Int64] {
+        let order = try dateOrder()
+        let stated = entries.map { entry -> Int64? in
+            guard let time = entry.sent, let day = time.day(order) else { return nil }
+            let local = day * CivilTime.millisecondsPerDay + (time.timeOfDay ?? 0)
+            return time.offset.map { local - $0 } ?? zone.timestamp(ofLocal: local)
+        }
+        // A control group was sent nothing, so its rows often have no date. If all others have the same day, it applies.
+        let known = stated.compactMap(\.self)
+        let isOneDay = Set(known.lazy.map { zone.day(of: $0) }).count == 1
+        let fallback = choices.sentAt ?? (isOneDay ? known.min() : nil)
+        var times: [Int64] = []
+        for (entry, time) in zip(entries, stated) {
+            guard let time = time ?? fallback else {
+                throw known.isEmpty
+                    ? Refusal("\(sheets[entry.sheet].name) does not say when the campaign was sent: add --sent DATE")
+                    : refusal(
+                        entry, "the date is empty, and the other rows have several: fill it in, or add --sent DATE")
+            }
+            guard time > 0, time <= now + CivilTime.millisecondsPerDay else {
+                throw refusal(
+                    entry,
+                    "the campaign cannot have been sent on \(CivilTime.text(time).prefix(10)): check the date, --sent and --dates"
+                )
+            }
+            times.append(time)
+        }
+        return times
+    }
+
+    private func dateOrder() throws(Refusal) -> DateOrder? {
+        guard choices.dateOrder == nil, let ambiguousDate else { return choices.dateOrder }
+        let isDayFirst = entries.contains { $0.sent != nil && $0.sent?.monthFirst == nil }
+        let isMonthFirst = entries.contains { $0.sent != nil && $0.sent?.dayFirst == nil }
+        if isDayFirst != isMonthFirst { return isDayFirst ? .dayFirst : .monthFirst }
+        if CellTime.isDotted(ambiguousDate.text) { return .dayFirst }
+        throw refusal(
+            entries[ambiguousDate.entry],
+            "'\(ambiguousDate.text)' can be read both ways. Say which comes first: --dates dmy (the day) or --dates mdy (the month)"
+        )
+    }
+
+    /// Keeps each customer's earliest row.
+    private mutating func collect(_ arms: [String], _ times: [Int64]) throws(Refusal) {
+        var seen: [String: (recipient: Int, entry: Int)] = [:]
+        for (index, entry) in entries.enumerated() {
+            guard let first = seen[entry.customer] else {
+                seen[entry.customer] = (recipients.count, index)
+                recipients.append(ListedRecipient(customer: entry.customer, arm: arms[index], sentAt: times[index]))
+                continue
+            }
+            guard arms[first.entry] == arms[index] else {
+                let other = entries[first.entry]
+                throw refusal(
+                    entry,
+                    "this customer is in the group '\(entry.group ?? "")', but in '\(other.group ?? "")' in row \(other.row): keep one of the two rows"
+                )
+            }
+            recipients[first.recipient].sentAt = min(recipients[first.recipient].sentAt, times[index])
+        }
+        if entries.count > recipients.count {
+            report +=
+                "Left out: \((entries.count - recipients.count).counted("repeated row")). A customer's earliest row counts\n"
+        }
+        entries = []
+    }
+}
