@@ -58,7 +58,7 @@ extension BrokerTests {
                 let reader = try cluster.reader()
                 defer { reader.close() }
                 let outputPartitions = fixture.outputs.partitions(
-                    shards: [0, 1], ladders: Presets.fourTierLadders, hasTags: false)
+                    shards: [0, 1], ladders: Presets.fourTierLadders, using: [])
                 try wait(for: "the end of the last transaction") {
                     try reader.openTransactions(in: outputPartitions).isEmpty
                 }

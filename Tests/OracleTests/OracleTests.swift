@@ -63,6 +63,13 @@ struct OracleTests {
         #expect(run.status == 0, "\(run.errorText)")
     }
 
+    @Test("generated playbooks and feedback, which reach every trigger, event type and reason that a replay can")
+    func randomPlaybooks() throws {
+        let seeds = TestMode.choose(short: "6", long: "60")
+        let run = try compare(["--seed", "1", "--seeds", seeds], script: "compare_playbooks.py")
+        #expect(run.status == 0, "\(run.errorText)")
+    }
+
     /// Runs two comparisons in parallel, because each is a single CPU-bound process.
     private func expectAgreement(_ one: [String], _ other: [String]) async throws {
         async let first = compare(one)

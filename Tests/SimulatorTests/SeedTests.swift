@@ -45,7 +45,7 @@ import Testing
             (all.unusableSnapshots, "unusable snapshots"), (all.rebuilds, "rebuilds"), (all.refusals, "refusals"),
             (all.clockJumps, "clock jumps"), (all.versions, "rules versions"), (all.deadLetters, "dead letters"),
             (all.events, "events"), (all.fits, "fits"), (all.downgradeEvents, "events about pending downgrades"),
-            (all.tagEvents, "events about tags"), (all.intakes, "intakes"),
+            (all.tagEvents, "events about tags"), (all.actionEvents, "events about actions"), (all.intakes, "intakes"),
             (all.intakeWaits, "times the intake was blocked"),
             (all.followerQueries, "follower queries"), (all.droppedShards, "shards dropped by followers"),
         ] { #expect(count > 5, "\(counterName): \(count)") }

@@ -80,6 +80,8 @@ import Testing
             ("activity.", minimal + "activity: { zzz: 1 }\n"), ("outputs.", minimal + "outputs: { zzz: 1 }\n"),
             ("snapshots.", minimal + "snapshots: { zzz: 1 }\n"), ("limits.", minimal + "limits: { zzz: 1 }\n"),
             ("scores.", minimal + "scores: { zzz: 1 }\n"), ("fit.", minimal + "fit: { zzz: 1 }\n"),
+            ("playbooks[].", minimal + "playbooks: [ { zzz: 1 } ]\n"),
+            ("contact.", minimal + "contact: { zzz: 1 }\n"), ("campaigns.", minimal + "campaigns: { zzz: 1 }\n"),
         ]
         var documented = 0
         for (section, text) in sections {
@@ -96,6 +98,10 @@ import Testing
             ("scores.recency", minimal + "scores: { recency: { zzz: 1 } }\n"),
             ("ladders[]", minimal + "ladders: [ { name: a, zzz: 1, rungs: [ { name: b } ] } ]\n"),
             ("ladders[]", minimal + "ladders: [ { name: a, rungs: [ \(rung) ] } ]\n"),
+            ("playbooks[].trigger", minimal + "playbooks: [ { trigger: { zzz: 1 } } ]\n"),
+            ("playbooks[].arms", minimal + "playbooks: [ { arms: [ { zzz: 1 } ] } ]\n"),
+            ("playbooks[].measure", minimal + "playbooks: [ { measure: { zzz: 1 } } ]\n"),
+            ("contact.at_most", minimal + "contact: { at_most: { zzz: 1 } }\n"),
             ("tags[]", minimal + "tags: [ { name: a, when: \"idle > 1d\", zzz: 1 } ]\n"),
             ("warnings[]", minimal + "warnings: [ { name: a, when: \"idle > 1d\", zzz: 1 } ]\n"),
         ]

@@ -29,6 +29,7 @@ import Testing
             "Sources/Core/Codec/Records/RecordDecoder.swift",
             "Sources/Core/Codec/Records/Base64Data.swift", "Sources/Core/Codec/Records/ProductList.swift",
             "Sources/Core/Codec/Records/PortraitDecoder.swift", "Sources/Ingest/Intake/Records/Document.swift",
+            "Sources/Core/Codec/Records/FeedbackDecoder.swift",
             "Sources/App/Demo/", "Sources/Ingest/Import/Files/", "Sources/Support/HTTPServer/",
             "Sources/Serve/History/Database.swift",
             "Sources/Tools/Bench/Harness/KafkaClients.swift", "Sources/Tools/Bench/Harness/TransactionalCopy.swift",

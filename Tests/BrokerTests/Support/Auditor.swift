@@ -339,6 +339,8 @@ private struct ShardAudit {
             case .warningRaised, .warningResolved: topic = outputs.warnings
             case .downgradePending, .downgradeWithdrawn: topic = outputs.downgrades
             case .tagEntered, .tagLeft: topic = outputs.tags
+            case .actionDue, .actionWithdrawn: topic = outputs.actions
+            case .trialEntered, .trialSkipped, .feedback: topic = outputs.trials
             }
             audit.events[TopicPartition(topic: topic, partition: record.shard), default: []]
                 .append(.init(key: [UInt8](effect.customer), value: text.array))

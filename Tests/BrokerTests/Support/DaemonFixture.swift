@@ -41,14 +41,16 @@ final class DaemonFixture {
             versions: "\(name).versions")
         (topics.events, topics.intake) = ("\(name).mapped", "\(name).intake")
         (topics.downgrades, topics.tags) = ("\(name).downgrades", "\(name).tags")
+        (topics.actions, topics.trials) = ("\(name).actions", "\(name).trials")
         return topics
     }
     /// Set this if the test's rules have a grace period, so that the topic of pending downgrades exists.
     var hasGrace = false
     var hasTags = false
+    var hasPlaybooks = false
     var eventTopics: [String] {
         outputs.ladders.values.sorted() + [outputs.warnings] + (hasGrace ? [outputs.downgrades] : [])
-            + (hasTags ? [outputs.tags] : [])
+            + (hasTags ? [outputs.tags] : []) + (hasPlaybooks ? [outputs.actions, outputs.trials] : [])
     }
 
     /// If `createsInputs` is true, creates any missing `inputs` as topics with unlimited retention.
@@ -94,6 +96,7 @@ final class DaemonFixture {
             "downgrades": outputs.downgrades,
         ]
         .merging(hasTags ? ["tags": outputs.tags] : [:]) { $1 }
+        .merging(hasPlaybooks ? ["actions": outputs.actions, "trials": outputs.trials] : [:]) { $1 }
         .merging(outputs.ladders.filter { options.preset != "none" || addedLadders.contains($0.key) }) { $1 }
         let properties = options.properties.map { "\($0.0): \"\($0.1)\"" }.joined(separator: ", ")
         return """

@@ -76,7 +76,9 @@ final class DeliveryFixture {
             let all = try JSONDecoder().decode(Page.self, from: Data(page("/status").utf8)).destinations
             guard let found = all.first(where: { $0.name == name }) else { return false }
             status = found
-            let states = ["skipped", "waiting", "sending", "done", "refused", "in_doubt", "discarded"]
+            let states = [
+                "skipped", "waiting", "sending", "done", "refused", "in_doubt", "discarded", "expired", "withdrawn",
+            ]
             guard states.map({ found[$0] }).reduce(0, +) == found["read"] else {
                 throw UnmetExpectation("the counts do not add up: \(found)")
             }

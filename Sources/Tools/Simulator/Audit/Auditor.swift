@@ -205,6 +205,7 @@ struct Auditor {
                 world.statistics.events += actual.count
                 if topic == World.outputs.downgrades { world.statistics.downgradeEvents += actual.count }
                 if topic == World.outputs.tags { world.statistics.tagEvents += actual.count }
+                if topic == World.outputs.actions { world.statistics.actionEvents += actual.count }
                 for (eventIndex, (offset, entry)) in actual.enumerated() {
                     let message = Expected.Message(
                         key: entry.key.map { [UInt8]($0) }, value: entry.value.map { [UInt8]($0) })

@@ -236,6 +236,8 @@ struct ShardAudit {
                 case .warningRaised, .warningResolved: topic = World.outputs.warnings
                 case .downgradePending, .downgradeWithdrawn: topic = World.outputs.downgrades
                 case .tagEntered, .tagLeft: topic = World.outputs.tags
+                case .actionDue, .actionWithdrawn: topic = World.outputs.actions
+                case .trialEntered, .trialSkipped, .feedback: topic = World.outputs.trials
                 }
                 body(topic, [UInt8](effect.customer), text.array)
             }

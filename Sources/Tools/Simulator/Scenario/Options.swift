@@ -98,7 +98,7 @@ struct Options {
     /// True if the rules delay downgrades with a grace period and a margin, and need fits (parameters estimated from
     /// the order history). Fits are then published during the run.
     var hasFits = false
-    /// True if two of the rule sets declare portraits and tags.
+    /// True if two of the rule sets declare portraits, tags and playbooks.
     var hasPortraits = false
 
     /// Returns the input topics of the rule set with the given number.

@@ -27,6 +27,7 @@ enum SimulatedRules {
             money: money, mappings: mappings)
         if options.hasPortraits {
             SimulatedPortraits.add(to: &version, number: number, isEventClock: options.isEventClock)
+            SimulatedPlaybooks.add(to: &version, number: number)
         }
         return version
     }

@@ -15,7 +15,7 @@ final class World: @unchecked Sendable {
     static let intakeStatePartition = TopicPartition(topic: outputs.intake, partition: 0)
     static let eventTopics = [
         "rfm.tier-changes", "rfm.lifecycle-changes", "rfm.value-changes", "rfm.worth-changes", "rfm.churn-warnings",
-        outputs.downgrades, outputs.tags,
+        outputs.downgrades, outputs.tags, outputs.actions, outputs.trials,
     ]
     /// The true time at the start of a run. It is 20 s before midnight, so that most runs cross a day boundary.
     private static let startTime: Int64 = 1_772_409_580_000
@@ -244,6 +244,7 @@ public struct Statistics: Sendable {
     public var fits = 0
     public var downgradeEvents = 0
     public var tagEvents = 0
+    public var actionEvents = 0
     /// How often a process became the intake, had to wait at a source record, and skipped lost source records.
     public var intakes = 0
     public var intakeWaits = 0
@@ -282,7 +283,7 @@ public struct Statistics: Sendable {
             \.seeds, \.steps, \.records, \.events, \.deadLetters, \.batches, \.kills, \.resets, \.fromSnapshot,
             \.fromGenesis, \.fromMemory, \.replayedBatches, \.snapshots, \.unusableSnapshots, \.rebuilds, \.refusals,
             \.clockJumps,
-            \.versions, \.fits, \.downgradeEvents, \.tagEvents, \.intakes, \.intakeWaits, \.sourcesLost,
+            \.versions, \.fits, \.downgradeEvents, \.tagEvents, \.actionEvents, \.intakes, \.intakeWaits, \.sourcesLost,
             \.followerQueries,
             \.droppedShards,
         ]
@@ -309,6 +310,6 @@ public struct Statistics: Sendable {
             + "genesis, \(fromMemory) from memory, \(replayedBatches) batches replayed; \(snapshots) snapshots written, \(unusableSnapshots) lost or unusable; "
             + "the intake started \(intakes) times, waited \(intakeWaits) times and skipped lost records \(sourcesLost) times; "
             + "followers were queried \(followerQueries) times and dropped \(droppedShards) shards; \(versions) rules versions, \(fits) fits, "
-            + "\(downgradeEvents) events about pending downgrades, \(tagEvents) about tags, \(clockJumps) clock jumps, \(refusals) refusals, \(rebuilds) rebuilds"
+            + "\(downgradeEvents) events about pending downgrades, \(tagEvents) about tags, \(actionEvents) about actions, \(clockJumps) clock jumps, \(refusals) refusals, \(rebuilds) rebuilds"
     }
 }

@@ -1,0 +1,26 @@
+// Adds playbooks to the rule sets of a simulated run with portraits. Entries take up to an hour, so on the wall clock
+// they follow only a jump of the clock, and most waits are still open when a fault strikes.
+import Codec
+import Model
+import Rules
+
+enum SimulatedPlaybooks {
+    /// Rule set 1 reorders the playbooks of rule set 0, removes one and an arm, and changes the policy. Rule set 2 has none.
+    static func add(to version: inout Version, number: Int) {
+        if number == 2 { return }
+        let day = CivilTime.millisecondsPerDay
+        var warned = PlaybookSource(name: "warned", trigger: .warning(version.warnings[0].name))
+        (warned.wait, warned.holdout, warned.condition) = (day, 3_000, "spend_total >= 20")
+        warned.arms = [.init(name: "letter"), .init(name: "coupon", weight: 2, parameters: ["code": "X"])]
+        var moved = PlaybookSource(name: "moved", trigger: .ladder("tier", from: [], to: ["potential", "lost"]))
+        (moved.again, moved.expires, moved.favourite) = (5 * day, 40 * day, "category")
+        let cart = PlaybookSource(name: "cart", trigger: .tag("left_cart"))
+        version.contact.cap = .init(times: 2 - number, period: 30 * day)
+        version.contact.quiet = number == 0 ? .init(start: 21 * 60, end: 9 * 60) : .init(start: 9 * 60, end: 12 * 60)
+        version.playbooks = [warned, moved, cart]
+        if number == 1 {
+            warned.arms.removeLast()
+            version.playbooks = [cart, warned]
+        }
+    }
+}

@@ -1,0 +1,81 @@
+// Tests that `rfmd deliver` reads playbooks' actions from a real broker, and sends no stale one.
+import Foundation
+import KafkaTransport
+import Model
+import TestSupport
+import Testing
+import Worker
+
+extension BrokerTests {
+    @Suite struct DeliverActions {
+        private func record(
+            _ type: String, _ customer: String, arm: String = "coupon", age: Int64 = 0, expiresIn: Int64 = 3_600_000
+        ) -> NewRecord {
+            let now = TrustedClock.systemClocks().real
+            let rest =
+                type == "due"
+                ? #""phase":"0a1b2c3d","with":{},"expires_at":"\#(CivilTime.text(now + expiresIn))""#
+                : #""reason":"ordered""#
+            return NewRecord(
+                customer,
+                """
+                {"specversion":"1.0","id":"\(type)-\(customer)","source":"/rfmd/test","type":"rfm.action.\(type).v1",\
+                "subject":"\(customer)","time":"\(CivilTime.text(now - age))","data":{"customer_id":"\(customer)",\
+                "playbook":"call","arm":"\(arm)","trial":"\(customer)",\(rest)}}
+                """)
+        }
+
+        @Test func onlyActionsThatStillStandArrive() throws {
+            let fixture = try DeliveryFixture("deliver-actions", ["hook": "webhook"])
+            let (topic, receivers) = ("\(fixture.topics.name).actions", fixture.receivers)
+            try fixture.topics.cluster.create([topic], partitions: 2)
+            fixture.baseYAML =
+                fixture.baseYAML.replacing("outputs: { topics: { ", with: "outputs: { topics: { actions: \(topic), ")
+                    + """
+
+                    playbooks:
+                      - { name: call, trigger: { ladder: tier, from: high_value }, arms: [{ name: coupon, to: hook }, { name: other }] }
+                    """
+            // The queue is full from the first action on, and withdrawals must still be read.
+            try fixture.add("hook", "queue: 1")
+            let sender = try fixture.start()
+            let producer = try TestProducer(fixture.topics.cluster.bootstrap, transactionalID: fixture.topics.name)
+            func commit(_ records: NewRecord..., to other: String? = nil) throws {
+                try producer.begin()
+                try producer.send(records, to: other ?? topic)
+                try producer.commit()
+            }
+
+            try commit(DeliveryFixture.warning(0, of: "held-out"), to: fixture.topics.outputs.warnings)
+            try commit(record("due", "first"), record("due", "elsewhere", arm: "other"))
+            try fixture.awaitSettled("hook", read: 2)
+
+            try receivers.set("hook", .init(dead: true))
+            try commit(record("due", "ordered"), record("due", "slow", expiresIn: 4_000), record("due", "patient"))
+            try fixture.awaitStatus("hook") { $0["read"] == 5 }
+            try commit(record("withdrawn", "ordered"), record("withdrawn", "first"))
+            try fixture.awaitStatus("hook") { $0["withdrawn"] == 1 && $0["expired"] == 1 }
+            try receivers.set("hook", .init())
+            try fixture.run("retry", "hook")
+            try fixture.awaitSettled("hook", read: 7)
+            // The withdrawal is passed on if it was read during one of the attempts to connect.
+            let ids = Set(try receivers.events("hook").map(\.id)).subtracting(["withdrawn-ordered"])
+            #expect(ids == ["due-first", "due-patient", "withdrawn-first"])
+
+            try commit(record("due", "late", age: 600_000))
+            try wait(for: "the late action to be held", context: sender.log) {
+                try fixture.run("list", "--all").contains("the daemon is catching up")
+            }
+            try commit(record("withdrawn", "late", age: 300_000))
+            try fixture.awaitStatus("hook") { $0["withdrawn"] == 2 }
+            #expect(try receivers.events("hook").allSatisfy { $0.customer != "late" })
+
+            let delivered = #""actions":[{"playbook":"call","phase":"0a1b2c3d","arm":"coupon","delivered":2}]"#
+            #expect(try fixture.page("/status").contains(delivered))
+            let metrics = try fixture.page("/metrics")
+            #expect(metrics.contains(#"rfmd_deliver_finished_total{destination="hook",state="withdrawn"} 2"#))
+            try sender.kill9()
+            #expect(try fixture.run("status", "--json").contains(delivered))
+        }
+    }
+}

@@ -1,0 +1,174 @@
+"""Extends the portrait oracle with playbooks and feedback (docs/playbooks.md)."""
+import json
+from collections import Counter, defaultdict
+from dataclasses import dataclass, field
+
+import portrait
+from business_days import to_datetime
+from events import Digits, Rejected, Skipped, read_common_fields, text
+from oracle import stamp
+from playbook import Arm, Contact, Playbook
+from portrait_oracle import PortraitEvent, PortraitOracle
+
+ENTERED, SKIPPED, FEEDBACK = (f"rfm.trial.{verb}.v1" for verb in ("entered", "skipped", "feedback"))
+DUE, WITHDRAWN = "rfm.action.due.v1", "rfm.action.withdrawn.v1"
+FEEDBACK_KINDS = ["sent", "opened", "clicked", "unsubscribed", "held_out"]
+FAVOURITE_DAYS = 400
+
+
+@dataclass
+class Wait:
+    triggered_at: int
+    last_order: int | None
+    enters_at: int
+
+
+@dataclass
+class Action:
+    """A held-out customer has one too, without an arm and without events, because it counts towards `again`."""
+    wait: Wait
+    arm: Arm | None
+    expires_at: int
+
+
+@dataclass
+class Progress:
+    """The state of one customer in one playbook."""
+    wait: Wait | None = None
+    action: Action | None = None
+    entry_times: list = field(default_factory=list)
+
+
+class PlaybookOracle(PortraitOracle):
+    """`reached` counts the cases that have occurred, so that a comparison can tell what its workloads cover."""
+
+    def __init__(self, given):
+        super().__init__(given)
+        self.contact = Contact(given, self.days.zone)
+        self.playbooks = [Playbook(playbook, self.config, self.contact) for playbook in given["playbooks"]]
+        conditions = [playbook.when for playbook in self.playbooks if playbook.when]
+        self.config.windows = sorted(set(self.config.windows).union(*(rule.windows for rule in conditions)))
+        self.progress = defaultdict(lambda: {playbook.name: Progress() for playbook in self.playbooks})
+        self.reached = Counter()
+
+    def read(self, line):
+        outcome = super().read(line)
+        if isinstance(outcome, Skipped) and self.config.given.get("campaigns", {}).get("feedback"):
+            record = json.loads(line, parse_int=Digits, parse_float=Digits)
+            if record["type"] == "feedback":
+                try:
+                    return self._read_feedback(record)
+                except Rejected as rejection:
+                    return rejection
+        return outcome
+
+    def _read_feedback(self, record):
+        """Feedback acts like a profile, whose only attributes are the consents that an unsubscribe refuses."""
+        event, kind = PortraitEvent(), text(record, "feedback")
+        if kind not in FEEDBACK_KINDS:
+            raise Rejected("feedback is unknown")
+        read_common_fields(record, event)
+        event.kind, event.backfill = "profile", self.config.given["backfill"] and record["imported"]
+        event.attributes = dict.fromkeys(self.contact.consents, False) if kind == "unsubscribed" else {}
+        if kind != "unsubscribed" or "campaign" in record:
+            event.feedback = {"campaign": text(record, "campaign"), "arm": record.get("arm"), "feedback": kind,
+                              "occurred_at": stamp(event.time)}
+        return event
+
+    def _decide_after(self, customer, event):
+        super()._decide_after(customer, event)
+        if hasattr(event, "feedback"):
+            facts = self._facts(customer, self.clock)
+            self._report(facts, {"kind": "event", "event_id": event.event_id}, FEEDBACK,
+                         {**event.feedback, "rung": self._first_rung(facts)}, event.feedback["feedback"])
+
+    def _next_instant(self, customer, limit):
+        entries = [own.wait.enters_at for own in self.progress[customer.id].values() if own.wait]
+        return min([super()._next_instant(customer, limit), *entries])
+
+    def _decide(self, customer, t, cause, backfill=False):
+        count = len(self.decisions)
+        facts, muting = super()._decide(customer, t, cause, backfill)
+        changes = self.decisions[count:]
+        for playbook in self.playbooks:
+            own = self.progress[customer.id][playbook.name]
+            if own.action:
+                self._decide_action(playbook, own, facts, cause, backfill)
+            if own.wait:
+                self._decide_wait(playbook, own, facts, cause)
+            if not own.wait and any(map(playbook.trigger.fires_on, changes)):
+                self._start_wait(playbook, own, facts)
+        return facts, muting
+
+    def _start_wait(self, playbook, own, facts):
+        times = playbook.entry_times(facts.customer.id, facts.t)
+        own.wait = Wait(facts.t, facts.last, times[-1])
+        if len({to_datetime(t).astimezone(self.days.zone).utcoffset() for t in times}) > 1:
+            self.reached["quiet hours across a change of the clocks"] += 1
+
+    def _decide_action(self, playbook, own, facts, cause, backfill):
+        action = own.action
+        if facts.t >= action.expires_at:
+            own.action = None
+            self.reached["expiry"] += 1
+            return
+        reason = self._reason_to_stop(playbook, action.wait, facts)
+        if reason is None and playbook.may_contact(facts):
+            return
+        own.action, reason = None, reason or "consent"
+        if action.arm:
+            fields = {"playbook": playbook.name, "arm": action.arm.name, "reason": reason}
+            self._report(facts, cause, WITHDRAWN, fields, reason, "backfill" if backfill else "live")
+
+    def _decide_wait(self, playbook, own, facts, cause):
+        wait = own.wait
+        reason = self._reason_to_stop(playbook, wait, facts)
+        if reason is None and facts.t < wait.enters_at:
+            return
+        own.wait, reason = None, reason or self._reason_not_to_enter(playbook, own, facts)
+        if reason:
+            fields = {"playbook": playbook.name, "reason": reason, "triggered_at": stamp(wait.triggered_at)}
+            self._report(facts, cause, SKIPPED, fields, reason)
+        else:
+            self._enter(playbook, own, wait, facts, cause)
+
+    @staticmethod
+    def _reason_to_stop(playbook, wait, facts):
+        if facts.last is not None and (wait.last_order is None or facts.last > wait.last_order):
+            return "ordered"
+        return None if playbook.trigger.stands(facts) else "ended"
+
+    def _reason_not_to_enter(self, playbook, own, facts):
+        if playbook.when and not playbook.when.holds(facts):
+            return "condition"
+        if not playbook.may_contact(facts):
+            return "consent"
+        if own.action or any(facts.t - time < playbook.again for time in own.entry_times):
+            return "again"
+        times = [time for other in self.progress[facts.customer.id].values() for time in other.entry_times]
+        return "cap" if self.contact.is_capped(times, facts.t) else None
+
+    def _enter(self, playbook, own, wait, facts, cause):
+        arm, trigger = playbook.arm_of(facts.customer.id), playbook.trigger
+        own.action = Action(wait, arm, facts.t + playbook.expires)
+        own.entry_times.append(facts.t)
+        common = {"playbook": playbook.name, "arm": arm.name if arm else "holdout",
+                  "trigger": {trigger.kind: trigger.name}, "triggered_at": stamp(wait.triggered_at),
+                  "rung": self._first_rung(facts)}
+        entry = {"holdout": float(playbook.holdout), "weights": {each.name: each.weight for each in playbook.arms},
+                 "ends_at": stamp(facts.t + playbook.measured_for), "spend_total": self._money(facts.total_minor())}
+        form = " ".join([trigger.kind] + ["from"] * bool(trigger.from_rungs) + ["to"] * bool(trigger.to_rungs))
+        self._report(facts, cause, ENTERED, common | entry, form, common["arm"])
+        if arm:
+            action = {"with": arm.parameters, "expires_at": stamp(own.action.expires_at)}
+            if playbook.favourite:
+                action["favourite"] = portrait.top(facts, playbook.favourite, FAVOURITE_DAYS)
+                self.reached["a favourite" if action["favourite"] else "no favourite"] += 1
+            self._report(facts, cause, DUE, common | action)
+
+    def _first_rung(self, facts):
+        return facts.rungs[self.config.ladders[0].name]
+
+    def _report(self, facts, cause, event_type, fields, *cases):
+        self._emit(facts.customer, facts, cause, None, {"type": event_type, **fields}, None)
+        self.reached.update([event_type, *(f"{event_type}: {case}" for case in cases)])
