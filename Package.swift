@@ -65,7 +65,7 @@ let package = Package(
         library("Core/Codec", ["Model", "Rules", "CSimdJSON"], optimised),
 
         // Ingest: turns records and files of any shape into native events.
-        library("Ingest/Intake", ["Model", "Codec", "CSimdJSON"], optimised),
+        library("Ingest/Intake", ["Model", "Codec", "CSimdJSON", "CSodium"], optimised),
         library(
             "Ingest/Import", ["CUchardet", "CZip", "CExpat", "Model", "Codec", "Intake"],
             optimised),
@@ -73,7 +73,7 @@ let package = Package(
 
         // Runtime: runs the core exactly once, on Kafka and on disk.
         library("Runtime/Worker", ["CMemory", "CThread", "Model", "Rules", "Engine", "Codec", "Intake"], optimised),
-        library("Runtime/KafkaTransport", ["CRDKafka", "Model", "Worker"]),
+        library("Runtime/KafkaTransport", ["CLZ4", "CRDKafka", "Model", "Worker"]),
         library("Runtime/SnapshotStore", ["CZstd", "Model", "Worker"]),
 
         // Serve: answers queries about customers, and delivers their events.
@@ -127,6 +127,7 @@ let package = Package(
         debianLibrary("CMicroHTTPD", pkgConfig: "libmicrohttpd", package: "libmicrohttpd-dev"),
         debianLibrary("CYAML", pkgConfig: "yaml-0.1", package: "libyaml-dev"),
         debianLibrary("CXXHash", pkgConfig: "libxxhash", package: "libxxhash-dev"),
+        debianLibrary("CLZ4", pkgConfig: "liblz4", package: "liblz4-dev"),
         debianLibrary("CZstd", pkgConfig: "libzstd", package: "libzstd-dev"),
         debianLibrary("CSystemd", pkgConfig: "libsystemd", package: "libsystemd-dev"),
         debianLibrary("CZip", pkgConfig: "libzip", package: "libzip-dev"),
@@ -184,8 +185,8 @@ let package = Package(
         tests("RulesTests", ["Rules", "Model", "SlowRules", "TestSupport"]),
         tests("EngineTests", ["CMemory", "Engine", "Rules", "Model", "TestSupport"]),
         tests("IntakeTests", ["Daemon", "Intake", "Settings", "Worker", "Engine", "Codec", "Model", "TestSupport"]),
-        tests("ImportTests", ["Import", "Codec", "Model", "TestSupport"]),
-        tests("AnalysisTests", ["Analysis", "Engine", "Rules", "Model", "TestSupport"]),
+        tests("ImportTests", ["Import", "Intake", "Codec", "Model", "TestSupport"]),
+        tests("AnalysisTests", ["Analysis", "Codec", "Engine", "Rules", "Model", "TestSupport"]),
         tests("CodecTests", ["Codec", "Rules", "Model", "TestSupport"]),
         tests("WorkerTests", ["Bench", "Worker", "Codec", "Rules", "Model", "TestSupport"]),
         tests(
@@ -209,7 +210,10 @@ let package = Package(
         tests("OracleTests", ["TestSupport"]),
         tests(
             "SimulatorTests",
-            ["Simulator", "rfmd-simulate", "Model", "Worker", "SnapshotStore", "PortContract", "TestSupport"]),
+            [
+                "Simulator", "rfmd-simulate", "Model", "Rules", "Engine", "Codec", "Worker", "SnapshotStore",
+                "PortContract", "TestSupport",
+            ]),
         tests(
             "BrokerTests",
             [

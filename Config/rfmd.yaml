@@ -18,6 +18,8 @@ inputs:
   - topic: shop.events               # JSON with rfmd's own field names; see docs/inputs.md
     format: native
     same_order: ignore
+# identity: { ignore: ["*@shop.example"] }   # makes one customer of a guest and their account; see docs/identity.md
+# erasure: { within: 30d }           # carries out erase requests; see docs/erasure.md
 time:
   zone: UTC                          # the time zone that defines calendar days
   clock: wall

@@ -195,6 +195,31 @@ extension BrokerTests {
             try daemon.stop()
         }
 
+        /// The shards have only seen backfill when their input moves to the intake, so they no longer fetch it.
+        @Test(arguments: [false, true]) func backfilledShardsContinueWithoutTheirInput(changesRules: Bool) throws {
+            let fixture = try DaemonFixture("moved", partitions: 1)
+            let producer = try fixture.producer()
+            let old = purchase("old", "e1", "20.00", "2025-01-01T00:00:00Z")
+            try producer.send([NewRecord("old", old, timestamp: 1_735_689_600_000)], to: fixture.inputs[0])
+            func start(_ rules: String, usesIntake: Bool) throws -> DaemonProcess {
+                try fixture.startDaemon {
+                    ($0.clock, $0.emitFrom, $0.extraYAML) = ("wall", nil, "partitions: 1\n" + rules)
+                    $0.inputYAML = "  - { topic: \(fixture.inputs[0]), intake: \(usesIntake) }"
+                }.awaitReady()
+            }
+            let direct = try start(
+                changesRules ? RulesChanges.rulesWithWarning : RulesChanges.rulesWithGoldTier, usesIntake: false)
+            try fixture.awaitDrained(direct)
+            try direct.stop()
+            let moved = try start(RulesChanges.rulesWithGoldTier, usesIntake: true)
+            let new = purchase("new", "e2", "20.00", ISO8601DateFormatter().string(from: Date()))
+            try producer.send([NewRecord("new", new)], to: fixture.inputs[0])
+            try fixture.awaitEvents("gold customers", moved) {
+                $0.count { $0.valueText.contains("\"to\":\"gold\"") } == (changesRules ? 2 : 1)
+            }
+            try moved.stop()
+        }
+
         /// The daemon is killed before its first snapshot, so its records must be replayed, and they are in the old
         /// currency.
         @Test func currencyChangeIsRefusedBeforeProcessingStarts() throws {

@@ -17,6 +17,10 @@ package struct Settings: Sendable {
     package var deliver = DeliverSettings()
     package var destinations: [DestinationSettings] = []
     package var inputs: [InputSettings] = []
+    package var identity: IdentitySettings?
+    package var erasure: ErasureSettings?
+    /// With `identity` or `erasure`, the native input to which commands write. The Daemon target names its topic.
+    package var requests: InputSettings?
     package var time = TimeSettings()
     package var money = MoneySettings()
     /// The first preset (a predefined set of rules) that the file names, which may be `none`.
@@ -42,6 +46,9 @@ package struct Settings: Sendable {
     /// count.
     package var partitions: Int?
     package var emitFrom: EmitFrom?
+
+    /// Whether every input goes through the intake, which alone knows who is merged or erased.
+    package var routesCustomers: Bool { identity != nil || erasure != nil }
 
     package enum EmitFrom: Sendable, Equatable {
         case firstStart
@@ -73,7 +80,7 @@ package struct InputSettings: Sendable {
     package var topic = Located("", location: FileLocation(line: 0, column: 0))
     package var format = Format.native
     /// Set if the intake converts this input's records to native events. The properties below apply only to inputs that
-    /// shards read directly.
+    /// shards read directly, except that the last two also apply with `identity` or `erasure`.
     package var intake: IntakeSettings?
     package var kindAt: FieldSource?
     /// The record values that identify each kind of event (purchase, refund, click, order or profile).

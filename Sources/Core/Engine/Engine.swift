@@ -27,6 +27,9 @@ package final class Engine {
     var store = EntryStore()
     var portraits = PortraitStore()
     var playbookStates = PlaybookStore()
+    var formerIDs = FormerIDs()
+    /// The customers who wait for the state of a merged id, by their own id.
+    var suspensions: [[UInt8]: Suspension] = [:]
     var wheel = DeadlineWheel()
     var prefetchQueue = PrefetchQueue()
     var customerCounters = CustomerCounters()
@@ -61,7 +64,7 @@ package final class Engine {
     /// The state limits of the current rules version.
     package internal(set) var limits: StateLimits
     /// The size of the state as counted against `limits.bytes` (see StateSize).
-    package var size: Int { tableSize + portraits.size + playbookStates.size }
+    package var size: Int { tableSize + portraits.size + playbookStates.size + formerIDs.size }
     /// The part that the customers' rows and entries take. It is updated with every change.
     var tableSize = 0
 
@@ -72,6 +75,10 @@ package final class Engine {
     package internal(set) var firedDeadlines: UInt64 = 0
     /// The number of portrait values that this process has dropped because of a limit.
     package internal(set) var droppedPortraitValues: UInt64 = 0
+    /// The number of merges in this process after which a customer had too many entries, so that orders were rolled up.
+    package internal(set) var overfullMerges: UInt64 = 0
+    /// The number of customers that this process has removed. Each removal changes the ordinal of one other customer.
+    package internal(set) var removedCustomers: UInt64 = 0
     /// If set before the first event, it receives each order that is rolled up.
     package var archive: OrderArchive?
 
@@ -159,8 +166,10 @@ package final class Engine {
 
     package var customerCount: Int { table.count }
 
+    package var suspendedCount: Int { suspensions.count }
+
     /// The memory that the state actually occupies, in bytes.
-    package var stateBytes: Int { table.bytes + store.bytes + portraits.size + playbookStates.size }
+    package var stateBytes: Int { table.bytes + store.bytes + size - tableSize }
 
     /// True if no timer is due at or before the clock, and no sweep for a new rules version is in progress.
     package var isSettled: Bool {

@@ -2,17 +2,22 @@
 // warning is raised or resolved, or a customer moves to another rung (segment) of a ladder (segmentation). Applying the
 // same input to the same state always produces the same bytes.
 
-public enum Cause: UInt8, Sendable { case event, deadline, version }
+public enum Cause: UInt8, Sendable { case event, deadline, version, merge }
 
 public enum EffectKind: UInt8, Sendable {
     case rungChanged, warningRaised, warningResolved
     /// A downgrade has begun its grace period, or was prevented during it.
     case downgradePending, downgradeWithdrawn
     case tagEntered, tagLeft
-    /// EffectTrial.swift describes the effects from here on.
+    /// EffectTrial.swift describes these effects.
     case actionDue, actionWithdrawn, trialEntered, trialSkipped, feedback
+    /// These have only a customer and a time. For a merge, `to` is the survivor, and `name` holds `lastRungs`.
+    case customerMerged, customerErased
 
-    @inline(__always) public var isAboutCampaigns: Bool { rawValue >= EffectKind.actionDue.rawValue }
+    @inline(__always) public var isAboutCampaigns: Bool {
+        rawValue >= EffectKind.actionDue.rawValue && rawValue <= EffectKind.feedback.rawValue
+    }
+    @inline(__always) public var isDeparture: Bool { rawValue >= EffectKind.customerMerged.rawValue }
 
     /// Set in the encoded kind of an effect that carries scores.
     static let hasScoresFlag: UInt8 = 0x80
@@ -50,6 +55,17 @@ public struct Effect {
     /// of the rule that would prevent it. It is empty for other kinds.
     public var distance: EffectDistance
     var encodedTrial: UnsafeRawBufferPointer
+}
+
+extension Effect {
+    /// For a merge, the rungs that the old id had.
+    public var lastRungs: [(ladder: String, rung: String)] {
+        var (reader, rungs) = (ByteReader(name), [(ladder: String, rung: String)]())
+        while let ladder = try? reader.readString(), let rung = try? reader.readString() {
+            rungs.append((ladder, rung))
+        }
+        return rungs
+    }
 }
 
 /// The orders and spend of each window, read directly from the encoded effect.

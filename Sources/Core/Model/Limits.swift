@@ -99,6 +99,12 @@ package enum Limits {
     /// The number of days for which clicks are counted by action.
     package static let actionDays: Int64 = 90
     package static let inputs = 16
+    /// The upper bound of `identity.max_ids`.
+    package static let idsPerCustomer = 1_000
+    /// The intake's sources wait while this many merges are under way.
+    package static let openMerges = 10_000
+    /// The state of a merged customer must fit into Kafka's default message size. Beyond this, it loses dimension values.
+    package static let movedCustomerBytes = 900 << 10
     package static let expressionBytes = 2_048
     package static let expressionDepth = 64
     /// The most digits in a number literal in a rule, before and after the decimal point together.

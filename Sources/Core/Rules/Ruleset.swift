@@ -116,6 +116,8 @@ package final class Ruleset: Sendable {
 
     /// See `Version.readsSignsOfLife`.
     package let readsSignsOfLife: Bool
+    /// True if customers can be merged. Order lines then keep their amounts, because both ids may have some of them.
+    package let mergesCustomers: Bool
     /// True if a ladder or a warning has a hold, so that pending orders must be remembered.
     package let hasHold: Bool
 
@@ -132,7 +134,8 @@ package final class Ruleset: Sendable {
         ladders ladderSources: [LadderSource], warnings warningSources: [WarningSource], zone: ZoneTable,
         currencyExponent: Int, halfLives: [Int64], scores: ScoreSettings? = nil, fit: Fit? = nil,
         readsSignsOfLife: Bool = true, schema: PortraitSchema = PortraitSchema(), tags tagSources: [TagSource] = [],
-        playbooks playbookSources: [PlaybookSource] = [], contact: ContactPolicy = ContactPolicy()
+        playbooks playbookSources: [PlaybookSource] = [], contact: ContactPolicy = ContactPolicy(),
+        mergesCustomers: Bool = false
     ) throws(RulesetProblem) {
         try Ruleset.checkShape(ladderSources, warningSources)
         if tagSources.count > Limits.tags { throw .shape("there are more than \(Limits.tags) tags") }
@@ -147,7 +150,7 @@ package final class Ruleset: Sendable {
         playbooks = try zip(playbookSources, conditions).map { source, condition throws(RulesetProblem) in
             try Playbook(source, condition: condition, contact, ladderSources, warningSources, tagSources, schema)
         }
-        self.contact = contact
+        (self.contact, self.mergesCustomers) = (contact, mergesCustomers)
         let rules =
             ladders.flatMap(\.compiled) + warnings.map(\.compiled) + tags.map(\.compiled)
             + conditions.compactMap(\.self)

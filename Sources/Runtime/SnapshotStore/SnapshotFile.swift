@@ -26,7 +26,7 @@ final class SnapshotFile {
         content = start..<end
     }
 
-    private static func readHeader(_ source: PositionalReader) throws(SnapshotFailure) -> (
+    static func readHeader(_ source: PositionalReader) throws(SnapshotFailure) -> (
         SnapshotIdentity, Digest, Int
     ) {
         let buffer = ByteBuffer(capacity: 4_096)
@@ -69,14 +69,15 @@ final class SnapshotFile {
 /// Iterates over the compressed chunks of a file. Only one thread at a time may use it.
 struct ChunkIterator {
     private let source: PositionalReader
-    private let footer: SnapshotFooter
+    /// Nil for a file that is still being written, or whose writer died.
+    private let footer: SnapshotFooter?
     private let end: Int
     private var offset: Int
     private var index: UInt64 = 0
     private var contentBytes: UInt64 = 0
     private var digest: Digest
 
-    init(_ source: PositionalReader, _ footer: SnapshotFooter, _ content: Range<Int>, _ headerDigest: Digest) {
+    init(_ source: PositionalReader, _ footer: SnapshotFooter?, _ content: Range<Int>, _ headerDigest: Digest) {
         self.source = source
         self.footer = footer
         offset = content.lowerBound
@@ -96,6 +97,7 @@ struct ChunkIterator {
     /// checks the totals against the footer and returns nil.
     mutating func next(into chunk: ByteBuffer) throws(SnapshotFailure) -> ChunkInfo? {
         if offset >= end {
+            guard let footer else { return nil }
             guard footer.chunks == index, footer.contentBytes == contentBytes, footer.digest == digest else {
                 throw source.damaged("the chunks do not match the footer", at: end)
             }

@@ -91,6 +91,8 @@ package enum LogCode: String, Sendable, CaseIterable {
     case intakeInputTakenOver = "intake_input_taken_over"
     case intakeNoEvents = "intake_no_events"
     case intakeBlocked = "intake_blocked"
+    case mergesStalled = "merges_stalled"
+    case mergeOverflowed = "merge_overflowed"
     case intakeRecordsLost = "intake_records_lost"
 
     // MARK: The cockpit
@@ -103,6 +105,7 @@ package enum LogCode: String, Sendable, CaseIterable {
     case cockpitFatalError = "cockpit_fatal_error"
     case cockpitReloadUnsupported = "cockpit_reload_unsupported"
     case cockpitFolderUnwritable = "cockpit_folder_unwritable"
+    case cockpitErasureStalled = "cockpit_erasure_stalled"
     case historyStalled = "history_stalled"
     case historyDamaged = "history_damaged"
     case followUpMarksRewritten = "follow_up_marks_rewritten"

@@ -22,6 +22,7 @@ events:
         - /additionalData/recurring.shopperReference
         - /additionalData/tokenization.shopperReference
         - { at: /additionalData/shopperEmail, case: lower }
+      also: { at: /additionalData/shopperEmail, case: lower }
       amount: { at: /amount/value, unit: minor, digits: { CLP: 2, CVE: 0, IDR: 0, ISK: 2 } }
   # A refund without an amount refunds the whole payment.
   - type: refund

@@ -7,9 +7,15 @@ kind:
   click: [click, "*.click", "*.click.v*"]
   profile: [profile, "*.profile", "*.profile.v*"]
   feedback: [feedback, "*.feedback", "*.feedback.v*"]
+  # A type such as com.shop.wishlist.erase is not about the customer.
+  erase: [erase, customer.erase, "*.customer.erase", "*.customer.erase.v*"]
+  merge: [merge, customer.merge, "*.customer.merge", "*.customer.merge.v*"]
 fields:
   event_id: [/data/event_id, /data_base64/event_id, /event_id, header/ce_id, /id]
   customer_id: [/data/customer_id, /data_base64/customer_id, /customer_id, header/ce_subject, /subject]
+  also: { at: [/data/also, /data/also/*, /data_base64/also, /data_base64/also/*, /also, /also/*] }
+  into: [/data/into, /data_base64/into, /into]
+  person: [/data/person, /data_base64/person, /person]
   order_id: [/data/order_id, /data_base64/order_id, /order_id]
   amount: [/data/amount, /data_base64/amount, /amount]
   currency: [/data/currency, /data_base64/currency, /currency]

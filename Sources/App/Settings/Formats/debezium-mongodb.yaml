@@ -62,6 +62,7 @@ fields:
     - /user
     - { at: [/customer/email, /customer_email, /email], case: lower }
     - /buyer_id
+  also: { at: [/customer/email, /customer_email, /email], case: lower }
   # The total after discounts takes precedence over the sum of the items.
   amount: [/grand_total, /final_total, /final_amount, /final_price, /pay_amount, /pay_price, /total, /amount, /total_amount, /total_price, /order_total]
   returned:

@@ -48,6 +48,7 @@ events:
 fields:
   order_id: [/order_id, /order_no, /order_number, /id]
   customer_id: [/customer_id, /user_id, /buyer_id, /member_id, { at: [/customer_email, /email], case: lower }]
+  also: { at: [/customer_email, /email], case: lower }
   # The total after discounts takes precedence over the sum of the items.
   amount: [/grand_total, /final_total, /final_amount, /final_price, /pay_amount, /pay_price, /total, /total_amount, /total_price, /order_total, /amount]
   returned: [/total_refunded, /refunded_amount, /amount_refunded, /refund_amount, /grand_total_refunded, /refunded_total, /refund_total, /total_refund, /returned, /refunded]

@@ -24,6 +24,7 @@ events:
     when: { /id: "*", /group_id: "*", /email: "*" }
     fields:
       customer_id: /id
+      also: { at: /email, case: lower }
       occurred_at: [/updated_at, { at: timestamp, unit: ms }]
       attributes:
         region: "/addresses/[default_billing=true]/region/region"
@@ -39,8 +40,9 @@ events:
         phone: "/addresses/[default_billing=true]/telephone"
 fields:
   order_id: /entity_id
-  # Guests have no customer id. They are identified by their e-mail address, even if they register later.
+  # Guests have no customer id. They are identified by their e-mail address.
   customer_id: [/customer_id, { at: /customer_email, case: lower }, { of: order }]
+  also: { at: /customer_email, case: lower }
   amount: /grand_total
   # total_canceled is the part of the order that was never shipped and so never paid.
   returned: [{ sum: [/total_refunded, /total_canceled] }, { value: 0 }]

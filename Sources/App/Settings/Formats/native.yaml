@@ -1,8 +1,20 @@
 # Flat JSON with rfmd's own field names (docs/inputs.md).
-kind: { at: /type, purchase: [purchase], refund: [refund], order: [order], click: [click], profile: [profile], feedback: [feedback] }
+kind:
+  at: /type
+  purchase: [purchase]
+  refund: [refund]
+  order: [order]
+  click: [click]
+  profile: [profile]
+  feedback: [feedback]
+  erase: [erase]
+  merge: [merge]
 fields:
   event_id: /event_id
   customer_id: /customer_id
+  also: { at: [/also, /also/*] }
+  into: /into
+  person: /person
   order_id: /order_id
   amount: /amount
   currency: /currency

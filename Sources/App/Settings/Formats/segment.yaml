@@ -3,6 +3,10 @@ each: [/batch/*, record]
 events:
   - type: profile
     when: { /type: identify }
+  # This rule applies only with identity.
+  - type: profile
+    when: { /type: alias }
+    fields: { also: /previousId }
   - type: skip
     when: { /type: [identify, page, screen, group, alias] }
   - type: purchase
@@ -42,6 +46,7 @@ kind:
 fields:
   event_id: /messageId
   customer_id: [/userId, /anonymousId]
+  also: /anonymousId
   order_id: [/properties/order_id, /properties/orderId]
   # total includes shipping and tax.
   amount: [/properties/total, /properties/revenue]

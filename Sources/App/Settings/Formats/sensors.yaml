@@ -6,6 +6,10 @@ events:
     fields:
       attributes: { name: /properties/$name }
       attributes_in: /properties
+  # This rule applies only with identity.
+  - type: profile
+    when: { /type: track_signup }
+    fields: { also: /original_id }
   # Skip other profile, item and identity updates.
   - type: skip
     when: { /type: ["profile_*", "item_*", "track_signup", "track_id_*"] }
@@ -40,6 +44,7 @@ events:
 fields:
   event_id: { join: [/_track_id, /time, /distinct_id] }
   customer_id: [/login_id, /identities/$identity_login_id, /distinct_id]
+  also: /anonymous_id
   order_id: [/properties/order_id, /properties/order_no, /properties/订单编号, /properties/订单号]
   amount:
     - /properties/order_actual_amount

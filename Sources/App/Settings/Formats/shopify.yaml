@@ -3,6 +3,30 @@ each: [/detail/payload, record]
 names: loose
 test: [{ /test: true }, { /transactions/*/test: true }]
 events:
+  # The topic customers/redact. Its list of orders may be empty, and it then differs from customers/data_request only in
+  # what it lacks.
+  - type: erase
+    when:
+      - header/X-Shopify-Topic: customers/redact
+      - record/detail/metadata/X-Shopify-Topic: customers/redact
+      - { /orders_to_redact: "*", /customer: "*" }
+      - /shop_id: "*"
+        /shop_domain: "*"
+        /customer: "*"
+        /id: null
+        /orders_requested: null
+        /data_request: null
+        header/X-Shopify-Topic: null
+        record/detail/metadata/X-Shopify-Topic: null
+    fields:
+      also: { at: /customer/id, after: / }
+      person: { value: true }
+  # The topic customers/merge, which also reports merges that failed.
+  - type: merge
+    when: { /admin_graphql_api_customer_kept_id: "*", /status: completed }
+    fields:
+      customer_id: { at: /admin_graphql_api_customer_deleted_id, after: / }
+      into: { at: /admin_graphql_api_customer_kept_id, after: / }
   # An order edit lists the changes but not the new total. An orders/updated webhook follows it.
   - type: skip
     when: { /order_edit: "*" }
@@ -102,6 +126,7 @@ fields:
     - { at: /customer/id, after: / }
     - { at: [/email, /contact_email, /customer/email], case: lower }
     - { of: nobody }
+  also: { at: [/email, /contact_email, /customer/email], case: lower }
   amount: [/current_total_price, /current_total_price_set/shop_money/amount, /total_price, /total_price_set/shop_money/amount]
   # A gift card counts when it is spent, because an order does not say how much of it was paid by gift card.
   excluded:

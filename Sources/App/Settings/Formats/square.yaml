@@ -10,6 +10,7 @@ events:
         - /data/object/payment/customer_id
         - { at: /data/object/payment/buyer_email_address, case: lower }
         - { of: nobody }
+      also: { at: /data/object/payment/buyer_email_address, case: lower }
       # total_money includes the tip.
       amount: { at: [/data/object/payment/total_money/amount, /data/object/payment/amount_money/amount], unit: minor }
       returned: [{ at: /data/object/payment/refunded_money/amount, unit: minor }, { value: 0 }]
@@ -53,6 +54,7 @@ events:
     when: { /type: [customer.created, customer.updated] }
     fields:
       customer_id: /data/object/customer/id
+      also: { at: /data/object/customer/email_address, case: lower }
       occurred_at: [/data/object/customer/updated_at, /created_at]
       attributes:
         region: /data/object/customer/address/administrative_district_level_1

@@ -38,6 +38,7 @@ events:
     when: { /type: [customer.created, customer.updated] }
     fields:
       customer_id: /data/object/id
+      also: { at: /data/object/email, case: lower }
       occurred_at: { at: /created, unit: s }
       attributes:
         region: /data/object/address/state
@@ -54,6 +55,7 @@ fields:
     - /data/object/customer
     - { at: [/data/object/billing_details/email, /data/object/receipt_email], case: lower }
     - { of: nobody }
+  also: { at: [/data/object/billing_details/email, /data/object/receipt_email], case: lower }
   amount: { at: /data/object/amount, unit: minor, digits: { ISK: 2, MGA: 0, UGX: 2 } }
   currency: /data/object/currency
   status: { at: /data/object/status, counts: [succeeded], pending: [pending], gone: [failed] }

@@ -15,6 +15,7 @@ events:
     when: { /username: "*", /email: "*" }
     fields:
       customer_id: /id
+      also: { at: /email, case: lower }
       occurred_at: [{ at: [/date_modified_gmt, /date_created_gmt], unit: utc }, { at: timestamp, unit: ms }]
       attributes:
         joined: /date_created_gmt
@@ -22,9 +23,10 @@ events:
         email: /email
 fields:
   order_id: /id
-  # Guests have the customer id 0. They are identified by their e-mail address, even if they register later. An order
+  # Guests have the customer id 0. They are identified by their e-mail address. An order
   # that the shop enters manually may have neither.
   customer_id: [/customer_id, { at: /billing/email, case: lower }, { of: order }, { of: nobody }]
+  also: { at: /billing/email, case: lower }
   amount: /total
   # All refunds so far, each as a negative amount.
   returned: [{ sum: /refunds/*/total }, { value: 0 }]

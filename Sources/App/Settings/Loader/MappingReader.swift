@@ -83,7 +83,9 @@ struct MappingReader {
                 "applies only to events of type purchase")
         }
         var fields: [String: [MappingSettings.Source]] = [:]
-        if var inner = section.section("fields") { fields = read(&inner) }
+        if var inner = section.section("fields") {
+            fields = read(&inner, isRequest: kind.value == "erase" || kind.value == "merge")
+        }
         section.finish()
         return .init(
             kind: kind.value, addsToOrder: addsToOrder, when: when, fields: fields, location: node.location, key: path)
@@ -138,12 +140,21 @@ struct MappingReader {
 
     // MARK: Fields
 
-    private func read(_ section: inout Section) -> [String: [MappingSettings.Source]] {
+    /// `isRequest` is true for the fields of an erase or merge event, which has no dimensions.
+    private func read(_ section: inout Section, isRequest: Bool = false) -> [String: [MappingSettings.Source]] {
         var fields: [String: [MappingSettings.Source]] = [:]
         for name in MappingSettings.fieldNames {
             if let node = section.node(name) { fields[name] = sources(node, section.fullKey(name), name, section) }
         }
-        readPortraitFields(&section, into: &fields)
+        // In a user's mapping, a declared dimension keeps its name.
+        let identityNames = MappingSettings.identityFields.filter {
+            isBuiltIn || isRequest || !schema.dimensions.contains($0)
+        }
+        for name in identityNames {
+            guard let node = section.node(name) else { continue }
+            fields[MappingSettings.identityPrefix + name] = identitySources(node, name, section)
+        }
+        readPortraitFields(&section, except: identityNames, into: &fields)
         for name in MappingSettings.feedbackFields {
             guard let node = section.node(name) else { continue }
             // If a dimension has this name, the key has been read already, and its words need not be kinds of feedback.
@@ -151,6 +162,15 @@ struct MappingReader {
         }
         section.finish()
         return fields
+    }
+
+    private func identitySources(_ node: YAMLNode, _ name: String, _ section: Section) -> [MappingSettings.Source] {
+        let found = sources(node, section.fullKey(name), name, section)
+        let arePaths = found.allSatisfy { if case .at = $0.origin { true } else { false } }
+        if name != "person" && !arePaths {
+            problems.add(node.location, section.fullKey(name), "expected a path, { at: … } or a list of them")
+        }
+        return found
     }
 
     private func feedbackSources(_ node: YAMLNode, _ name: String, _ section: Section) -> [MappingSettings.Source] {
@@ -174,7 +194,9 @@ struct MappingReader {
     }
 
     /// A user's mapping keeps only declared names, because a path that is never read must not stop the file from loading.
-    private func readPortraitFields(_ section: inout Section, into fields: inout [String: [MappingSettings.Source]]) {
+    private func readPortraitFields(
+        _ section: inout Section, except taken: [String], into fields: inout [String: [MappingSettings.Source]]
+    ) {
         func read(_ name: String, in section: inout Section, as field: String) -> [MappingSettings.Source] {
             section.node(name).map { sources($0, section.fullKey(name), field, section) } ?? []
         }
@@ -194,7 +216,8 @@ struct MappingReader {
         ] {
             fields[name] = read(name, in: &section, as: field)
         }
-        for name in Set(MappingSettings.shortNames + schema.dimensions).sorted() where fields[name] == nil {
+        for name in Set(MappingSettings.shortNames + schema.dimensions).subtracting(taken).sorted()
+        where fields[name] == nil {
             let found = read(name, in: &section, as: "dimension")
             if isBuiltIn || schema.dimensions.contains(name) { fields[name] = found }
             if !isBuiltIn && declared.contains(name) { fields[prefix + name, default: []] += found }
@@ -268,7 +291,7 @@ struct MappingReader {
                 for code in digits.namesWithValue { source.digits[code] = digits.integer(code, in: 0...4) }
                 digits.finish()
             }
-        case "event_id", "customer_id", "order_id":
+        case "event_id", "customer_id", "order_id", "also", "into":
             source.isLowercased = section.checked("case") { $0 == "lower" ? nil : "expected lower" } != nil
             source.prefix = section.nonEmpty("prefix")
             source.after =

@@ -12,9 +12,7 @@ extension SettingsLoader {
 
     /// Reads the intake settings of an input. Returns nil if the input uses no intake feature, so that shards read it
     /// directly.
-    static func intake(_ section: inout Section, _ node: YAMLNode, schema: PortraitSchema)
-        -> IntakeSettings?
-    {
+    static func intake(_ section: inout Section, _ node: YAMLNode, _ settings: Settings) -> IntakeSettings? {
         enum Choice: String, CaseIterable {
             case yes = "true"
             case no = "false"
@@ -22,30 +20,50 @@ extension SettingsLoader {
         let problemsBefore = section.problems.list.count
         let choice = section.choice("intake", Choice.self)
         let name = format(section)
-        guard let intakeKey = choice == .yes ? "intake" : keyRequiringIntake(node, section, name) else {
+        let intakeKey = choice == .yes ? "intake" : keyRequiringIntake(node, section, name)
+        if intakeKey == nil && !settings.routesCustomers {
             // None of these keys is present. Looking them up marks them as known, so that error messages can suggest
             // them.
             for key in intakeOnlyKeys { _ = section.node(key) }
             return nil
         }
-        if choice == .no {
+        if choice == .no && settings.routesCustomers {
+            section.problems.add(
+                section.locationOfKey("intake"), section.fullKey("intake"),
+                "with 'identity' or 'erasure', every input goes through the intake, which alone knows who is merged or erased: "
+                    + "remove 'intake: false'")
+        } else if choice == .no, let intakeKey {
             section.problems.add(
                 section.locationOfKey(intakeKey), section.fullKey(intakeKey),
                 "this setting needs the intake: remove 'intake: false'")
         }
         let format = section.nonEmpty("format")
-        let inlineMapping = MappingReader.read(&section, schema)
-        for key in ["same_order", "click_dedup"] where section.node(key) != nil {
+        let inlineMapping = MappingReader.read(&section, settings.schema)
+        for key in ["same_order", "click_dedup"] where section.node(key) != nil && !settings.routesCustomers {
             section.problems.add(
                 section.locationOfKey(key), section.fullKey(key),
                 "applies only to inputs that are read directly, but this input goes through the intake"
                     + (key == "same_order" ? ": set it on a purchase under 'events' instead" : ""))
         }
         let formatName = format ?? Located(InputSettings.Format.native.rawValue, location: section.location)
-        let formatMapping = loadFormat(formatName, section, schema)
-        return IntakeSettings(
+        var formatMapping = loadFormat(formatName, section, settings.schema)
+        if settings.identity == nil && BuiltInFormats.names.contains(formatName.value) {
+            formatMapping?.events.removeAll(where: \.isOnlyLink)
+        }
+        var intake = IntakeSettings(
             inlineMapping: inlineMapping, format: formatMapping, formatName: formatName.value,
-            isValid: section.problems.list.count == problemsBefore)
+            isValid: section.problems.list.count == problemsBefore, isImplied: intakeKey == nil)
+        if intake.isImplied { intake.keepDirectMeaning() }
+        return intake
+    }
+
+    /// Returns an input for native events that the file does not list.
+    static func nativeInput(_ topic: String, _ root: Section, _ settings: Settings) -> InputSettings {
+        var input = InputSettings(topic: Located(topic, location: root.location, key: "inputs"))
+        let node = YAMLNode(content: .mapping([]), location: root.location)
+        var section = Section(node, path: "inputs", problems: root.problems)
+        input.intake = intake(&section, node, settings)
+        return input
     }
 
     /// Reads the format of an input that shards read directly.

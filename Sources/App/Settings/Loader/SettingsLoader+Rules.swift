@@ -5,12 +5,10 @@ import Model
 extension SettingsLoader {
     /// Reads the inputs. If there are none and none is required, it returns one for native events, so that event files
     /// can be read.
-    static func inputs(_ root: inout Section, _ schema: PortraitSchema, isRequired: Bool) -> [InputSettings] {
+    static func inputs(_ root: inout Section, _ settings: Settings, isRequired: Bool) -> [InputSettings] {
         let problemsBefore = root.problems.list.count
         let items = root.items("inputs")
-        if items.isEmpty && !isRequired {
-            return [InputSettings(topic: Located("events", location: root.location, key: "inputs"))]
-        }
+        if items.isEmpty && !isRequired { return [nativeInput("events", root, settings)] }
         if items.isEmpty && root.problems.list.count == problemsBefore {
             root.problems.add(
                 root.locationOfKey("inputs"), "inputs", "at least one is required, such as '- { topic: shop.events }'")
@@ -22,10 +20,18 @@ extension SettingsLoader {
         }
         var inputs: [InputSettings] = []
         for (index, item) in items.enumerated() {
-            let input = input(item, "inputs[\(index)]", schema, root.problems)
+            let input = input(item, "inputs[\(index)]", settings, root.problems)
             if let duplicate = inputs.first(where: { $0.topic.value == input.topic.value && !$0.topic.value.isEmpty }) {
                 root.problems.add(
                     input.topic.location, "inputs[\(index)].topic", "'\(duplicate.topic.value)' is already an input")
+            }
+            if settings.routesCustomers, let first = inputs.first,
+                first.clickDeduplicationMilliseconds != input.clickDeduplicationMilliseconds
+            {
+                root.problems.add(
+                    input.topic.location, "inputs[\(index)].click_dedup",
+                    "must be the same for all inputs, because with 'identity' or 'erasure' their events share one topic"
+                )
             }
             inputs.append(input)
         }
@@ -35,9 +41,10 @@ extension SettingsLoader {
     /// How a purchase is treated if its order id is already known.
     enum SameOrder: String, CaseIterable { case ignore, add }
 
-    private static func input(_ node: YAMLNode, _ path: String, _ schema: PortraitSchema, _ problems: Problems)
+    private static func input(_ node: YAMLNode, _ path: String, _ settings: Settings, _ problems: Problems)
         -> InputSettings
     {
+        let schema = settings.schema
         var input = InputSettings()
         var section = Section(node, path: path, problems: problems)
         if let topic = section.required("topic", at: node.location) {
@@ -46,20 +53,21 @@ extension SettingsLoader {
                 problems.add(topic.location, "\(path).topic", problem)
             }
         }
-        if let intake = intake(&section, node, schema: schema) {
+        if let intake = intake(&section, node, settings) {
             input.intake = intake
+            if settings.routesCustomers { readDeduplication(&section, into: &input) }
             section.finish()
             return input
         }
         input.format = directFormat(&section)
         if var kind = section.section("kind") {
             input.kindAt = fieldSource(&kind, "at")
-            for name in ["purchase", "refund", "click", "order", "profile", "feedback"] {
+            for name in ["purchase", "refund", "click", "order", "profile", "feedback", "erase", "merge"] {
                 if kind.node(name) == nil { continue }
                 input.kinds[name] = kind.items(name).compactMap { kind.text(of: $0, key: kind.fullKey(name)) }
             }
             // A constant kind must be one of the input's names, and the formats have none for these.
-            if case .constant(let name)? = input.kindAt, ["profile", "feedback"].contains(name.value),
+            if case .constant(let name)? = input.kindAt, ["profile", "feedback", "erase"].contains(name.value),
                 input.kinds[name.value] == nil
             {
                 input.kinds[name.value] = [name]
@@ -89,13 +97,19 @@ extension SettingsLoader {
                     MappingReader.checkFeedbackKind(kind.value, in: fields)
                 }
             }
+            // These take effect once `identity` or `erasure` is added.
+            for name in MappingSettings.identityFields { _ = fields.node(name) }
             fields.finish()
         }
-        input.addsToOrder = section.choice("same_order", SameOrder.self) == .add
-        input.clickDeduplicationMilliseconds = section.duration("click_dedup", in: 1...86_400_000 * 90) ?? 0
+        readDeduplication(&section, into: &input)
         section.finish()
         checkMapped(input, node, path, problems)
         return input
+    }
+
+    private static func readDeduplication(_ section: inout Section, into input: inout InputSettings) {
+        input.addsToOrder = section.choice("same_order", SameOrder.self) == .add
+        input.clickDeduplicationMilliseconds = section.duration("click_dedup", in: 1...86_400_000 * 90) ?? 0
     }
 
     private static func readPortraitFields(

@@ -101,9 +101,13 @@ package enum SettingsLoader {
         settings.cockpit = cockpit(&root)
         settings.deliver = deliver(&root)
         settings.destinations = destinations(&root)
+        settings.snapshots = snapshots(&root)
+        settings.identity = identity(&root)
+        settings.erasure = erasure(&root, settings.snapshots)
         // The fields of an input depend on what is declared.
         readRules(&root, into: &settings)
-        settings.inputs = inputs(&root, settings.schema, isRequired: needsKafka)
+        settings.inputs = inputs(&root, settings, isRequired: needsKafka)
+        if settings.routesCustomers { settings.requests = nativeInput("requests", root, settings) }
         settings.playbooks = playbooks(&root)
         settings.contact = contact(&root)
         settings.campaigns = campaigns(&root)
@@ -113,7 +117,6 @@ package enum SettingsLoader {
         settings.fit = fit(&root)
         settings.halfLives = halfLives(&root) ?? settings.halfLives
         settings.outputs = outputs(&root)
-        settings.snapshots = snapshots(&root)
         settings.limits = limits(&root)
         settings.workers = root.integer("workers", in: 1...64) ?? 1
         settings.partitions = root.integer("partitions", in: 1...1_000)

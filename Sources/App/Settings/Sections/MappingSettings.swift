@@ -44,6 +44,15 @@ package struct MappingSettings: Sendable {
         package var words: [(text: String, values: [Value])] = []
 
         package init(_ origin: Origin) { self.origin = origin }
+
+        /// Whether the source reads a value, and is written in the configuration and not in a format file.
+        package var isInConfiguration: Bool {
+            switch origin {
+            case .at(let paths), .sum(let paths, _), .join(let paths): paths.first?.location.file == 0
+            case .constant(let text): text.location.file == 0
+            case .customerOfOrder, .noCustomer: false
+            }
+        }
     }
 
     /// A value that a condition compares with. nil matches a missing value.
@@ -69,6 +78,12 @@ package struct MappingSettings: Sendable {
         package var fields: [String: [Source]]
         package var location: FileLocation
         package var key: String
+
+        /// Whether this is a profile whose only field is `also`. A built-in format has no use for it without `identity`.
+        var isOnlyLink: Bool {
+            kind == "profile"
+                && fields.filter { !$0.value.isEmpty }.map(\.key) == [MappingSettings.identityPrefix + "also"]
+        }
     }
 
     package var each: [Located<String>] = []
@@ -94,7 +109,9 @@ package struct MappingSettings: Sendable {
     package var fields: [String: [Source]] = [:]
     package var location = FileLocation(line: 1, column: 1)
 
-    package static let eventKinds = ["purchase", "refund", "order", "click", "profile", "feedback", "skip"]
+    package static let eventKinds = [
+        "purchase", "refund", "order", "click", "profile", "feedback", "erase", "merge", "skip",
+    ]
     package static let fieldNames = [
         "event_id", "customer_id", "order_id", "amount", "currency", "status", "occurred_at", "updated_at", "returned",
         excludedField,
@@ -106,6 +123,9 @@ package struct MappingSettings: Sendable {
     /// In `fields`, these have a prefix before their name, because a dimension may have the same name.
     package static let feedbackFields = ["campaign", "feedback", "arm"]
     package static let feedbackPrefix = "feedback."
+    /// These have a prefix for the same reason.
+    package static let identityFields = ["also", "into", "person"]
+    package static let identityPrefix = "identity."
     /// The fields that lead to an object with a member for each declared attribute or dimension.
     package static let anyAttributeField = "attributes_in"
     package static let anyDimensionField = "dimensions_in"
@@ -123,4 +143,6 @@ package struct IntakeSettings: Sendable {
     package var formatName: String
     /// Whether the input was read without problems. If not, a key that seems to be missing may only be misspelt.
     package var isValid: Bool
+    /// Whether the input would be read directly without `identity` and `erasure`.
+    package var isImplied = false
 }

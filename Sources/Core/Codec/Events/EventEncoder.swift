@@ -44,11 +44,12 @@ package final class EventEncoder: Sendable {
     }
 
     /// Returns the index of the effect's ladder or warning, which is less than `templateCount`. Ladders come first,
-    /// then warnings, then `removedWarningsIndex`, then the ladders again for their pending downgrades, and last one index each for all tags, actions and trials.
+    /// then warnings, then `removedWarningsIndex`, then the ladders again for their pending downgrades, and last one index each for all departures, tags, actions and trials.
     package func templateIndex(of effect: Effect) -> Int {
         switch effect.kind {
         case .rungChanged: return ladderIndex(of: effect)
         case .downgradePending, .downgradeWithdrawn: return removedWarningsIndex + 1 + ladderIndex(of: effect)
+        case .customerMerged, .customerErased: return templateCount - 4
         case .tagEntered, .tagLeft: return templateCount - 3
         case .actionDue, .actionWithdrawn: return templateCount - 2
         case .trialEntered, .trialSkipped, .feedback: return templateCount - 1
@@ -81,7 +82,7 @@ package final class EventEncoder: Sendable {
         return nil
     }
 
-    package var templateCount: Int { removedWarningsIndex + 4 + templates.ladders.count }
+    package var templateCount: Int { removedWarningsIndex + 5 + templates.ladders.count }
 
     /// Returns the CloudEvents `type` attribute, which is `rfm.NAME.changed.v1` for a ladder.
     package func type(of effect: Effect) -> String {
@@ -93,6 +94,8 @@ package final class EventEncoder: Sendable {
         case .downgradeWithdrawn: DowngradeTemplate.withdrawnType
         case .tagEntered: TagTemplate.enteredType
         case .tagLeft: TagTemplate.leftType
+        case .customerMerged: DepartureTemplate.mergedType
+        case .customerErased: DepartureTemplate.erasedType
         case .actionDue, .actionWithdrawn, .trialEntered, .trialSkipped, .feedback:
             CampaignTemplate.types[effect.kind] ?? ""
         }

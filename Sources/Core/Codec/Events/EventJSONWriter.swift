@@ -49,6 +49,8 @@ struct EventJSONWriter {
         case .downgradeWithdrawn: encoder.templates.downgrade.withdrawnHead
         case .tagEntered: encoder.templates.tag.enteredHead
         case .tagLeft: encoder.templates.tag.leftHead
+        case .customerMerged: encoder.templates.departure.mergedHead
+        case .customerErased: encoder.templates.departure.erasedHead
         case .actionDue, .actionWithdrawn, .trialEntered, .trialSkipped, .feedback:
             encoder.templates.campaign.heads[kind] ?? .none
         }
@@ -75,6 +77,7 @@ struct EventJSONWriter {
             out.append(contentsOf: ",\"tag\":")
             out.appendJSON(effect.name)
         case .actionDue, .actionWithdrawn, .trialEntered, .trialSkipped, .feedback: appendCampaignFields(effect)
+        case .customerMerged, .customerErased: return appendDeparture(effect)
         }
         if let consents = effect.consents { appendConsents(consents) }
         if let scores = effect.scores {
@@ -94,11 +97,26 @@ struct EventJSONWriter {
             if effect.kind == .downgradePending { appendPrevention(effect) }
             append(encoder.templates.end)
         case .tagEntered, .tagLeft: appendRule(ofTag: effect.name)
+        case .customerMerged, .customerErased: break
         case .actionDue, .actionWithdrawn, .trialEntered, .trialSkipped, .feedback:
             out.append(contentsOf: "}")
             append(encoder.templates.end)
         }
         appendDecisionTime(effect, decidedAt)
+        out.append(contentsOf: "}")
+    }
+
+    /// Such an event has no values and no cause.
+    @inline(never)
+    private func appendDeparture(_ effect: Effect) {
+        if effect.kind == .customerMerged {
+            out.append(contentsOf: ",\"into\":")
+            out.appendJSON(effect.to)
+            let rungs = effect.lastRungs.map { "\(JSONFragments.json($0.ladder)):\(JSONFragments.json($0.rung))" }
+            out.append(text: ",\"rungs\":{\(rungs.joined(separator: ","))}")
+        }
+        append(encoder.templates.end)
+        out.appendTimestamp(effect.decidedAt)
         out.append(contentsOf: "}")
     }
 
@@ -206,6 +224,7 @@ struct EventJSONWriter {
         case .version:
             out.append(contentsOf: "}},\"cause\":{\"kind\":\"version\",\"version\":")
             append(encoder.templates.version)
+        case .merge: out.append(contentsOf: "}},\"cause\":{\"kind\":\"merge\"")
         }
     }
 

@@ -79,6 +79,15 @@ struct TagTemplate {
     static let leftType = "rfm.tag.left.v1"
 }
 
+/// The constant parts of the events about an id that is merged or erased.
+struct DepartureTemplate {
+    var mergedHead = JSONFragments.Piece.none
+    var erasedHead = JSONFragments.Piece.none
+
+    static let mergedType = "rfm.customer.merged.v1"
+    static let erasedType = "rfm.customer.erased.v1"
+}
+
 /// All constant parts of the events of one rules version. It is immutable after `init`.
 struct EventTemplates {
     private(set) var fragments = JSONFragments()
@@ -88,6 +97,7 @@ struct EventTemplates {
     private(set) var warnings: [WarningTemplate] = []
     private(set) var downgrade = DowngradeTemplate()
     private(set) var tag = TagTemplate()
+    private(set) var departure = DepartureTemplate()
     private(set) var campaign = CampaignTemplate()
     /// The field and the JSON key of each consent. Each key includes the punctuation before it.
     private(set) var consents: [(field: Int, key: JSONFragments.Piece)] = []
@@ -119,6 +129,9 @@ struct EventTemplates {
             enteredHead: fragments.add(head(TagTemplate.enteredType)),
             leftHead: fragments.add(head(TagTemplate.leftType)),
             rules: rules.tags.map { (Array($0.source.name.utf8), fragments.add(JSONFragments.json($0.source.rule))) })
+        departure = DepartureTemplate(
+            mergedHead: fragments.add(head(DepartureTemplate.mergedType)),
+            erasedHead: fragments.add(head(DepartureTemplate.erasedType)))
         for (kind, type) in CampaignTemplate.types { campaign.heads[kind] = fragments.add(head(type)) }
         for playbook in rules.playbooks { campaign.playbooks.append(.init(playbook.source, &fragments)) }
         consents = rules.consentFields.enumerated().map { position, field in

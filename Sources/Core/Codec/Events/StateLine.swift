@@ -13,8 +13,13 @@ package struct StateLine {
         writesScores = !rules.hasLadder(named: "scores")
     }
 
-    package func append(_ customer: CustomerView, to buffer: ByteBuffer) {
+    package func append(_ customer: CustomerView, formerIDs: [[UInt8]] = [], to buffer: ByteBuffer) {
         appendUnclosed(customer, to: buffer)
+        for (index, id) in formerIDs.enumerated() {
+            buffer.append(text: index == 0 ? ",\"former_ids\":[" : ",")
+            id.withUnsafeBytes { buffer.appendJSON($0) }
+        }
+        if !formerIDs.isEmpty { buffer.append(contentsOf: "]") }
         buffer.append(contentsOf: "}\n")
     }
 

@@ -20,11 +20,14 @@ extension Version {
         case playbooks
         /// Where each mapping finds the fields of feedback.
         case feedback
+        /// These mark `mergesCustomers` and `erasesCustomers`, and have no contents.
+        case identity
+        case erasure
     }
 
     var hasSections: Bool {
         hasLadderSection || scores != nil || fit != nil || readsSignsOfLife || hasHoldSection || hasPortraitSection
-            || hasPlaybookSection || hasFeedbackSection
+            || hasPlaybookSection || hasFeedbackSection || mergesCustomers || erasesCustomers
     }
 
     private var hasFeedbackSection: Bool { mappings.contains { !$0.feedback.isEmpty } }
@@ -94,6 +97,8 @@ extension Version {
         if hasFeedbackSection {
             buffer.appendSection(Section.feedback) { for mapping in mappings { mapping.feedback.append(to: buffer) } }
         }
+        if mergesCustomers { buffer.appendSection(Section.identity) {} }
+        if erasesCustomers { buffer.appendSection(Section.erasure) {} }
     }
 
     mutating func readSections(_ reader: inout ByteReader) throws(ByteReader.CorruptDataError) {
@@ -143,6 +148,8 @@ extension Version {
                 for mapping in mappings.indices { mappings[mapping].portrait = try PortraitMapping(&reader) }
             case .playbooks: try readPlaybooks(&reader)
             case .feedback: for index in mappings.indices { mappings[index].feedback = try FeedbackMapping(&reader) }
+            case .identity: mergesCustomers = true
+            case .erasure: erasesCustomers = true
             }
         }
     }

@@ -35,6 +35,9 @@ package struct Version: Sendable, Equatable {
     package var tags: [TagSource] = []
     package var playbooks: [PlaybookSource] = []
     package var contact = ContactPolicy()
+    /// Whether `identity` and `erasure` are configured. Their settings concern only the intake.
+    package var mergesCustomers = false
+    package var erasesCustomers = false
 
     package init(
         engineNumber: UInt32, ladders: [LadderSource], warnings: [WarningSource], halfLives: [Int64], zone: ZoneTable,
@@ -59,7 +62,7 @@ package struct Version: Sendable, Equatable {
         try Ruleset(
             ladders: ladders, warnings: warnings, zone: zone, currencyExponent: money.exponent, halfLives: halfLives,
             scores: scores, fit: fit, readsSignsOfLife: readsSignsOfLife, schema: schema, tags: tags,
-            playbooks: playbooks, contact: contact)
+            playbooks: playbooks, contact: contact, mergesCustomers: mergesCustomers)
     }
 
     /// Returns this version with another fit.

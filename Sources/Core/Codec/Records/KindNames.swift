@@ -52,6 +52,10 @@ struct KindNames {
         var (kind, length) = (nil as Mapping.Kind?, -1)
         for index in names.indices where names[index].text.count > length {
             let prefixLength = type.count - names[index].text.count
+            // A type such as `com.shop.wishlist.erase` is not about the customer.
+            if prefixLength > 0 && names[index].kind == .erase && names[index].text.elementsEqual("erase".utf8) {
+                continue
+            }
             guard prefixLength == 0 || prefixLength > 0 && type[prefixLength - 1] == 0x2E,
                 matches(names[index], UnsafeRawBufferPointer(rebasing: type[prefixLength...]))
             else { continue }

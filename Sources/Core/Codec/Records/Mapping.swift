@@ -40,6 +40,8 @@ package struct Mapping: Sendable, Equatable {
         case profile
         /// What a marketing system reports about a customer and a campaign.
         case feedback
+        /// A request to erase a customer. Only the intake carries it out, so a shard rejects it.
+        case erase
 
         package var name: String {
             switch self {
@@ -49,6 +51,7 @@ package struct Mapping: Sendable, Equatable {
             case .order: "order"
             case .profile: "profile"
             case .feedback: "feedback"
+            case .erase: "erase"
             }
         }
 

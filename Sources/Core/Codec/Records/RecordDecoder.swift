@@ -230,6 +230,7 @@ package final class RecordDecoder {
         do throws(Rejection) {
             guard let kind = try kind(headers?.type) else { return .skipped }
             if kind == .feedback { return try readFeedback(values) }
+            if kind == .erase { return .rejected(Rejection(.erasureOff)) }
             if kind == .order, try !readStatus() { return readPendingOrder() }
             try readIDsAndTime(kind)
             writableEvent.pointee.amount = kind.concernsOrder ? try amount(ofRefund: kind == .refund) : nil

@@ -19,6 +19,10 @@ package enum RejectionReason: UInt8, CaseIterable, Sendable {
     case limitBytes
     case unknownSchema
     case notOfSchema
+    case erasureOff
+    case erasesAlias
+    case limitErasures
+    case limitIDs
 
     /// The limits that apply to a whole shard (the state of one partition). The operator is notified when one is
     /// reached (`limits` in docs/configuration.md).
@@ -45,6 +49,10 @@ package enum RejectionReason: UInt8, CaseIterable, Sendable {
         case .limitBytes: "limit_bytes"
         case .unknownSchema: "unknown_schema"
         case .notOfSchema: "not_of_schema"
+        case .erasureOff: "erasure_off"
+        case .erasesAlias: "erases_alias"
+        case .limitErasures: "limit_erasures"
+        case .limitIDs: "limit_ids"
         }
     }
 
@@ -73,6 +81,13 @@ package enum RejectionReason: UInt8, CaseIterable, Sendable {
         case .limitBytes: "the shard's state has reached its maximum size (limits.bytes_per_shard)"
         case .unknownSchema: "the schema registry does not know the schema of the record"
         case .notOfSchema: "the value does not match its schema"
+        case .erasureOff:
+            "the record asks to erase a customer, but erasure is not configured: add 'erasure: { within: 30d }', restart, and replay this dead letter"
+        case .erasesAlias:
+            "the id was merged into another customer: to erase that whole person, run 'rfmd erase ID' or send \"person\": true"
+        case .limitErasures:
+            "there were more erasures in an hour than erasure.max_per_hour: check their source, and replay this dead letter"
+        case .limitIDs: "the merged customer would have more ids than identity.max_ids"
         }
     }
 }

@@ -35,10 +35,7 @@ extension Engine {
             if table.count >= limits.customers || input.kind == .pendingOrder { return .refused(.customers) }
             if exceedsBudget(input, nil, at: now) { return .refused(.bytes) }
             clock = now
-            ordinal = table.add(input.customer, hash: hash)
-            tableSize += StateSize.customer(idLength: input.customer.count)
-            wheel.grow(toHold: table.count)
-            initializeRow(table.row(ordinal), input)
+            ordinal = addCustomer(input.customer, hash: hash, seenAt: input.occurredAt)
             if input.kind == .profile { portraits.insert(PortraitItem(.onlyProfiles), at: 0, of: ordinal) }
         }
         let row = table.row(ordinal)
@@ -87,7 +84,7 @@ extension Engine {
     }
 
     /// The most entries that one event adds: an order, its foreign-currency amount, and its line or its order state.
-    private static let maxEntriesPerEvent = 3
+    static let maxEntriesPerEvent = 3
 
     @inline(__always)
     private func updateEventTimes(_ input: EngineInput, _ row: UnsafeMutablePointer<CustomerRow>) {
@@ -99,7 +96,7 @@ extension Engine {
     /// Returns true if the customer is known only from refunds that wait for their orders. `lastEvent` is then the time
     /// of a refund, which the first order must replace even if it is older.
     @inline(__always)
-    private func hasOnlyRefunds(_ row: UnsafeMutablePointer<CustomerRow>) -> Bool {
+    func hasOnlyRefunds(_ row: UnsafeMutablePointer<CustomerRow>) -> Bool {
         guard row.pointee.contents.intersection([.pendingRefunds, .activity, .rolledUp]) == .pendingRefunds,
             rules.readsSignsOfLife
         else { return false }
@@ -107,14 +104,19 @@ extension Engine {
         return !entries.contains { $0.kind == .order } && entries.contains { $0.kind == .pendingRefund }
     }
 
-    private func initializeRow(_ row: UnsafeMutablePointer<CustomerRow>, _ input: EngineInput) {
+    @inline(__always)
+    func addCustomer(_ id: UnsafeRawBufferPointer, hash: UInt64, seenAt: Int64) -> Int {
+        let ordinal = table.add(id, hash: hash)
+        tableSize += StateSize.customer(idLength: id.count)
+        wheel.grow(toHold: table.count)
+        let row = table.row(ordinal)
         row.pointee.due = CustomerRow.never
         row.pointee.queued = CustomerRow.never
-        row.pointee.firstSeen = input.occurredAt
-        row.pointee.lastEvent = input.occurredAt
+        (row.pointee.firstSeen, row.pointee.lastEvent) = (seenAt, seenAt)
         let none = CustomerRow.noRung
         row.pointee.rungs = (none, none, none, none)
         row.pointee.version = UInt8(truncatingIfNeeded: versionNumber)
+        return ordinal
     }
 
     /// Returns the reason to refuse the event, if any. A refused event must not change anything, not even the clock, so
@@ -272,11 +274,6 @@ extension Engine {
         return mixed ^ mixed >> 31
     }
 
-    /// Returns true if this order line was already applied. A line is retained for as long as its order.
-    private func wasLineApplied(_ eventKey: UInt64, _ row: UnsafeMutablePointer<CustomerRow>) -> Bool {
-        find(.appliedEvent, eventKey, row) != nil
-    }
-
     // MARK: Event kinds
 
     private func applyPurchase(
@@ -285,7 +282,7 @@ extension Engine {
         let now = horizon.now
         let orderKey = orderKey(input)
         let eventKey = input.addsToOrder ? eventKey(input) : 0
-        let isKnownLine = input.addsToOrder && wasLineApplied(eventKey, row)
+        let isKnownLine = input.addsToOrder && hasAppliedEvent(eventKey, row) { $0.isLine(eventKey) }
         if let order = find(.order, orderKey, row) {
             order.pointee.markRead(at: now)
             // An order update describes the whole order, so a purchase cannot add to an order that has one.
@@ -305,8 +302,12 @@ extension Engine {
             if !addOrder(input, orderKey, ordinal, row, horizon) { return .accepted }
         }
         if input.addsToOrder {
-            let line = entry(
+            var line = entry(
                 .appliedEvent, key: eventKey, time: input.occurredAt, value: Int64(bitPattern: orderKey), flags: .line)
+            if rules.mergesCustomers {
+                let rate = find(.paid, orderKey, row).map { paidRates[$0.pointee.rateIndex] }
+                line.deducted = rate.map { units(input, at: $0) } ?? input.amount ?? 0
+            }
             append(line, row)
         }
         return .accepted
@@ -436,7 +437,7 @@ extension Engine {
         let eventKey = eventKey(input)
         var applied = entry(.appliedEvent, key: eventKey, time: input.occurredAt, value: Int64(bitPattern: orderKey))
         // A repeated event is a duplicate even if its time has changed. Otherwise it would be deducted twice.
-        if wasRefundApplied(eventKey, of: orderKey, row) { return .duplicate }
+        if hasAppliedEvent(eventKey, row, where: { $0.isRefund(eventKey, of: orderKey) }) { return .duplicate }
         let amount = input.amount == nil ? PendingAmount(0, .base) : pendingAmount(input)
         let order = find(.order, orderKey, row)
         if let order {

@@ -48,7 +48,7 @@ extension Engine {
 
     /// Returns the activity decayed to `now`, which must not be before the latest click.
     @inline(__always)
-    private func decayed(_ activity: Activity, to now: Int64) -> Activity {
+    func decayed(_ activity: Activity, to now: Int64) -> Activity {
         let constants = rules.constants
         let age = Double(now - activity.at)
         return Activity(

@@ -66,6 +66,10 @@ extension Engine {
     /// currency, or has to be stored in it because the rate table is full.
     func rateIndex(_ paid: UnsafePointer<PaidAmount>?) -> Int? {
         guard let rate = paid?.pointee.rate, !rate.isOrderCurrency else { return nil }
+        return rateIndex(of: rate)
+    }
+
+    func rateIndex(of rate: ExchangeRate) -> Int? {
         if let known = paidRates.lastIndex(of: rate) { return known }
         if paidRates.count >= Limits.paidRates { return nil }
         paidRates.append(rate)
@@ -109,22 +113,35 @@ extension Engine {
         order.sum = paidRates[paid.rateIndex].toBase(max(0, paid.value), places: baseExponent)
     }
 
-    private func baseUnits(_ refund: PendingAmount) -> Int64 {
-        switch refund.currency {
-        case .base: refund.units
-        case .order(let digits): PaidAmount(units: refund.units, digits: digits).minorUnits(places: baseExponent)
-        case .rate(let index): paidRates[index].toBase(refund.units, places: baseExponent)
-        }
-    }
-
     /// Returns the refund in minor units of the currency of an order that was paid at `rate`. A nil `rate` means the
     /// base currency.
     func units(_ refund: PendingAmount, at rate: ExchangeRate?) -> Int64 {
-        guard let rate else { return baseUnits(refund) }
-        return switch refund.currency {
-        case .order(let digits): PaidAmount(units: refund.units, digits: digits).minorUnits(places: Int(rate.exponent))
-        case .rate(let index) where paidRates[index].currency == rate.currency: refund.units
-        default: rate.fromBase(baseUnits(refund), places: baseExponent)
+        let own: ExchangeRate? = if case .rate(let index) = refund.currency { paidRates[index] } else { nil }
+        return refund.units(at: rate, own: own, places: baseExponent)
+    }
+}
+
+extension PendingAmount {
+    /// Like `Engine.units(_:at:)`. `own` is the rate to which this amount refers, and `places` belongs to the base currency.
+    func units(at rate: ExchangeRate?, own: ExchangeRate?, places: Int) -> Int64 {
+        if case .order(let digits) = currency {
+            return PaidAmount(units: units, digits: digits).minorUnits(places: rate.map { Int($0.exponent) } ?? places)
         }
+        return Engine.CurrencyConversion(from: own, to: rate, places: places).units(units)
+    }
+}
+
+extension ByteBuffer {
+    func append(_ rate: ExchangeRate) {
+        append(rate.currency)
+        append(rate.exponent)
+        append(rate.coefficient)
+        append(rate.scale)
+    }
+}
+
+extension ByteReader {
+    mutating func readRate() throws(CorruptDataError) -> ExchangeRate {
+        ExchangeRate(currency: try read(), exponent: try read(), coefficient: try read(), scale: try read())
     }
 }

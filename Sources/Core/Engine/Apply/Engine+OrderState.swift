@@ -110,7 +110,7 @@ extension Engine {
     }
 
     /// Converts from an order's previous currency to its current one. A nil rate means the base currency.
-    private struct CurrencyConversion {
+    struct CurrencyConversion {
         var from: ExchangeRate?
         var to: ExchangeRate?
         /// The number of decimal places of the base currency.

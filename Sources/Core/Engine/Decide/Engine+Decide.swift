@@ -10,6 +10,7 @@ extension Engine {
         _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at now: Int64, cause: Cause, mute: Mute,
         event: UnsafeRawBufferPointer?
     ) {
+        if !suspensions.isEmpty && defersDecision(ordinal, cause: cause, mute: mute, event: event) { return }
         if cause != .event { prune(ordinal, row, horizon(at: now)) }
         let features = features(ordinal, row, at: now)
         let decision = Decision(

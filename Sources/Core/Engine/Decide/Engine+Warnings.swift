@@ -52,7 +52,7 @@ extension Engine {
         return next == .max ? .max : max(next, cooldownEnd)
     }
 
-    private func emitWarning(_ index: Int, _ kind: EffectKind, _ decision: Decision, raisedAt: Int64) {
+    func emitWarning(_ index: Int, _ kind: EffectKind, _ decision: Decision, raisedAt: Int64) {
         emit(
             decision, kind, name: names.warnings[index], from: nil, to: names.severities[index], rung: 0,
             raisedAt: raisedAt)

@@ -5,10 +5,11 @@ import Rules
 
 extension Engine {
     /// Notes the playbooks whose trigger a change fires, for `decidePlaybooks` at the end of the same decision. Changes
-    /// that a rebuild repeats count too, so that it arrives at the same entries.
+    /// that a rebuild repeats count too, so that it arrives at the same entries. Those of a merge do not, because the
+    /// person may have been through them under the other id.
     @inline(never)
     func noteTriggers(_ decision: Decision, where isFired: (Playbook) -> Bool) {
-        if decision.cause == .version || decision.mute == .backfill { return }
+        if decision.cause == .version || decision.cause == .merge || decision.mute == .backfill { return }
         for (index, playbook) in rules.playbooks.enumerated() where isFired(playbook) { firedTriggers |= 1 << index }
     }
 
@@ -31,6 +32,15 @@ extension Engine {
         }
         if pass.state != before { playbookStates[ordinal] = pass.state }
         return pass.state.steps.reduce(.max) { $1.isAction ? $0 : min($0, $1.until) }
+    }
+
+    /// Withdraws the actions of an id that leaves, and ends its waits. An erased person's waits end without an event.
+    func endPlaybooks(_ reason: PlaybookReason, _ features: Features, _ decision: Decision) {
+        var pass = PlaybookPass(
+            engine: self, features: features, decision: decision, state: playbookStates[decision.ordinal])
+        pass.forgetExpired()
+        pass.state.steps.removeAll { reason == .erased && !$0.isAction }
+        while !pass.state.steps.isEmpty { pass.end(0, reason) }
     }
 
     /// Passes a campaign's feedback on to the topic of trials. Backfill is passed on too, so that past campaigns can be measured.
@@ -166,7 +176,7 @@ private struct PlaybookPass {
         return state.entries.count { now - $0.time < cap.period } >= cap.times ? .cap : nil
     }
 
-    private mutating func end(_ index: Int, _ reason: PlaybookReason) {
+    mutating func end(_ index: Int, _ reason: PlaybookReason) {
         let step = state.steps.remove(at: index)
         engine.emitTrial(
             step.isAction ? .actionWithdrawn : .trialSkipped, step.playbook, arm: step.arm, word: reason.rawValue,

@@ -32,7 +32,7 @@ extension PlaybookState {
         guard isValid, encoded.bytes.hasSameBytes(as: bytes) else { throw .init(offset: reader.offset) }
     }
 
-    private var isValid: Bool {
+    var isValid: Bool {
         let names = entries.map(\.playbook) + steps.map(\.playbook) + steps.filter(\.isAction).map(\.arm)
         let times = entries.map(\.time) + steps.flatMap { [$0.since, $0.until] }
         return !isEmpty && names.allSatisfy { (1...Limits.campaignNameBytes).contains($0.utf8.count) }

@@ -52,7 +52,7 @@ extension Engine {
         }
     }
 
-    private static func isValid(_ item: PortraitItem, _ rules: Ruleset) -> Bool {
+    static func isValid(_ item: PortraitItem, _ rules: Ruleset) -> Bool {
         let (field, value) = (Int(item.field), item.value)
         switch item.kind {
         case .onlyProfiles: return field == 0 && value == 0

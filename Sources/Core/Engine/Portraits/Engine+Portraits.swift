@@ -33,7 +33,7 @@ extension Engine {
                 if count > 2 * Limits.valuesPerOrder {
                     droppedPortraitValues += 1
                 } else {
-                    addValue(value, to: order, ordinal)
+                    addValue(value.bytes, dimension: dimension, to: order, ordinal)
                 }
                 hasChanged = true
             case .campaign, .arm: continue
@@ -41,7 +41,7 @@ extension Engine {
                 guard input.kind == .click, outcome != .duplicate, value.field < rules.schema.actions.count else {
                     continue
                 }
-                countClick(action: value.field, at: min(input.occurredAt, now), ordinal, now: now)
+                countClicks(1, action: value.field, at: min(input.occurredAt, now), ordinal, now: now)
                 hasChanged = true
             }
         }
@@ -103,7 +103,7 @@ extension Engine {
 
     /// Statements are ranked by whether they are explicit, then by time, and then by whether they refuse. The result
     /// therefore does not depend on the order in which they arrive.
-    private static func consent(_ new: PortraitItem, replaces old: PortraitItem) -> Bool {
+    static func consent(_ new: PortraitItem, replaces old: PortraitItem) -> Bool {
         func rank(_ item: PortraitItem) -> (Int, Int64, Int) {
             (item.value == PortraitItem.impliedConsent ? 0 : 1, item.time, item.value == 0 ? 1 : 0)
         }
@@ -130,10 +130,10 @@ extension Engine {
         portraits.remove(existing, of: ordinal)
     }
 
-    private func addValue(_ value: PortraitUpdate.Value, to order: UInt64, _ ordinal: Int) {
+    func addValue(_ text: UnsafeRawBufferPointer, dimension: Int, to order: UInt64, _ ordinal: Int) {
         let items = portraits.items(ordinal)
-        let existing = items.values(ofOrder: order, dimension: value.field)
-        for item in items[existing] where portraits.texts[item.code].hasSameBytes(as: value.bytes) { return }
+        let existing = items.values(ofOrder: order, dimension: dimension)
+        for item in items[existing] where portraits.texts[item.code].hasSameBytes(as: text) { return }
         let isFull =
             items.count >= Limits.valuesPerCustomer
             && items.count - items.firstOrderValue >= Limits.valuesPerCustomer
@@ -141,9 +141,9 @@ extension Engine {
             droppedPortraitValues += 1
             return
         }
-        guard hasRoomForItem(textLength: value.bytes.count) else { return }
-        var item = PortraitItem(.orderValue, field: value.field, value: Int64(bitPattern: order))
-        item.code = portraits.texts.retain(value.bytes, isShared: true)
+        guard hasRoomForItem(textLength: text.count) else { return }
+        var item = PortraitItem(.orderValue, field: dimension, value: Int64(bitPattern: order))
+        item.code = portraits.texts.retain(text, isShared: true)
         portraits.insert(item, at: existing.upperBound, of: ordinal)
     }
 
@@ -167,18 +167,19 @@ extension Engine {
 
     // MARK: Actions
 
-    private func countClick(action: Int, at time: Int64, _ ordinal: Int, now: Int64) {
+    func countClicks(_ count: Int64, action: Int, at time: Int64, _ ordinal: Int, now: Int64) {
         let zone = rules.constants.zone
         let (items, clickDay) = (portraits.items(ordinal), zone.day(of: time))
         let days = items.clicks(ofAction: action)
-        var click = PortraitItem(.clicks, field: action, value: 1, time: time)
+        var click = PortraitItem(.clicks, field: action, value: count, time: time)
         let next = items.lowerBound(click)
         // An item of the same day is next to the place where this one belongs. After a change of the time zone both
         // neighbours can be, and taking the later one keeps their times apart.
         for index in (next - 1..<next + 1).clamped(to: days).reversed()
         where zone.day(of: items[index].time) == clickDay {
             click = PortraitItem(
-                .clicks, field: action, value: items[index].value + 1, time: max(time, items[index].time))
+                .clicks, field: action, value: min(items[index].value + count, 1 << 40 - 1),
+                time: max(time, items[index].time))
             return portraits.replace(at: index, with: click, of: ordinal)
         }
         guard hasRoomForItem() else { return }

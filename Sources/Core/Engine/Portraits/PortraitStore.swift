@@ -67,6 +67,11 @@ struct PortraitStore {
         if block.pointee.capacity > count + count / 2 { PortraitStore.reallocate(block, capacity: count) }
     }
 
+    /// Gives a customer's items to a lower ordinal that has none.
+    func move(from: Int, to: Int) {
+        if from < ordinalLimit { swap(&blocks.pointer(from).pointee, &blocks.pointer(to).pointee) }
+    }
+
     private static func reallocate(_ block: UnsafeMutablePointer<Block>, capacity: Int) {
         let start = capacity == 0 ? nil : UnsafeMutablePointer<PortraitItem>.allocate(capacity: capacity)
         if let old = block.pointee.start {

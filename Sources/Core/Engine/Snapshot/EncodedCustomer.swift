@@ -42,6 +42,8 @@ struct EncodedCustomerHeader: BitwiseCopyable {
         case portrait
         /// The `PlaybookState`, unless it is empty.
         case playbooks
+        /// The ids that were merged into the customer, if there are any.
+        case formerIDs
     }
 
     /// Creates the header for a customer's row. `epoch` is the base time of the entries if they are packed.
@@ -96,6 +98,7 @@ struct EncodedCustomer {
     fileprivate var rolledUpDays: UInt32?
     fileprivate(set) var portrait: UnsafeRawBufferPointer?
     fileprivate(set) var playbooks: UnsafeRawBufferPointer?
+    fileprivate(set) var formerIDs: UnsafeRawBufferPointer?
 
     private var rolledUpOffset: Int { EncodedCustomerHeader.bytes + Int(header.idLength) }
     private var entriesOffset: Int { rolledUpOffset + header.rolledUpBytes + header.activityBytes }
@@ -131,11 +134,13 @@ struct EncodedCustomer {
                 case .rolledUpDays: rolledUpDays = try reader.read(UInt32.self)
                 case .portrait: portrait = try reader.readBytes(reader.remaining)
                 case .playbooks: playbooks = try reader.readBytes(reader.remaining)
+                case .formerIDs: formerIDs = try reader.readBytes(reader.remaining)
                 }
             }
         } catch { return false }
-        if portrait?.isEmpty == true { return false }
-        return rolledUpDays == nil ? portrait != nil || playbooks != nil : estimate != nil && rolledUpDays != estimate
+        if portrait?.isEmpty == true || formerIDs?.isEmpty == true { return false }
+        return rolledUpDays == nil
+            ? portrait != nil || playbooks != nil || formerIDs != nil : estimate != nil && rolledUpDays != estimate
     }
 
     var activity: Activity? {

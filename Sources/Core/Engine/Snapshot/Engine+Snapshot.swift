@@ -48,9 +48,16 @@ extension Engine {
         appendHeader(
             to: buffer, customers: table.count, fireCursor: fireCursor, sweepCursor: sweep?.cursor ?? 0,
             pruneCursor: pruneCursor)
+        appendSuspensions(to: buffer)
     }
 
-    /// Appends the header, which holds all state that does not belong to a single customer.
+    private enum HeaderSection: UInt16 { case suspensions = 1 }
+
+    private func appendSuspensions(to buffer: ByteBuffer) {
+        if !suspensions.isEmpty { buffer.appendSection(HeaderSection.suspensions) { suspensions.append(to: buffer) } }
+    }
+
+    /// Appends the header up to its sections. It holds all state that does not belong to a single customer.
     func appendHeader(
         to buffer: ByteBuffer, customers: Int, fireCursor: Int = 0, sweepCursor: Int = 0, pruneCursor: Int = 0
     ) {
@@ -69,20 +76,13 @@ extension Engine {
     private func appendCursorAndRates(to buffer: ByteBuffer, pruneCursor: Int) {
         buffer.append(UInt32(pruneCursor))
         buffer.append(UInt32(paidRates.count))
-        for rate in paidRates {
-            buffer.append(rate.currency)
-            buffer.append(rate.exponent)
-            buffer.append(rate.coefficient)
-            buffer.append(rate.scale)
-        }
+        for rate in paidRates { buffer.append(rate) }
     }
 
     private func readCursorAndRates(_ reader: inout ByteReader) throws(ByteReader.CorruptDataError) -> Bool {
         pruneCursor = Int(try reader.read(UInt32.self))
         for _ in 0..<(try reader.read(UInt32.self)) {
-            let rate = ExchangeRate(
-                currency: try reader.read(), exponent: try reader.read(), coefficient: try reader.read(),
-                scale: try reader.read())
+            let rate = try reader.readRate()
             guard rate.isValid, !paidRates.contains(rate), paidRates.count < Limits.paidRates else { return false }
             paidRates.append(rate)
         }
@@ -139,7 +139,8 @@ extension Engine {
         let rolledUp = row.pointee.contents.contains(.rolledUp) ? table.rolledUpOrders(ordinal).pointee : nil
         let rolledUpDays = rolledUp?.days == rolledUp?.estimatedDays ? nil : rolledUp?.days
         let hasPortrait = !portraits.items(ordinal).isEmpty
-        let hasSections = rolledUpDays != nil || hasPortrait || playbookStates.hasState(ordinal)
+        let hasSections =
+            rolledUpDays != nil || hasPortrait || playbookStates.hasState(ordinal) || formerIDs.contains(ordinal)
         store.withStoredEntries(of: row) { entries, epoch in
             withUnsafeBytes(
                 of: EncodedCustomerHeader(
@@ -170,6 +171,11 @@ extension Engine {
         if playbookStates.hasState(ordinal) {
             buffer.appendSection(EncodedCustomerHeader.Section.playbooks) { playbookStates[ordinal].append(to: buffer) }
         }
+        if formerIDs.contains(ordinal) {
+            buffer.appendSection(EncodedCustomerHeader.Section.formerIDs) {
+                FormerIDs.append(formerIDs[ordinal], to: buffer)
+            }
+        }
         buffer.replace(at: lengthOffset, with: UInt32(buffer.count - lengthOffset - 4))
     }
 
@@ -180,6 +186,7 @@ extension Engine {
         buffer.append(UInt32(fireCursor))
         buffer.append(UInt64(table.count))
         appendCursorAndRates(to: buffer, pruneCursor: pruneCursor)
+        appendSuspensions(to: buffer)
         var digest = Digest(of: buffer.bytes)
         for ordinal in 0..<table.count {
             buffer.removeAll()
@@ -209,17 +216,20 @@ extension Engine {
             // The header ends here in format versions before 3.
             var areRatesValid = true
             if reader.remaining > 0 { areRatesValid = try readCursorAndRates(&reader) }
-            // Tagged sections follow from format 5 on. None is defined for the header, so nothing may be left.
+            guard areRatesValid else { throw Engine.headerOutOfRange }
+            try reader.readSections { (_: HeaderSection, reader) throws(ByteReader.CorruptDataError) in
+                suspensions = try .init(encoded: try reader.readBytes(reader.remaining))
+            }
             // Unused fields must be 0. A state must have only one encoding, or equal states would have different
             // digests.
-            guard reader.remaining == 0, areRatesValid, count <= UInt64(Limits.customersPerShard), hasClock <= 1,
+            guard count <= UInt64(Limits.customersPerShard), hasClock <= 1,
                 hasSweep <= 1, pruneCursor <= Int(count),
                 fireCursor <= Int(count), sweepCursor <= Int(count), Entry.canRepresent(clock),
                 Entry.canRepresent(sweepClock),
                 // Without a clock there has never been a customer, so there can be no sweep either.
                 hasClock == 1 || clock == 0 && count == 0 && hasSweep == 0, versionNumber < 1 << 32,
                 hasSweep == 1 ? sweepClock <= clock : sweepCursor == 0 && sweepClock == 0
-            else { throw CorruptState(reason: "the header of the state is out of range") }
+            else { throw Engine.headerOutOfRange }
             self.clock = hasClock == 1 ? clock : nil
             // Advance the wheel before any customer is scheduled. Otherwise each of them would be scheduled twice.
             if hasClock == 1 { wheel.collect(upTo: clock, table.rows) }
@@ -307,10 +317,18 @@ extension Engine {
             guard let state = try? PlaybookState(encoded: encoded) else { throw Engine.invalidCustomer(ordinal) }
             playbookStates[ordinal] = state
         }
+        if let encoded = customer.formerIDs {
+            guard let ids = try? FormerIDs.decode(encoded) else { throw Engine.invalidCustomer(ordinal) }
+            formerIDs[ordinal] = ids
+        }
         row.pointee.queued = CustomerRow.never
         wheel.schedule(ordinal, table.rows)
         customerCounters.moveDeadline(from: CustomerRow.never, to: row.pointee.due)
         if row.pointee.version == UInt8(truncatingIfNeeded: versionNumber) { customerCounters.addRungs(of: row) }
+    }
+
+    private static var headerOutOfRange: CorruptState {
+        CorruptState(reason: "the header of the state is out of range")
     }
 
     private static func invalidCustomer(_ ordinal: Int) -> CorruptState {

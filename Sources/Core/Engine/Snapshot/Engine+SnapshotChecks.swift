@@ -26,20 +26,12 @@ extension Engine {
         var contents: CustomerRow.Contents = []
         var net: Int64 = 0
         if let rolledUp = customer.rolledUp {
-            guard Engine.isValidTime(rolledUp.first), Engine.isValidTime(rolledUp.last),
-                rolledUp.first <= rolledUp.last, rolledUp.net >= 0,
-                rolledUp.count > 0, rolledUp.days <= rolledUp.count,
-                rolledUp.count <= Limits.rolledUpOrders + UInt32(Limits.entriesPerCustomer)
-            else { return nil }
+            guard Engine.isValid(rolledUp) else { return nil }
             contents.insert(.rolledUp)
             net = rolledUp.net
         }
         if let activity = customer.activity {
-            guard Engine.isValidActivity(activity.sum0), Engine.isValidActivity(activity.sum1),
-                Engine.isValidTime(activity.at)
-            else {
-                return nil
-            }
+            guard Engine.isValid(activity) else { return nil }
             contents.insert(.activity)
         }
         guard let entries = checkedEntries(of: customer), entries.sum + net.magnitude <= Engine.maxTotalSum else {
@@ -63,9 +55,19 @@ extension Engine {
         timestamp >= Limits.earliestTime && timestamp <= Limits.latestTime
     }
 
-    /// Checks an activity sum. It is at least 1, because the latest click counts as 1 and older ones add to that. The
-    /// upper bound assumes no more clicks than milliseconds.
-    private static func isValidActivity(_ value: Double) -> Bool { value >= 1 && value < Double(Limits.latestTime) }
+    static func isValid(_ rolledUp: RolledUpOrders) -> Bool {
+        isValidTime(rolledUp.first) && isValidTime(rolledUp.last) && rolledUp.first <= rolledUp.last
+            && rolledUp.net >= 0
+            && rolledUp.count > 0 && rolledUp.days <= rolledUp.count
+            && rolledUp.count <= Limits.rolledUpOrders + UInt32(Limits.entriesPerCustomer)
+    }
+
+    /// Each sum is at least 1, because the latest click counts as 1 and older ones add to that. The upper bound assumes
+    /// no more clicks than milliseconds.
+    static func isValid(_ activity: Activity) -> Bool {
+        let sums = 1..<Double(Limits.latestTime)
+        return sums.contains(activity.sum0) && sums.contains(activity.sum1) && isValidTime(activity.at)
+    }
 
     /// The largest total of a customer's orders and refunds, in minor units. It allows the largest amount for each
     /// entry and for one more event. The rolled-up sum was at most `spendMinorUnits` before that. Together they are so
@@ -76,14 +78,17 @@ extension Engine {
     /// Validates a customer's entries. Returns their kinds and the total of their orders and refunds, which fits easily
     /// in 64 bits.
     private func checkedEntries(of customer: EncodedCustomer) -> (contents: CustomerRow.Contents, sum: UInt64)? {
-        if customer.epoch == nil { return customer.header.epoch == 0 ? checkedUnpacked(customer.entries) : nil }
+        if customer.epoch == nil {
+            return customer.header.epoch == 0 ? Engine.checkedUnpacked(customer.entries, rates: paidRates.count) : nil
+        }
         guard EntryStore.canPack(Int(customer.header.entryCount)), let found = PackedEntry.check(customer.entries)
         else { return nil }
         return (found.contents.union(.packed), found.sum)
     }
 
-    private func checkedUnpacked(
-        _ bytes: UnsafeRawBufferPointer
+    /// `rates` is the number of exchange rates to which the entries may refer.
+    static func checkedUnpacked(
+        _ bytes: UnsafeRawBufferPointer, rates: Int
     ) -> (contents: CustomerRow.Contents, sum: UInt64)? {
         var contents: CustomerRow.Contents = []
         var sum: UInt64 = 0
@@ -103,7 +108,7 @@ extension Engine {
             case .pendingRefund:
                 others += 1
                 if !PackedTimestamp.canRepresent(entry.time)
-                    || PendingAmount(value: entry.value, rates: paidRates.count) == nil
+                    || PendingAmount(value: entry.value, rates: rates) == nil
                 {
                     return nil
                 }
@@ -132,7 +137,7 @@ extension Engine {
                 if !PackedTimestamp.canRepresent(entry.time) || entry.flags.isEmpty || !isValidValue { return nil }
             case .paid:
                 paidEntries += 1
-                if !paidRates.indices.contains(entry.rateIndex) || entry.value != entry.value.clampedToOrderLimit {
+                if !(0..<rates).contains(entry.rateIndex) || entry.value != entry.value.clampedToOrderLimit {
                     return nil
                 }
             }

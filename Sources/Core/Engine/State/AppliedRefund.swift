@@ -45,6 +45,15 @@ extension Entry {
 
     var isRefund: Bool { kind == .appliedEvent && !flags.contains(.line) }
 
+    /// The part of the event key that remains if the entry has an amount.
+    var eventTag: UInt64 { key >> Entry.eventBits }
+
+    /// A line has an amount, stored like that of a refund, only if customers can be merged.
+    func isLine(_ event: UInt64) -> Bool {
+        kind == .appliedEvent
+            && (key == event || flags.contains([.line, .hasAmount]) && eventTag == event >> Entry.eventBits)
+    }
+
     func isRefund(_ event: UInt64, of order: UInt64) -> Bool {
         isRefund && (key ^ event) >> Entry.eventBits == 0 && orderTag == Entry.tag(ofOrder: order)
     }
@@ -70,15 +79,18 @@ extension Engine {
         }
     }
 
-    /// Returns true if this refund was already applied. A refund is retained for as long as its order is, or while it
+    /// Returns true if a line or a refund was already applied. It is retained for as long as its order is, or while it
     /// is pending.
-    func wasRefundApplied(_ event: UInt64, of order: UInt64, _ row: UnsafeMutablePointer<CustomerRow>) -> Bool {
+    @inline(__always)
+    func hasAppliedEvent(_ event: UInt64, _ row: UnsafeMutablePointer<CustomerRow>, where matches: (Entry) -> Bool)
+        -> Bool
+    {
         if !row.pointee.contents.contains(.otherEntries) { return false }
         let entries = store.entries(of: row)
         if let summary = store.summary(of: row) {
-            return summary.index(of: event, count: entries.count) { entries[$0].isRefund(event, of: order) } != nil
+            return summary.index(of: event, count: entries.count) { matches(entries[$0]) } != nil
         }
-        return entries.contains { $0.isRefund(event, of: order) }
+        return entries.contains(where: matches)
     }
 
     /// A pending refund whose order has arrived, and the amount to deduct.

@@ -28,6 +28,10 @@ struct CustomerCounters {
         for ladder in 0..<Limits.ladders { self[ladder, row.pointee.rung(ladder)] &+= 1 }
     }
 
+    func removeRungs(of row: UnsafeMutablePointer<CustomerRow>) {
+        for ladder in 0..<Limits.ladders { self[ladder, row.pointee.rung(ladder)] &-= 1 }
+    }
+
     @inline(__always)
     func move(on ladder: Int, from: UInt8, to: UInt8) {
         self[ladder, from] &-= 1

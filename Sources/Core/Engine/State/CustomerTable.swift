@@ -3,8 +3,8 @@
 import CMemory
 import Model
 
-/// The table of customer rows. Ordinals number the customers in order of first appearance. They are part of the state
-/// and never change.
+/// The table of customer rows. Ordinals number the customers in order of first appearance. They are part of the state,
+/// and change only when the last customer takes the place of one who is removed.
 struct CustomerTable {
     private(set) var count = 0
     private(set) var rows: SegmentedArray<CustomerRow>
@@ -19,6 +19,8 @@ struct CustomerTable {
     /// The ids that are longer than 16 bytes, stored back to back.
     private var longIDs: SegmentedArray<UInt8>
     private var longIDBytes = 0
+    /// The offsets that removed customers have left free in `longIDs`, by length.
+    private var freeLongIDs: [Int: [UInt64]] = [:]
     private let seed: UInt64
 
     init(seed: UInt64) {
@@ -108,6 +110,27 @@ struct CustomerTable {
         return ordinal
     }
 
+    /// Removes a customer, and moves the last one to their ordinal. Neither may be in the timing wheel.
+    mutating func remove(_ ordinal: Int) {
+        let (row, last) = (row(ordinal), count - 1)
+        index.replace(ordinal, with: nil, hash: ids.hash(of: ordinal))
+        if row.pointee.idLength > 16 {
+            longIDs.pointer(Int(row.pointee.id0)).update(repeating: 0, count: Int(row.pointee.idLength))
+            freeLongIDs[Int(row.pointee.idLength), default: []].append(row.pointee.id0)
+        }
+        if ordinal != last {
+            index.replace(last, with: ordinal, hash: ids.hash(of: last))
+            row.pointee = self.row(last).pointee
+            if row.pointee.contents.contains(.activity) { activity(ordinal).pointee = activity(last).pointee }
+            if row.pointee.contents.contains(.rolledUp) {
+                rolledUpOrders(ordinal).pointee = rolledUpOrders(last).pointee
+            }
+        }
+        UnsafeMutableRawPointer(self.row(last))
+            .initializeMemory(as: UInt8.self, repeating: 0, count: MemoryLayout<CustomerRow>.stride)
+        count = last
+    }
+
     // The next functions support restoring a snapshot. Customers are placed in any order, and cannot be found until the
     // index has been built separately (see RestoredIndex).
 
@@ -123,6 +146,9 @@ struct CustomerTable {
         row.pointee.idLength = UInt8(id.count)
         if id.count <= 16 {
             (row.pointee.id0, row.pointee.id1) = words(id)
+        } else if !freeLongIDs.isEmpty, let offset = freeLongIDs[id.count]?.popLast() {
+            UnsafeMutableRawBufferPointer(start: longIDs.pointer(Int(offset)), count: id.count).copyMemory(from: id)
+            row.pointee.id0 = offset
         } else {
             // An id never crosses a segment boundary, so that it can be read in one piece.
             let segment = 1 << CustomerIDs.longIDShift

@@ -47,7 +47,7 @@ struct Entry: BitwiseCopyable {
         static let voided = Flags(rawValue: 2 << firstOrderFlag)
         /// Set on an `appliedEvent` entry for an order line, as opposed to a refund.
         static let line = Flags(rawValue: 1 << firstOrderFlag)
-        /// Set on an applied refund that stores the amount it deducted (see AppliedRefund.swift).
+        /// Set on a line or an applied refund that stores its amount (see AppliedRefund.swift).
         static let hasAmount = Flags(rawValue: 2 << firstOrderFlag)
         /// Set on an applied refund that currently deducts nothing, because it is still pending or because the order
         /// was paid again after it.
@@ -105,7 +105,7 @@ struct Entry: BitwiseCopyable {
             switch kind {
             case .order: Entry.orderFlags
             case .pendingRefund: .voided
-            case .appliedEvent: flags.contains(.line) ? .line : [.hasAmount, .inactive]
+            case .appliedEvent: flags.contains(.line) ? [.line, .hasAmount] : [.hasAmount, .inactive]
             case .orderState: [.latest, .hasReturned]
             case .click, .paid: []
             case .warning: Entry.warningFlags

@@ -5,7 +5,7 @@ import CMemory
 /// A hash table after Litwin, "Linear hashing: a new tool for file and table addressing" (1980). Buckets are split in
 /// turn, one every few insertions, so no insertion takes long.
 ///
-/// A bucket is one cache line of ten slots, which fill from the front. A full bucket continues in an overflow line. The
+/// A bucket is one cache line of ten slots. A full bucket continues in an overflow line. The
 /// lowest bits of a hash select the bucket, and a slot stores bits 16 to 31 as its tag. In a large table, the tag also
 /// determines where a slot goes when its bucket is split. In a small table, the hash is recomputed.
 struct HashIndex {
@@ -191,6 +191,20 @@ struct HashIndex {
         let isNew = append(HashIndex.tag(hash), UInt32(ordinal + 1), to: bucketIndex(hash), unless: isSame)
         if isNew { count += 1 }
         return isNew
+    }
+
+    /// Replaces an ordinal that is in the index, or removes it if `new` is nil.
+    mutating func replace(_ ordinal: Int, with new: Int?, hash: UInt64) {
+        var slots = bucket(bucketIndex(hash))
+        while true {
+            for slot in 0..<HashIndex.slotsPerLine where slots.ordinals[slot] == UInt32(ordinal + 1) {
+                slots.ordinals[slot] = UInt32(new.map { $0 + 1 } ?? 0)
+                if new == nil { count -= 1 }
+                return
+            }
+            precondition(slots.next.pointee != 0, "the ordinal is not in the index")
+            slots = overflow(Int(slots.next.pointee))
+        }
     }
 
     @inline(__always)

@@ -7,7 +7,21 @@ package final class OrderArchive {
     /// Indexed by the customer's ordinal. Times are in ms, and amounts are in minor units after refunds.
     private var orders: [[(at: Int64, netAmount: Int64)]] = []
 
+    /// The orders of the id that is being merged. With an archive there is one engine, so each merge ends before the next.
+    private var moving: [(at: Int64, netAmount: Int64)] = []
+
     package init() {}
+
+    func beginMove(of ordinal: Int) { moving += orders(of: ordinal) }
+
+    func endMove(to ordinal: Int) {
+        for order in exchange(&moving, with: []) { add(ordinal, at: order.at, netAmount: order.netAmount) }
+    }
+
+    func remove(_ ordinal: Int, movingIn last: Int) {
+        if ordinal < orders.count { orders[ordinal] = orders(of: last) }
+        if last < orders.count { orders.removeLast() }
+    }
 
     func add(_ ordinal: Int, at time: Int64, netAmount: Int64) {
         while orders.count <= ordinal { orders.append([]) }

@@ -38,6 +38,9 @@ package enum StateSize {
         state.isEmpty ? 0 : 160 + 48 * state.entries.count + 128 * state.steps.count
     }
 
+    /// Returns the bytes of an id that was merged into a customer: its array, and its place in two tables.
+    package static func formerID(length: Int) -> Int { 128 + length }
+
     /// Returns the number of slots that `entries` entries count as, rounded up to a power of two.
     package static func slots(for entries: Int) -> Int {
         entries == 0 ? 0 : 1 << (Int.bitWidth - (entries - 1).leadingZeroBitCount)
@@ -136,7 +139,7 @@ extension Engine {
             case .pendingRefund: if entry.key == order { existing.pendingRefunds += 1 }
             case .appliedEvent where input.kind == .refund:
                 if entry.isRefund(event, of: order) { existing.hasEvent = true }
-            case .appliedEvent: if input.kind == .purchase && entry.key == event { existing.hasEvent = true }
+            case .appliedEvent: if input.kind == .purchase && entry.isLine(event) { existing.hasEvent = true }
             case .orderState where entry.key == order:
                 existing.orderStates += 1
                 if entry.flags.contains(.latest) { existing.latest = entry.time }

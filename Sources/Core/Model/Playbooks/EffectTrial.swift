@@ -7,6 +7,8 @@
 /// Why a customer does not enter a playbook, or why their action is withdrawn, in the order of precedence.
 package enum PlaybookReason: String, Sendable, CaseIterable {
     case removed, ordered, ended, condition, consent, again, cap
+    /// The id was merged into another, or erased.
+    case merged, erased
 }
 
 /// What a marketing system reports about one customer and one campaign.

@@ -10,11 +10,17 @@ final class MappingRule: Sendable {
     let excluded: [SourceMapping.Source]
     let portrait: PortraitRule
     let feedback: [FeedbackField: [SourceMapping.Source]]
+    let also: [SourceMapping.Source]
+    let into: [SourceMapping.Source]
+    let person: [SourceMapping.Source]
     let isOptional: Bool
     private let sources: [[SourceMapping.Source]]
 
-    init(_ event: SourceMapping.Event, schema: PortraitSchema = PortraitSchema()) {
-        kind = event.kind == .profile && schema.attributes.isEmpty ? .skip : event.kind
+    /// A profile is read only if there are attributes to set, or ids to link.
+    init(_ event: SourceMapping.Event, schema: PortraitSchema = PortraitSchema(), links: Bool = false) {
+        kind =
+            event.kind == .profile && schema.attributes.isEmpty && (!links || event.also.isEmpty) ? .skip : event.kind
+        (also, into, person) = (event.also, event.into, event.person)
         (addsToOrder, when, excluded) = (event.addsToOrder, event.when, event.excluded)
         (portrait, feedback, isOptional) = (PortraitRule(event, schema), event.feedback, event.isOptional)
         sources = Field.allCases.map { event.fields[$0] ?? [] }
@@ -56,6 +62,7 @@ final class FieldReader {
     let money: MoneyRules
     let dateZone: ZoneTable
     private let hasLocalConnectTimestamps: Bool
+    private let ignoredIDs: [TextPattern]
     /// Holds the ids and amounts of the record's events.
     let buffer = ByteBuffer()
     /// The part of the record that contains the current event.
@@ -65,6 +72,7 @@ final class FieldReader {
         (self.view, item) = (view, view.nullValue)
         (money, dateZone) = (mapping.money, mapping.dateZone)
         hasLocalConnectTimestamps = mapping.hasLocalConnectTimestamps
+        ignoredIDs = mapping.identity?.ignored ?? []
     }
 
     func bytes(_ range: Range<Int>) -> UnsafeRawBufferPointer { UnsafeRawBufferPointer(rebasing: buffer.bytes[range]) }
@@ -204,7 +212,7 @@ final class FieldReader {
                 for (index, path) in paths.enumerated() {
                     if index > 0 { buffer.append(UInt8(ascii: "-")) }
                     let partStart = buffer.count
-                    isComplete = try append(path, .init(), rule, field) && isComplete
+                    isComplete = try append(scalar(path), .init(), rule, field) && isComplete
                     // Joining a shop's name to a placeholder does not make a customer id. In other ids a part may be 0,
                     // such as the id of the first shop.
                     if field == .customerID && bytes(partStart..<buffer.count).isPlaceholderCustomer {
@@ -231,13 +239,47 @@ final class FieldReader {
             let start = buffer.count
             buffer.append(text: options.prefix)
             let idStart = buffer.count
-            if try append(path, options, rule, field), !isPlaceholder(bytes(idStart..<buffer.count), field) {
+            if try append(scalar(path), options, rule, field), !isPlaceholder(bytes(idStart..<buffer.count), field),
+                field != .customerID || rule.kind == .erase || !isIgnored(bytes(start..<buffer.count))
+            {
                 return start..<buffer.count
             }
             buffer.truncate(to: start)
         }
         return nil
     }
+
+    /// Returns every usable customer id that these sources have, without repeats.
+    func customerIDs(_ sources: [Source], _ rule: MappingRule) -> [[UInt8]] {
+        var ids: [[UInt8]] = []
+        for case .at(let paths, let options) in sources {
+            for scalar in paths.flatMap({ view.all($0, in: item) }).compactMap(nonBlankScalar) {
+                if ids.count == Limits.idsPerCustomer { return ids }
+                let start = buffer.count
+                defer { buffer.truncate(to: start) }
+                guard (try? append(scalar, options, rule, .customerID)) == true,
+                    !isPlaceholder(bytes(start..<buffer.count), .customerID)
+                else { continue }
+                let id = Array(options.prefix.utf8) + bytes(start..<buffer.count)
+                if id.count <= Limits.customerIDBytes, !id.withUnsafeBytes(isIgnored), !ids.contains(id) {
+                    ids.append(id)
+                }
+            }
+        }
+        return ids
+    }
+
+    /// Returns true if the record names a customer whose id `identity.ignore` lists.
+    func hasIgnoredCustomer(_ rule: MappingRule) -> Bool {
+        rule.sources(.customerID).contains { source in
+            guard case .at(let paths, let options) = source else { return false }
+            return paths.compactMap { scalar($0) }.contains {
+                (Array(options.prefix.utf8) + $0.bytes.trimmed).withUnsafeBytes(isIgnored)
+            }
+        }
+    }
+
+    func isIgnored(_ id: UnsafeRawBufferPointer) -> Bool { ignoredIDs.contains { $0.matches(id) } }
 
     /// Returns true if an id stands for a missing one.
     func isPlaceholder(_ id: UnsafeRawBufferPointer, _ field: Field) -> Bool {
@@ -249,11 +291,11 @@ final class FieldReader {
         text.indices.dropFirst().contains { text[$0] == 0x2A && text[$0 - 1] == 0x2A }
     }
 
-    /// Appends the id at `path` to `buffer`. Returns false if there is none.
+    /// Appends an id to `buffer`. Returns false if there is none.
     private func append(
-        _ path: RecordPath, _ options: SourceMapping.ReadOptions, _ rule: MappingRule, _ field: Field
+        _ scalar: Scalar?, _ options: SourceMapping.ReadOptions, _ rule: MappingRule, _ field: Field
     ) throws(Rejection) -> Bool {
-        guard let scalar = scalar(path), scalar.kind != .boolean else { return false }
+        guard let scalar, scalar.kind != .boolean else { return false }
         var text = scalar.bytes.trimmed.withoutZeroFraction
         if let separator = options.idSeparator, let separatorIndex = text.lastIndex(of: separator) {
             text = UnsafeRawBufferPointer(rebasing: text[(separatorIndex + 1)...])

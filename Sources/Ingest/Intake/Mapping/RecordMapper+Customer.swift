@@ -19,11 +19,25 @@ extension RecordMapper {
         var customer: Range<Int>
         /// True if the order is unpaid or cancelled. Nothing has been counted for it, so it can still go to another customer.
         var isProvisional: Bool
+        /// The time of an update that replaces the owner. It is 0 if the update has none.
+        var updatedAt: Int64?
     }
 
     /// Notes the customer of an order. A refund names no owner, but it confirms a provisional one, so that the payment
     /// goes to the same customer.
-    func addOwner(_ customer: Range<Int>, of order: Range<Int>, _ rule: MappingRule, _ status: String?) {
+    func addOwner(
+        _ customer: Range<Int>, of order: Range<Int>, _ rule: MappingRule, _ status: String?, updatedAt: Int64? = nil
+    ) {
+        if mapping.movesOrders && !fields.bytes(customer).isPlaceholderCustomer {
+            if status == "counts" || status == "gone" && (!tracksOwners || mayHaveCounted(order)) {
+                let time = max(updatedAt ?? 0, owners.updateTime(of: fields.bytes(order), source: mapping.shop) ?? 0)
+                return newOwners.append(
+                    NewOwner(order: order, customer: customer, isProvisional: false, updatedAt: time))
+            }
+            if !tracksOwners && rule.kind == .purchase && owner(of: order, isProvisional: false) == nil {
+                return newOwners.append(NewOwner(order: order, customer: customer, isProvisional: false))
+            }
+        }
         guard tracksOwners, rule.kind != .refund || owner(of: order, isProvisional: true) != nil else { return }
         let isProvisional = (status == "pending" || status == "gone") && !mayHaveCounted(order)
         newOwners.append(NewOwner(order: order, customer: customer, isProvisional: isProvisional))
@@ -32,14 +46,18 @@ extension RecordMapper {
     func storeNewOwners() {
         for new in newOwners {
             let (customer, order) = (fields.bytes(new.customer), fields.bytes(new.order))
-            if !new.isProvisional { owners.remember(owner: customer, of: order, source: mapping.shop) }
+            if let time = new.updatedAt {
+                owners.update(owner: customer, of: order, source: mapping.shop, at: time)
+            } else if !new.isProvisional {
+                owners.remember(owner: customer, of: order, source: mapping.shop)
+            }
             owners.replace(owner: new.isProvisional ? customer : nil, of: order, source: pendingShop)
         }
     }
 
     /// Returns the first customer for whom an order was counted or, if `isProvisional`, the latest one who was named
     /// before that. Returns nil if there is none, or if the order has expired.
-    private func owner(of order: Range<Int>, isProvisional: Bool) -> Range<Int>? {
+    func owner(of order: Range<Int>, isProvisional: Bool) -> Range<Int>? {
         let known = newOwners.last {
             $0.isProvisional == isProvisional && fields.bytes($0.order).hasSameBytes(as: fields.bytes(order))
         }
@@ -86,7 +104,9 @@ extension RecordMapper {
                 if named == nil { owner = provisional }
             }
         }
-        if let owner, !fields.bytes(owner).isPlaceholderCustomer { return owner }
+        if let owner, !fields.bytes(owner).isPlaceholderCustomer, !fields.isIgnored(fields.bytes(owner)) {
+            return owner
+        }
         guard let customer = try fields.identifier(rule, .customerID) else {
             if owner != nil { return nil }
             let sources = rule.sources(.customerID)
@@ -103,6 +123,7 @@ extension RecordMapper {
                 )
             }
             if sources.contains(where: { if case .anonymous = $0 { true } else { false } }) { return nil }
+            if fields.hasIgnoredCustomer(rule) { return nil }
             throw fields.missing(rule, .customerID)
         }
         guard customer.count <= Limits.customerIDBytes else {

@@ -88,7 +88,9 @@ extension RecordMapper {
     /// names in databases.
     private func unusedMembers(of item: TypedNode) -> [String] {
         let conditions = (mapping.testConditions + mapping.backfillConditions + rules.flatMap(\.when)).joined()
-        let sources = rules.flatMap { Field.allCases.flatMap($0.sources) + $0.excluded + $0.feedback.values.joined() }
+        let sources =
+            rules.flatMap { Field.allCases.flatMap($0.sources) + $0.excluded + $0.feedback.values.joined() }
+            + rules.flatMap { $0.also + $0.into + $0.person }
         let usedByMapping =
             conditions.flatMap(\.allPaths) + sources.flatMap(\.paths) + mapping.deletionMarks
             + rules.flatMap(\.portrait.paths)

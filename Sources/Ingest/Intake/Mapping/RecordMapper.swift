@@ -4,24 +4,6 @@ import Model
 
 /// Maps the records of one source to native events. Not thread-safe.
 package final class RecordMapper {
-    /// A native event. Its buffers are valid until the next call to `read`.
-    package struct Event {
-        /// The customer id, which becomes the key of the output record.
-        package var customer: UnsafeRawBufferPointer
-        /// Flat JSON with the field names from docs/inputs.md.
-        package var json: UnsafeRawBufferPointer
-        /// True for backfill, which updates state without emitting events.
-        package var isBackfill: Bool
-        /// True if a purchase is an additional line of a known order, rather than a duplicate.
-        package var addsToOrder: Bool
-        /// The event time, in ms since 1970. It is 0 for an unsubscribe, which must not be rejected for its time.
-        package var occurredAt: Int64
-        /// The zero-based index of the event within its record.
-        package var index: Int
-        /// It is set only with `recordsExplanations`.
-        package var portraitPaths: PortraitPaths?
-    }
-
     package enum SkipReason: Sendable {
         /// The record has no value.
         case tombstone
@@ -43,6 +25,8 @@ package final class RecordMapper {
         case excluded
         /// The record describes a customer, but lacks a usable id or time.
         case unusableProfile
+        /// The customer has been erased.
+        case erased
     }
 
     package enum Outcome {
@@ -57,17 +41,14 @@ package final class RecordMapper {
     /// The events of the most recently read record.
     package private(set) var events: [Event] = []
 
-    private struct PendingEvent {
+    /// An event whose buffers may still move.
+    struct PendingEvent {
+        var event: Event
         var customer: Range<Int>
         var json: Range<Int>
-        var isBackfill: Bool
-        var addsToOrder: Bool
-        var occurredAt: Int64
-        var index: Int
         var item: TypedNode
         /// The rule whose portrait data belongs to the event. It is nil for feedback and unpaid orders, which carry none.
         var portraitRule: MappingRule?
-        var portraitPaths: PortraitPaths?
     }
 
     let mapping: SourceMapping
@@ -87,11 +68,13 @@ package final class RecordMapper {
     package var recordsExplanations = false
     /// The indexes of the events whose customer came from the order and differs from the one in the record.
     var overriddenCustomers: Set<Int> = []
-    private let json = ByteBuffer(capacity: 1_024)
+    /// If set, the records of its erased customers are skipped. They then leave no owner and no dead letter.
+    package var router: CustomerRouter?
+    let json = ByteBuffer(capacity: 1_024)
     /// The events of `json` with their portrait data.
     private let jsonWithPortraits = ByteBuffer()
     /// The current record's events, as ranges in `json` and, for customer ids, in the buffer of `fields`.
-    private var pendingEvents: [PendingEvent] = []
+    var pendingEvents: [PendingEvent] = []
     /// The current record's orders and their customers, as ranges in the buffer of `fields`. They are stored in
     /// `owners` only if the record is not rejected.
     var newOwners: [NewOwner] = []
@@ -101,8 +84,11 @@ package final class RecordMapper {
         self.owners = owners
         valueDecoder = WireFormatDecoder(.value, of: mapping, schemas)
         keyDecoder = mapping.readsKeys ? WireFormatDecoder(.key, of: mapping, schemas) : nil
-        rules = mapping.events.filter { !$0.isOptional || !mapping.schema.attributes.isEmpty }
-            .map { MappingRule($0, schema: mapping.schema) }
+        let links = mapping.identity != nil
+        rules = mapping.events.filter {
+            !$0.isOptional || !mapping.schema.attributes.isEmpty || links && !$0.also.isEmpty
+        }
+        .map { MappingRule($0, schema: mapping.schema, links: links) }
         view = RecordView(matchesNamesLoosely: mapping.namesAreLoose)
         fields = FieldReader(mapping, view)
         portraits = mapping.schema.isEmpty ? nil : PortraitWriter(fields, mapping.schema)
@@ -156,20 +142,20 @@ package final class RecordMapper {
                         "at most \(Limits.documentsPerRecord) strings to parse as embedded documents along the mapping's paths"
                 )
             }
-            storeNewOwners()
+            // An update that is rejected sends no removal, so it must not move its order.
+            let isTooLate = pendingEvents.contains { $0.event.occurredAt > record.latestEventTime }
+            if !(mapping.movesOrders && isTooLate) { storeNewOwners() }
             if pendingEvents.isEmpty { return .skipped(reason ?? .noMatchingRule) }
         } catch {
             return .rejected(error)
         }
         if let portraits { addPortraits(portraits) }
         let output = portraits == nil ? json.bytes : jsonWithPortraits.bytes
-        for event in pendingEvents {
-            events.append(
-                Event(
-                    customer: fields.bytes(event.customer),
-                    json: UnsafeRawBufferPointer(rebasing: output[event.json]),
-                    isBackfill: event.isBackfill, addsToOrder: event.addsToOrder, occurredAt: event.occurredAt,
-                    index: event.index, portraitPaths: event.portraitPaths))
+        for pending in pendingEvents {
+            var event = pending.event
+            event.customer = fields.bytes(pending.customer)
+            event.json = UnsafeRawBufferPointer(rebasing: output[pending.json])
+            events.append(event)
         }
         return .events
     }
@@ -186,7 +172,7 @@ package final class RecordMapper {
             if let rule = event.portraitRule { writer.write(rule, to: jsonWithPortraits) }
             jsonWithPortraits.append(UInt8(ascii: "}"))
             pendingEvents[index].json = start..<jsonWithPortraits.count
-            pendingEvents[index].portraitPaths = writer.paths
+            pendingEvents[index].event.portraitPaths = writer.paths
         }
     }
 
@@ -210,7 +196,7 @@ package final class RecordMapper {
         return []
     }
 
-    private var isBackfill: Bool { hasHeader("rfm-backfill") || matches(anyOf: mapping.backfillConditions) }
+    var isBackfill: Bool { hasHeader("rfm-backfill") || matches(anyOf: mapping.backfillConditions) }
 
     private func hasHeader(_ name: String) -> Bool {
         view.record.headers.contains { $0.name.elementsEqual(name.utf8) }
@@ -227,11 +213,20 @@ package final class RecordMapper {
 
     /// Maps the current item. Returns the reason if it was skipped, or nil if it produced an event.
     private func readEvent(_ index: Int, of count: Int) throws(Rejection) -> SkipReason? {
-        guard var rule = rules.first(where: { $0.when.isEmpty || matches(anyOf: $0.when) }) else {
+        guard let rule = rules.first(where: { $0.when.isEmpty || matches(anyOf: $0.when) }) else {
             return .noMatchingRule
         }
         if rule.kind == .skip { return .skipRule }
         if matches(anyOf: mapping.testConditions) { return .test }
+        if rule.kind == .erase || rule.kind == .merge { return try readRequest(rule, index) }
+        do throws(Rejection) { return try readEvent(rule, index, of: count) } catch {
+            if namesErasedCustomer(rule) { return .erased }
+            throw error
+        }
+    }
+
+    private func readEvent(_ matched: MappingRule, _ index: Int, of count: Int) throws(Rejection) -> SkipReason? {
+        var rule = matched
         let isDeleted = deletionMark != nil
         if isDeleted {
             guard let removingOrder = rule.removingOrder, try !wasNeverPaid(rule) else { return .deleted }
@@ -261,7 +256,9 @@ package final class RecordMapper {
         let order = rule.concernsOrder ? try fields.identifier(rule, .orderID) : nil
         if order == nil && (rule.kind == .refund || rule.kind == .order) { throw fields.missing(rule, .orderID) }
         if let order { _ = try lengthChecked(order, .orderID) }
-        guard let customer = try customer(rule, order) else {
+        let latest = try latestOwner(rule, order, status)
+        let found: Range<Int>? = if let latest { latest.customer } else { try customer(rule, order) }
+        guard let customer = found else {
             if let order { addOwner(anonymousOwner(), of: order, rule, status) }
             return .anonymousCustomer
         }
@@ -274,6 +271,11 @@ package final class RecordMapper {
             occurredAt = min(occurredAt, view.record.timestamp)
         }
         let updatedAt = rule.kind == .order ? try fields.time(rule, .updatedAt) : nil
+        let isOrder = rule.kind == .purchase || status == "counts"
+        if router?.erased[fields.bytes(customer)]?.drops(at: occurredAt, isOrder: isOrder) == true {
+            ignoreRefunds(of: order)
+            return .erased
+        }
         var status = status
         let amounts = rule.concernsOrder ? try fields.amounts(rule) : nil
         if let amounts, let reason = reasonForNoSale(rule, amounts), status != "gone" {
@@ -311,13 +313,25 @@ package final class RecordMapper {
             json.appendTimestamp(updatedAt)
         }
         json.append(UInt8(ascii: "}"))
+        var event = Event(rule.kind, index: index, isBackfill: isBackfill)
+        (event.time, event.isOrder) = (occurredAt, isOrder)
+        event.isOnlyLink = rule.kind == .profile && mapping.schema.attributes.isEmpty
+        event.addsToOrder = rule.addsToOrder || rule.kind == .purchase && hasHeader("rfm-adds-to-order")
+        // If the order's owner overrules the record, its further ids and attributes may be someone else's.
+        let named = mapping.identity == nil ? nil : try? fields.identifier(rule, .customerID)
+        let isOverruled = named.map { !fields.bytes($0).hasSameBytes(as: fields.bytes(customer)) } ?? false
+        // The customer of an unpaid order may still be corrected.
+        if named != nil && !isOverruled && status != "pending" { event.also = fields.customerIDs(rule.also, rule) }
+        if let order, let former = latest?.former {
+            let removal = removal(
+                of: order, from: former, currency: amounts?.currency.code, occurredAt: occurredAt, updatedAt: updatedAt)
+            event.formerOwner = (Array(fields.bytes(former)), removal)
+        }
         pendingEvents.append(
             PendingEvent(
-                customer: customer, json: start..<json.count, isBackfill: isBackfill,
-                addsToOrder: rule.addsToOrder || rule.kind == .purchase && hasHeader("rfm-adds-to-order"),
-                occurredAt: occurredAt, index: index, item: fields.item, portraitRule: status == "pending" ? nil : rule)
-        )
-        if let order { addOwner(customer, of: order, rule, status) }
+                event: event, customer: customer, json: start..<json.count, item: fields.item,
+                portraitRule: status == "pending" || isOverruled ? nil : rule))
+        if let order { addOwner(customer, of: order, rule, status, updatedAt: updatedAt) }
         return nil
     }
 
@@ -344,10 +358,10 @@ package final class RecordMapper {
         }
         feedback.append(to: json)
         json.append(UInt8(ascii: "}"))
+        var event = Event(.feedback, index: index, isBackfill: isBackfill)
+        event.time = isUnsubscribe ? nil : occurredAt
         pendingEvents.append(
-            PendingEvent(
-                customer: customer, json: start..<json.count, isBackfill: isBackfill, addsToOrder: false,
-                occurredAt: isUnsubscribe ? 0 : occurredAt ?? 0, index: index, item: fields.item))
+            PendingEvent(event: event, customer: customer, json: start..<json.count, item: fields.item))
         return nil
     }
 

@@ -4,7 +4,9 @@ import Model
 
 package struct SourceMapping: Sendable {
     /// The kinds of native event, plus `skip` for records to ignore.
-    package enum Kind: String, CaseIterable, Sendable { case purchase, refund, order, click, profile, feedback, skip }
+    package enum Kind: String, CaseIterable, Sendable {
+        case purchase, refund, order, click, profile, feedback, erase, merge, skip
+    }
 
     /// A condition that a record must meet for a rule to match.
     package struct Condition: Sendable {
@@ -145,6 +147,12 @@ package struct SourceMapping: Sendable {
         package var portrait: [PortraitSource] = []
         /// The sources of the fields that only feedback has.
         package var feedback: [FeedbackField: [Source]] = [:]
+        /// The sources of the customer's further ids, from the strongest to the weakest. All their values count.
+        package var also: [Source] = []
+        /// The sources of the id that survives a merge.
+        package var into: [Source] = []
+        /// The sources of the flag with which an erase request means the whole person, even if it names an alias.
+        package var person: [Source] = []
         /// True for a format's rule for customer records. It exists only while an attribute is declared, and it skips a
         /// record that it cannot read, so that declaring an attribute causes no dead letters.
         package var isOptional = false
@@ -176,12 +184,24 @@ package struct SourceMapping: Sendable {
     package var money: MoneyRules
     /// The declared names. No other portrait data is read.
     package var schema = PortraitSchema()
+    /// Without it, `also` is not read in events, and merge requests are skipped.
+    package var identity: IdentityPolicy?
+    /// True if an order goes to the customer that its latest update names.
+    package var movesOrders = false
+    /// False if erase requests are rejected.
+    package var erases = false
 
     package init(topic: String, shop: String? = nil, events: [Event], money: MoneyRules) {
         self.topic = topic
         self.shop = shop ?? topic
         self.events = events
         self.money = money
+    }
+
+    /// The prefixes of this source's customer ids. The empty one stands for ids that have none.
+    package var customerPrefixes: Set<String> {
+        let sources = events.flatMap { $0.fields[.customerID] ?? [] }
+        return Set(sources.compactMap { if case .at(_, let options) = $0 { options.prefix } else { nil } })
     }
 
     /// True if a record may be an array with one event per element.

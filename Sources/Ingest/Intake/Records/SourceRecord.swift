@@ -13,6 +13,8 @@ package struct SourceRecord {
     /// Nil for a tombstone.
     package var value: UnsafeRawBufferPointer?
     package var headers: [Header]
+    /// The caller rejects the record if one of its events is later than this, in ms.
+    package var latestEventTime = Int64.max
 
     package init(
         topic: String, partition: Int32, offset: Int64, timestamp: Int64, key: UnsafeRawBufferPointer?,
@@ -44,4 +46,17 @@ package protocol OrderOwners: AnyObject {
     func remember(owner: UnsafeRawBufferPointer, of order: UnsafeRawBufferPointer, source: String)
     /// Stores an owner even if the order already has one, or forgets the order if `owner` is nil.
     func replace(owner: UnsafeRawBufferPointer?, of order: UnsafeRawBufferPointer, source: String)
+    /// Stores the owner that an update of the order names, with the time of that update in ms.
+    func update(owner: UnsafeRawBufferPointer, of order: UnsafeRawBufferPointer, source: String, at time: Int64)
+    /// Returns the time that `update` stored, or nil if it was not called for this order.
+    func updateTime(of order: UnsafeRawBufferPointer, source: String) -> Int64?
+}
+
+extension OrderOwners {
+    package func update(owner: UnsafeRawBufferPointer, of order: UnsafeRawBufferPointer, source: String, at time: Int64)
+    {
+        replace(owner: owner, of: order, source: source)
+    }
+
+    package func updateTime(of order: UnsafeRawBufferPointer, source: String) -> Int64? { nil }
 }

@@ -1,5 +1,5 @@
-// Cleans up after a snapshot on a background thread: prunes old snapshots, then deletes the journal records that are no
-// longer needed.
+// Cleans up after a snapshot on a background thread: prunes old snapshots, then deletes the records that recovery no
+// longer needs.
 import Model
 import Synchronization
 import Worker
@@ -23,20 +23,24 @@ package final class JournalTrimmer: Housekeeper {
     private let options: ClientOptions
     private let storage: any SnapshotStorage
     private let isCurrent: @Sendable (SnapshotIdentity, Digest) -> Bool
+    private let inputOffsets: @Sendable (SnapshotIdentity) -> [(TopicPartition, Int64)]
     private let onFailure: @Sendable (String) -> Void
     private let state = Mutex(State())
     private let wakeup = Wakeup()
 
     /// `isCurrent` returns whether a snapshot belongs to the genesis with the given id. `onFailure` is called when the
-    /// journal cannot be trimmed. The trim is retried after the next snapshot.
+    /// journal cannot be trimmed. The trim is retried after the next snapshot. `inputOffsets` returns a snapshot's position
+    /// in each input that is trimmed too.
     package init(
         _ options: ClientOptions, storage: any SnapshotStorage,
         isCurrent: @escaping @Sendable (SnapshotIdentity, Digest) -> Bool,
+        inputOffsets: @escaping @Sendable (SnapshotIdentity) -> [(TopicPartition, Int64)] = { _ in [] },
         onFailure: @escaping @Sendable (String) -> Void
     ) {
         self.options = options
         self.storage = storage
         self.isCurrent = isCurrent
+        self.inputOffsets = inputOffsets
         self.onFailure = onFailure
         SystemThread.detached("trimmer") { [self] in run() }
     }
@@ -81,6 +85,8 @@ package final class JournalTrimmer: Housekeeper {
             isCurrent($0, request.genesis)
         }
         guard let oldest, let offset = request.offsets[oldest] else { return }
-        try admin.deleteRecords(before: [(request.journal, offset)])
+        let kept = storage.list(group: request.group, shard: request.shard).usable
+        let inputs = kept.first { $0.batch == oldest && isCurrent($0, request.genesis) }.map(inputOffsets) ?? []
+        try admin.deleteRecords(before: [(request.journal, offset)] + inputs)
     }
 }

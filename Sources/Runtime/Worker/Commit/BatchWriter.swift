@@ -90,6 +90,10 @@ final class BatchWriter: TransactionWriter {
             events += cursors[index].count
             sent.add(part.deadLetters)
             for deadLetter in part.deadLetters { try deadLetterWriter.write(deadLetter, partition: part.shard) }
+            for (customer, value) in part.handovers {
+                try messageWriter.add(
+                    topic: messageWriter.topicIndex(topics.relay), partition: part.shard, key: customer, value: value)
+            }
         }
     }
 
@@ -147,6 +151,7 @@ final class BatchWriter: TransactionWriter {
         case .tagEntered, .tagLeft: topics.tags
         case .actionDue, .actionWithdrawn: topics.actions
         case .trialEntered, .trialSkipped, .feedback: topics.trials
+        case .customerMerged, .customerErased: topics.identity
         }
     }
 

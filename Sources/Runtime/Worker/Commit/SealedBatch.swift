@@ -17,6 +17,8 @@ struct SealedBatch: @unchecked Sendable {
         var deadLetters: [DeadLetter]
         var journal: [UInt8]
         var offsets: [(TopicPartition, Int64)]
+        /// The records for the relay topic.
+        var handovers: [(customer: [UInt8], value: [UInt8])] = []
     }
 
     var parts: [Part]

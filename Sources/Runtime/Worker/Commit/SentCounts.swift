@@ -57,8 +57,8 @@ struct EffectTally {
             var change = SentCounts.Change(
                 kind: effect.kind, type: encoder.type(of: effect), name: text(effect.name), from: text(effect.from),
                 to: text(effect.to))
-            // Records can name any number of campaigns and arms.
-            if effect.kind == .feedback { (change.name, change.to) = ("", "") }
+            // Records can name any number of campaigns and arms, and a merge names a customer.
+            if effect.kind == .feedback || effect.kind.isDeparture { (change.name, change.to) = ("", "") }
             sent.events[change, default: 0] += count
         }
     }

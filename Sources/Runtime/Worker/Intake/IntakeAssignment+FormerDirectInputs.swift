@@ -2,9 +2,18 @@
 // intake (the stage that maps and repartitions records). The intake resumes where the shards stopped, because they have
 // already counted the earlier records.
 import Codec
+import Intake
 import Model
 
 extension IntakeAssignment {
+    /// Returns the sources that shards have read directly. Their producers have decided which shard holds a customer.
+    static func formerDirectInputs(
+        _ options: IntakeOptions, _ ports: IntakePorts, _ member: GroupMember, _ reader: any LogReader
+    ) throws(WorkerFailure) -> [String] {
+        let firstPartitions = options.sources.map { TopicPartition(topic: $0.topic, partition: 0) }
+        return try offsetsReadByShards(firstPartitions, options, ports, member, reader).keys.map(\.topic).sorted()
+    }
+
     /// Returns the next offset of each partition that shards have read directly. The result is empty for a topic that
     /// was never a direct input.
     static func offsetsReadByShards(

@@ -15,6 +15,7 @@ final class IntakeAssignment {
     private let committer: Committer<IntakeWriter>
     private let state: IntakeState
     private let partitioner: KeyPartitioner
+    private let identity: IntakeIdentity?
     private var mapper: IntakeMapper
     private var records = SourceRecords([])
     /// The next offset to read in each partition, by source topic. `updateSourceOffsets` copies them from `records`.
@@ -70,19 +71,36 @@ final class IntakeAssignment {
                 try IntakeAssignment.abortHangingTransactions(options, ports, member, reader, committer)
             } catch { throw .transport(error) }
             let pause = { () throws(TransportFailure) in try member.pauseWhileBusy() }
-            let state = try IntakeState.read(
+            var erased = ErasedTopic(options.topics.erased)
+            do throws(TransportFailure) {
+                if options.erasure != nil {
+                    _ = try retrying(pause) { () throws(TransportFailure) in
+                        try erased.refresh(reader, progress: member.pollWhileBusy)
+                    }
+                }
+            } catch { throw .transport(error) }
+            var state = try IntakeState.read(
                 TopicPartition(topic: options.topics.intake, partition: 0), reader, now: ports.clock.now(),
+                erased: erased.list,
                 progress: member.pollWhileBusy, pause: pause)
             try IntakeAssignment.check(state, options, reader, pause)
+            var placed = options.directInputs
+            if state.partitioner == nil && (options.identity != nil || options.erasure != nil) {
+                placed += try IntakeAssignment.formerDirectInputs(options, ports, member, reader)
+            }
             let detected = try PartitionerDetector(reader, progress: member.pollWhileBusy, pause: pause).partitioner(
-                in: options.directInputs, partitions: options.partitions, stored: state.partitioner)
+                in: placed, partitions: options.partitions, stored: state.partitioner)
+            identity = try IntakeIdentity(
+                options, state, erased.list, isRebuild: options.allowsRebuild && !control.hasRecovered)
+            state.aliases = [:]
             (self.state, partitioner) = (state, detected)
         } catch {
             committer.stop()
             throw error
         }
-        mapper = IntakeMapper(options, state.owners, ports.schemas?(), partitioner)
+        mapper = IntakeMapper(options, state.owners, ports.schemas?(), partitioner, identity: identity)
         previousCounts = control.statusStore.status.intake ?? IntakeStatus()
+        if let counts = previousCounts.identity { identity?.router.counts = counts }
         needsPreamble = state.isNew
         hasStoredPartitioner = state.partitioner != nil
         readUntil = state.readUntil
@@ -143,7 +161,7 @@ final class IntakeAssignment {
     private func refreshPartitions() throws(WorkerFailure) {
         let requestedAt = ports.clock.now()
         defer { nextRefreshAt = ports.clock.elapsed() + IntakeAssignment.refreshMilliseconds }
-        let counts: [String: Int32]
+        var counts: [String: Int32]
         do throws(TransportFailure) {
             counts = try records.inputs.isEmpty ? retrying(pause, ports.partitionCounts) : ports.partitionCounts()
         } catch {
@@ -152,7 +170,9 @@ final class IntakeAssignment {
             throw .transport(error)
         }
         (partitionsCountedAt, isReadUntilDue) = (requestedAt, true)
-        let names = options.sources.map(\.topic)
+        let relay = options.identity.map { _ in options.topics.relay }
+        if let relay { counts[relay] = options.partitions }
+        let names = options.sources.map(\.topic) + (relay.map { [$0] } ?? [])
         let hasNewPartitions = names.contains {
             Int(counts[$0] ?? 0) > (records.inputs.isEmpty ? 0 : sourceOffsets[$0]?.count ?? 0)
         }
@@ -166,6 +186,8 @@ final class IntakeAssignment {
             let isKnown = sourceOffsets[name] != nil
             if let known = sourceOffsets[name] {
                 offsets = known
+            } else if identity != nil && [relay, options.topics.requests].contains(name) && counts[name] != nil {
+                offsets = []
             } else if let count = counts[name] {
                 offsets = try formerDirectOffsets(of: name, count)
             } else {
@@ -191,7 +213,7 @@ final class IntakeAssignment {
             if sourceOffsets[name] != offsets { unsavedSources.insert(name) }
             sourceOffsets[name] = offsets
         }
-        records = SourceRecords(all)
+        records = SourceRecords(all.filter { $0.0.topic != relay }, relay: all.filter { $0.0.topic == relay })
         do throws(TransportFailure) {
             try member.source.assign(Dictionary(uniqueKeysWithValues: all))
         } catch { throw .transport(error) }
@@ -290,14 +312,17 @@ final class IntakeAssignment {
         var batch = IntakeBatch()
         let now = IntakeMapper.ClockReading(ports.clock)
         if needsPreamble {
-            batch.stateRecords += [.format(IntakeStateRecord.formatVersion), .group(options.group)]
+            batch.stateRecords += [.format(1), .group(options.group)]
             needsPreamble = false
         }
         // Compute the read-until time before mapping more records, so that it covers only committed events.
         addReadUntil(records.caughtUpAt(member.source).map { min($0, partitionsCountedAt) }, &batch)
         var changed = batch.stateRecords.isEmpty ? [] : records.skipTransactionMarkers()
+        if let identity { changed.formUnion(try addIdentityWork(identity, at: now.wallTime, to: &batch)) }
         var count = 0
-        while count < IntakeAssignment.maxRecords, batch.bytes.count + batch.deadLetterBytes < IntakeAssignment.maxBytes
+        while count < IntakeAssignment.maxRecords,
+            batch.bytes.count + batch.deadLetterBytes < IntakeAssignment.maxBytes,
+            identity?.hasTooManyOpenMerges != true
         {
             guard let index = records.next(wallTime: now.wallTime, member.source) else {
                 if try records.read(from: member.source) { continue }
@@ -335,6 +360,24 @@ final class IntakeAssignment {
         return batch
     }
 
+    /// Adds the states that shards have relayed, and the periodic work for erasure. Returns the inputs that it has read.
+    private func addIdentityWork(_ identity: IntakeIdentity, at now: Int64, to batch: inout IntakeBatch)
+        throws(TransportFailure) -> Set<Int>
+    {
+        identity.begin(&batch) { mapper.add($0, now, to: &$1) }
+        try identity.doPeriodicWork(
+            &batch, partitions: options.partitions, ports.clock, reader, progress: member.pollWhileBusy)
+        var changed: Set<Int> = []
+        while batch.bytes.count < IntakeAssignment.maxBytes / 2, let index = records.nextRelayInput {
+            let run = records.inputs[index].records[records.inputs[index].head...].prefix(8)
+            identity.receive(run) { mapper.add($0, now, to: &batch) }
+            records.markProcessed(run.count, of: index, release: member.source.release)
+            changed.insert(index)
+        }
+        identity.addChanges(to: &batch)
+        return changed
+    }
+
     /// Stores and logs why the record at `offset` cannot be mapped yet. `reason` is nil if no record is blocked.
     private func reportBlocked(_ reason: String?, of partition: TopicPartition, at offset: Int64) {
         blockedReason = reason
@@ -352,7 +395,8 @@ final class IntakeAssignment {
         logReports(isLast: true)
         previousCounts = counts
         options = next
-        mapper = IntakeMapper(next, state.owners, ports.schemas?(), partitioner)
+        if let router = identity?.router { (router.identity, router.erasure) = (next.identity, next.erasure) }
+        mapper = IntakeMapper(next, state.owners, ports.schemas?(), partitioner, identity: identity)
     }
 
     private var counts: IntakeStatus {
@@ -387,6 +431,10 @@ final class IntakeAssignment {
         status.oldestPendingTimestamp = status.lag == 0 ? nil : records.oldestTimestamp ?? readUntil
         status.problem = blockedReason
         status.events += events
+        identity?.describe(in: &status)
+        if let stalled = identity?.stalledEvent(now: ports.clock.now(), elapsed: now) {
+            ports.observer.observe(stalled, worker: IntakeAssignment.workerNumber)
+        }
         control.statusStore.update { $0.intake = status }
     }
 

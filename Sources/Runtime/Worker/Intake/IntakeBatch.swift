@@ -1,6 +1,7 @@
 // The contents of one transaction of the intake, the stage that maps source records to events and repartitions them. It
 // has events, state records, dead letters and offsets. `IntakeWriter` produces them to Kafka.
 import Codec
+import Intake
 import Model
 
 /// The batch is safe to send to another thread, because its creator does not access it afterwards.
@@ -15,16 +16,28 @@ struct IntakeBatch: @unchecked Sendable {
         var timestamp: Int64
         var isBackfill: Bool
         var addsToOrder: Bool
+        /// True for backfill that an import may have sent before.
+        var isReimported = false
     }
 
     let bytes = ByteBuffer(capacity: 1 << 16)
     var events: [Event] = []
     var stateRecords: [IntakeStateRecord] = []
+    var erasedRecords: [ErasedList.Record] = []
     var deadLetters: [DeadLetter] = []
     var deadLetterBytes = 0
     var inputs = InputOffsets.none
 
     var isEmpty: Bool { events.isEmpty && stateRecords.isEmpty && deadLetters.isEmpty && inputs.offsets.isEmpty }
+
+    mutating func add(key: [UInt8], value: [UInt8], partition: Int32, timestamp: Int64, isBackfill: Bool = false) {
+        let keyStart = bytes.count
+        bytes.append(contentsOf: key + value)
+        events.append(
+            Event(
+                partition: partition, keyStart: keyStart, valueStart: keyStart + key.count, end: bytes.count,
+                timestamp: timestamp, isBackfill: isBackfill, addsToOrder: false))
+    }
 }
 
 final class IntakeWriter: TransactionWriter {
@@ -35,8 +48,11 @@ final class IntakeWriter: TransactionWriter {
 
     private static let backfill = RecordHeader(name: "rfm-backfill", value: Array("true".utf8))
     private static let addsToOrder = RecordHeader(name: "rfm-adds-to-order", value: Array("true".utf8))
-    /// These header lists have the indexes 1 to 3 in `messageWriter`.
-    private static let headers = [[backfill], [addsToOrder], [backfill, addsToOrder]]
+    private static let reimported = RecordHeader(name: "rfm-backfill", value: Array("told".utf8))
+    /// These header lists have the indexes 1 to 5 in `messageWriter`.
+    private static let headers = [
+        [backfill], [reimported], [addsToOrder], [backfill, addsToOrder], [reimported, addsToOrder],
+    ]
 
     /// `partitions` is the partition count of both the events topic and the dead-letter topic.
     init(_ sink: any TransactionSink, topics: OutputTopics, partitions: Int32) {
@@ -77,6 +93,9 @@ final class IntakeWriter: TransactionWriter {
             try messageWriter.add(
                 topic: messageWriter.topicIndex(topics.intake), partition: 0, key: record.key, value: record.value)
         }
+        for (key, value) in batch.erasedRecords {
+            try messageWriter.add(topic: messageWriter.topicIndex(topics.erased), partition: 0, key: key, value: value)
+        }
         let bytes = batch.bytes.bytes
         for event in batch.events {
             let keyStart = messageWriter.bytes.count
@@ -87,7 +106,8 @@ final class IntakeWriter: TransactionWriter {
                 contentsOf: UnsafeRawBufferPointer(rebasing: bytes[event.valueStart..<event.end]))
             try messageWriter.add(
                 topic: messageWriter.topicIndex(topics.events), partition: event.partition, keyStart: keyStart,
-                valueStart: valueStart, headers: (event.isBackfill ? 1 : 0) + (event.addsToOrder ? 2 : 0),
+                valueStart: valueStart,
+                headers: (event.isReimported ? 2 : event.isBackfill ? 1 : 0) + (event.addsToOrder ? 3 : 0),
                 timestamp: event.timestamp)
         }
         for deadLetter in batch.deadLetters {

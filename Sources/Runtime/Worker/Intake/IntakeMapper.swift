@@ -18,6 +18,8 @@ final class IntakeMapper {
     }
 
     private let mappers: [String: RecordMapper]
+    private let identity: IntakeIdentity?
+    private let requestsTopic: String
     private let partitioner: KeyPartitioner
     private let partitions: Int32
     private let maxFuture: Int64
@@ -29,12 +31,14 @@ final class IntakeMapper {
 
     init(
         _ options: IntakeOptions, _ owners: OrderOwnerIndex, _ schemas: (any SchemaSource)?,
-        _ partitioner: KeyPartitioner
+        _ partitioner: KeyPartitioner, identity: IntakeIdentity? = nil
     ) {
         let mappers = options.sources.map { ($0.topic, RecordMapper($0, owners: owners, schemas: schemas)) }
         self.mappers = Dictionary(uniqueKeysWithValues: mappers)
         (partitions, maxFuture, self.partitioner) = (options.partitions, options.maxFuture, partitioner)
         usesWallClock = options.usesWallClock
+        (self.identity, requestsTopic) = (identity, options.topics.requests)
+        for (_, mapper) in mappers { mapper.router = identity?.router }
     }
 
     /// Maps records of one partition until one is blocked. Returns how many were processed, and why the next one is
@@ -51,13 +55,19 @@ final class IntakeMapper {
             if usesWallClock && !now.isSteady && timestamp > now.wallTime + RecordApplier.clockTolerance {
                 return (count, "its timestamp is days ahead of this machine's clock, which may still be corrected")
             }
-            switch read(record, of: partition, headers, now.wallTime, mapper) {
+            var outcome = read(record, of: partition, headers, now.wallTime, mapper)
+            if case .events = outcome {
+                let isReimported =
+                    partition.topic == requestsTopic && headers.contains(where: IntakeMapper.marksReimport)
+                let rejection = route(mapper.events, timestamp, now.wallTime, isReimported: isReimported, &batch)
+                if let rejection { outcome = .rejected(rejection) }
+            }
+            switch outcome {
             case .events:
                 used += 1
                 reporter.countUsed(partition.topic)
-                let hasBackfillHeader = headers.contains { $0.name == "rfm-backfill" }
-                for event in mapper.events { add(event, timestamp, hasBackfillHeader, &batch) }
-            case .skipped:
+            case .skipped(let reason):
+                if reason == .erased { identity?.router.counts.droppedEvents += 1 }
                 unused[partition.topic, default: TopicRecordCounts()].records.count(.skipped)
                 reporter.countSkipped(partition.topic)
             case .rejected(let rejection):
@@ -83,6 +93,10 @@ final class IntakeMapper {
         var source = SourceRecord(
             topic: partition.topic, partition: partition.partition, offset: record.offset, timestamp: timestamp,
             key: record.key, value: record.value)
+        // Shards apply the same check (see `RecordApplier`). Doing it here lets the dead letter contain the original
+        // record.
+        let latest = usesWallClock ? min(timestamp, wallTime + RecordApplier.clockTolerance) : timestamp
+        source.latestEventTime = latest + maxFuture
         let outcome: RecordMapper.Outcome
         if headers.isEmpty {
             outcome = mapper.read(source)
@@ -92,10 +106,7 @@ final class IntakeMapper {
             outcome = withExtendedLifetime(bytes) { mapper.read(source) }
         }
         guard case .events = outcome else { return outcome }
-        // Shards apply the same check (see `RecordApplier`). Doing it here lets the dead letter contain the original
-        // record.
-        let latest = usesWallClock ? min(timestamp, wallTime + RecordApplier.clockTolerance) : timestamp
-        let isAhead = mapper.events.contains { $0.occurredAt > latest + maxFuture }
+        let isAhead = mapper.events.contains { $0.kind != .erase && $0.occurredAt > source.latestEventTime }
         return isAhead ? .rejected(Rejection(.tooFarInFuture, field: Field.occurredAt.name)) : outcome
     }
 
@@ -117,17 +128,45 @@ final class IntakeMapper {
         }
     }
 
-    private func add(
-        _ event: RecordMapper.Event, _ timestamp: Int64, _ hasBackfillHeader: Bool, _ batch: inout IntakeBatch
+    private static func marksReimport(_ header: RecordHeader) -> Bool {
+        header.name == "rfm-backfill" && header.value?.elementsEqual("told".utf8) == true
+    }
+
+    private func route(
+        _ events: [RecordMapper.Event], _ timestamp: Int64, _ wallTime: Int64, isReimported: Bool,
+        _ batch: inout IntakeBatch
+    ) -> Rejection? {
+        guard let identity else {
+            for event in events { add(.event(event, survivor: nil), timestamp, to: &batch) }
+            return nil
+        }
+        defer { identity.addChanges(to: &batch) }
+        return identity.router.route(events, receivedAt: timestamp, now: wallTime) {
+            add($0, timestamp, isReimported: isReimported, to: &batch)
+        }
+    }
+
+    func add(
+        _ output: CustomerRouter.Output, _ timestamp: Int64, isReimported: Bool = false, to batch: inout IntakeBatch
     ) {
-        let keyStart = batch.bytes.count
-        batch.bytes.append(contentsOf: event.customer)
-        let valueStart = batch.bytes.count
-        batch.bytes.append(contentsOf: event.json)
-        batch.events.append(
-            IntakeBatch.Event(
-                partition: partitioner.partition(of: event.customer, among: partitions), keyStart: keyStart,
-                valueStart: valueStart, end: batch.bytes.count, timestamp: timestamp,
-                isBackfill: event.isBackfill || hasBackfillHeader, addsToOrder: event.addsToOrder))
+        switch output {
+        case .control(let record, let customer, let isBackfill):
+            let partition = customer.withUnsafeBytes { partitioner.partition(of: $0, among: partitions) }
+            batch.add(
+                key: customer, value: record.encoded, partition: partition, timestamp: timestamp, isBackfill: isBackfill
+            )
+        case .event(let event, let survivor):
+            let (bytes, keyStart) = (batch.bytes, batch.bytes.count)
+            if let survivor { bytes.append(contentsOf: survivor) } else { bytes.append(contentsOf: event.customer) }
+            let valueStart = bytes.count
+            let partition = partitioner.partition(
+                of: UnsafeRawBufferPointer(rebasing: bytes.bytes[keyStart...]), among: partitions)
+            if let survivor { event.appendJSON(for: survivor, to: bytes) } else { bytes.append(contentsOf: event.json) }
+            batch.events.append(
+                IntakeBatch.Event(
+                    partition: partition, keyStart: keyStart, valueStart: valueStart, end: bytes.count,
+                    timestamp: timestamp,
+                    isBackfill: event.isBackfill, addsToOrder: event.addsToOrder, isReimported: isReimported))
+        }
     }
 }

@@ -19,6 +19,9 @@ package struct IntakeOptions: Sendable {
     package var partitions: Int32
     /// Whether to continue when source records have been lost (`--rebuild`).
     package var allowsRebuild: Bool
+    /// With either of these, `sources` must include the requests topic, and there are no direct inputs.
+    package var identity: IdentityPolicy?
+    package var erasure: ErasurePolicy?
     /// The time limit for committing a transaction, in ms.
     package var commitMilliseconds = Limits.commitMilliseconds
 
@@ -91,6 +94,13 @@ package struct IntakeStatus: Sendable, Equatable {
     package var rejected: UInt64 { unused.total.rejected }
     /// The number of events that those records produced.
     package var events: UInt64 = 0
+    /// What `identity` and `erasure` have done since the process started. It is nil if neither is configured.
+    package var identity: CustomerRouter.Counts?
+    package var aliases = 0
+    package var erasedIDs = 0
+    /// The merges that are under way, and when the oldest began, in ms.
+    package var openMerges = 0
+    package var oldestOpenMerge: Int64?
     /// Why the next record is blocked, for example because the schema registry does not respond.
     package var problem: String?
 

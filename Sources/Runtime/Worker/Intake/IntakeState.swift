@@ -1,6 +1,7 @@
 // The persistent state of the intake, the stage that maps source records to events and repartitions them. It is stored
 // as human-readable records in a compacted topic, so that another process can take over
 // (docs/development/formats/intake.md).
+import Intake
 import Model
 
 /// One record of the intake's state topic, `rfm.intake`.
@@ -15,11 +16,18 @@ enum IntakeStateRecord: Equatable {
     case readUntil(Int64)
     /// The next offset to read in each partition of a source, in partition order.
     case positions(source: String, [Int64])
-    /// The customer who placed an order. A nil customer is written as a tombstone.
-    case owner(source: String, order: [UInt8], customer: [UInt8]?)
+    /// The customer who placed an order. A nil customer is written as a tombstone. With `identity`, it has the time
+    /// of the update that named them.
+    case owner(source: String, order: [UInt8], customer: [UInt8]?, updatedAt: Int64? = nil)
+    /// A merged id. The key is its digest, because a tombstone keeps its key.
+    case alias(key: Digest, AliasTable.Alias?)
+    /// The topic of erased ids has records.
+    case hasErased
 
-    /// The format version that this build writes, which is also the newest that it can read.
-    static let formatVersion: Int64 = 1
+    /// The newest format that this build can read. It writes format 1 unless `identity` or `erasure` is configured.
+    static let formatVersion: Int64 = 2
+    /// This byte separates the parts of a value. It is never part of an id, because it is not valid UTF-8.
+    private static let separator: UInt8 = 0xFF
 
     var key: [UInt8] {
         switch self {
@@ -28,7 +36,9 @@ enum IntakeStateRecord: Equatable {
         case .placement: Array("placement".utf8)
         case .readUntil: Array("read-until".utf8)
         case .positions(let source, _): Array("positions/\(source)".utf8)
-        case .owner(let source, let order, _): Array("owner/\(IntakeStateRecord.escaped(source))/".utf8) + order
+        case .owner(let source, let order, _, _): Array("owner/\(IntakeStateRecord.escaped(source))/".utf8) + order
+        case .alias(let key, _): Array("alias/\(key)".utf8)
+        case .hasErased: Array("erased".utf8)
         }
     }
 
@@ -48,20 +58,43 @@ enum IntakeStateRecord: Equatable {
         case .group(let name): Array(name.utf8)
         case .placement(let placement): Array(placement.rawValue.utf8)
         case .positions(_, let offsets): Array(offsets.map { String($0) }.joined(separator: " ").utf8)
-        case .owner(_, _, let customer): customer
+        case .owner(_, _, let customer, nil): customer
+        case .owner(_, _, let customer, let time?): customer.map { $0 + [Self.separator] + String(time).utf8 }
+        case .alias(_, let alias):
+            alias.map {
+                let words = [$0.isExplicit ? "merge" : "link"] + ($0.openMerge.map { [String($0)] } ?? [])
+                return Array(([$0.id, $0.into] + words.map { Array($0.utf8) }).joined(separator: [Self.separator]))
+            }
+        case .hasErased: Array("1".utf8)
         }
     }
 
     /// Decodes a record. Returns nil for anything else, such as another program's record or the placeholder that an
     /// aborted transaction writes.
     init?(key: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer?) {
+        let parts = value?.split(separator: Self.separator).map { Array($0) } ?? []
+        func number(at index: Int) -> Int64? {
+            index < parts.count ? Int64(String(decoding: parts[index], as: UTF8.self)) : nil
+        }
+        if key.starts(with: "alias/".utf8) {
+            guard let digest = Digest(hex: String(decoding: key.dropFirst("alias/".count), as: UTF8.self)),
+                value == nil || parts.count >= 3
+            else { return nil }
+            let alias = value.map { _ in
+                AliasTable.Alias(
+                    id: parts[0], into: parts[1], isExplicit: parts[2].elementsEqual("merge".utf8),
+                    openMerge: number(at: 3))
+            }
+            self = .alias(key: digest, alias)
+            return
+        }
         let owner = Array("owner/".utf8)
         if key.starts(with: owner) {
             let rest = key.dropFirst(owner.count)
             guard let slash = rest.firstIndex(of: UInt8(ascii: "/")) else { return nil }
             self = .owner(
                 source: IntakeStateRecord.unescaped(String(decoding: rest[..<slash], as: UTF8.self)),
-                order: Array(rest[(slash + 1)...]), customer: value.map { Array($0) })
+                order: Array(rest[(slash + 1)...]), customer: parts.first, updatedAt: number(at: 1))
             return
         }
         guard let value else { return nil }
@@ -81,10 +114,11 @@ enum IntakeStateRecord: Equatable {
             self = .placement(placement)
             return
         }
-        guard let number = Int64(text) else { return nil }
+        guard let number = number(at: 0) else { return nil }
         switch name {
         case "format": self = .format(number)
         case "read-until": self = .readUntil(number)
+        case "erased": self = .hasErased
         default: return nil
         }
     }
@@ -97,16 +131,20 @@ struct IntakeState {
     var partitioner: KeyPartitioner?
     var group: String?
     let owners = OrderOwnerIndex()
+    var aliases: [Digest: AliasTable.Alias] = [:]
+    private(set) var format: Int64 = 0
+    private(set) var hasErased = false
     /// True if the topic has no state records.
     private(set) var isNew = true
 
-    /// Reads all committed records. `now`, in ms, determines which orders have expired.
+    /// Reads all committed records. `now`, in ms, determines which orders have expired. Owners who are in `erased` are
+    /// replaced by nobody.
     static func read(
-        _ partition: TopicPartition, _ reader: any LogReader, now: Int64,
+        _ partition: TopicPartition, _ reader: any LogReader, now: Int64, erased: ErasedList = ErasedList(),
         progress: () throws(TransportFailure) -> Void, pause: () throws(TransportFailure) -> Void
     ) throws(WorkerFailure) -> IntakeState {
         var state = IntakeState()
-        var format: Int64 = 0
+        var erasedOwners: [[UInt8]: (order: [UInt8], source: String)] = [:]
         do throws(TransportFailure) {
             // A newly created topic may not have a leader yet.
             let range = try retrying(pause) { () throws(TransportFailure) in try reader.range(of: partition) }
@@ -114,20 +152,34 @@ struct IntakeState {
                 guard let key = record.key, let entry = IntakeStateRecord(key: key, value: record.value) else { return }
                 state.isNew = false
                 switch entry {
-                case .format(let number): format = max(format, number)
+                case .format(let number): state.format = max(state.format, number)
                 case .group(let name): state.group = name
                 case .placement(let partitioner): state.partitioner = partitioner
                 case .readUntil(let time): state.readUntil = time
                 case .positions(let source, let offsets): state.positions[source] = offsets
-                case .owner(let source, let order, let customer):
-                    state.owners.load(customer, of: order, source: source, at: record.timestamp ?? now, now: now)
+                case .owner(let source, let order, let customer, let updatedAt):
+                    let writtenAt = record.timestamp ?? now
+                    state.owners.load(
+                        customer, of: order, source: source, updatedAt: updatedAt, at: writtenAt, now: now)
+                    let erasure = customer.flatMap { erased[$0] }
+                    let isErased = erasure.map { $0.returnedAt == nil || writtenAt <= $0.erasedAt } ?? false
+                    if isErased {
+                        erasedOwners[Array(key)] = (order, source)
+                    } else if !erasedOwners.isEmpty {
+                        erasedOwners[Array(key)] = nil
+                    }
+                case .alias(let key, let alias): state.aliases[key] = alias
+                case .hasErased: state.hasErased = true
                 }
             }
         } catch { throw .transport(error) }
-        if format > IntakeStateRecord.formatVersion {
+        if state.format > IntakeStateRecord.formatVersion {
             throw .refused(
-                "the topic '\(partition.topic)' was written by a newer rfmd (format \(format), this one supports \(IntakeStateRecord.formatVersion)): run "
+                "the topic '\(partition.topic)' was written by a newer rfmd (format \(state.format), this one supports \(IntakeStateRecord.formatVersion)): run "
                     + "the newer version")
+        }
+        for (_, owner) in erasedOwners.sorted(by: { $0.key.lexicographicallyPrecedes($1.key) }) {
+            state.owners.anonymise(owner.order, source: owner.source)
         }
         return state
     }
@@ -135,8 +187,11 @@ struct IntakeState {
 
 /// Encodes order-owner records for the import, which knows who placed older orders.
 package enum OrderOwnerEncoder {
-    package static func record(shop: String, order: String, customer: String) -> (key: [UInt8], value: [UInt8]) {
-        let record = IntakeStateRecord.owner(source: shop, order: Array(order.utf8), customer: Array(customer.utf8))
+    package static func record(shop: String, order: String, customer: String, updatedAt: Int64? = nil) -> (
+        key: [UInt8], value: [UInt8]
+    ) {
+        let record = IntakeStateRecord.owner(
+            source: shop, order: Array(order.utf8), customer: Array(customer.utf8), updatedAt: updatedAt)
         return (record.key, record.value ?? [])
     }
 }

@@ -12,10 +12,15 @@ final class OrderOwnerIndex: OrderOwners {
 
     /// Maps an order's hash to an index into `customers`.
     private var owners: [UInt64: UInt32] = [:]
+    /// For orders that follow their latest owner, the time of the latest update in ms.
+    private var updateTimes: [UInt64: Int64] = [:]
     private var customerIndexes: [[UInt8]: UInt32] = [:]
     private var customers: [[UInt8]] = []
     /// The new owners and tombstones that have not been written to the state topic yet.
     private var pendingRecords: [IntakeStateRecord] = []
+
+    /// The owner of an anonymous order.
+    private static let nobody = Array("-".utf8)
 
     var count: Int { owners.count }
 
@@ -46,9 +51,42 @@ final class OrderOwnerIndex: OrderOwners {
         pendingRecords.append(.owner(source: source, order: Array(order), customer: customer))
     }
 
+    func update(owner: UnsafeRawBufferPointer, of order: UnsafeRawBufferPointer, source: String, at time: Int64) {
+        let (hash, customer) = (OrderOwnerIndex.hash(order, source), Array(owner))
+        if updateTimes[hash] == time && self.owner(of: order, source: source) == customer { return }
+        (owners[hash], updateTimes[hash]) = (intern(customer), time)
+        pendingRecords.append(.owner(source: source, order: Array(order), customer: customer, updatedAt: time))
+    }
+
+    func updateTime(of order: UnsafeRawBufferPointer, source: String) -> Int64? {
+        updateTimes[OrderOwnerIndex.hash(order, source)]
+    }
+
+    /// Makes all orders of an erased customer anonymous, apart from the records that are already written.
+    /// Returns false if they had none.
+    func forget(_ customer: [UInt8]) -> Bool {
+        guard let index = customerIndexes.removeValue(forKey: customer) else { return false }
+        customers[Int(index)] = OrderOwnerIndex.nobody
+        for case (let position, .owner(let source, let order, customer, _)) in pendingRecords.enumerated() {
+            pendingRecords[position] = .owner(source: source, order: order, customer: OrderOwnerIndex.nobody)
+        }
+        return true
+    }
+
+    /// Stores what `forget` did to an order.
+    func rewriteIfForgotten(_ order: [UInt8], source: String) {
+        let owner = order.withUnsafeBytes { self.owner(of: $0, source: source) }
+        if owner == OrderOwnerIndex.nobody { anonymise(order, source: source) }
+    }
+
+    func anonymise(_ order: [UInt8], source: String) {
+        owners[order.withUnsafeBytes { OrderOwnerIndex.hash($0, source) }] = intern(OrderOwnerIndex.nobody)
+        pendingRecords.append(.owner(source: source, order: order, customer: OrderOwnerIndex.nobody))
+    }
+
     /// Loads an owner record that was written at the time `at`. If the order has expired, it queues a tombstone
     /// instead.
-    func load(_ customer: [UInt8]?, of order: [UInt8], source: String, at: Int64, now: Int64) {
+    func load(_ customer: [UInt8]?, of order: [UInt8], source: String, updatedAt: Int64? = nil, at: Int64, now: Int64) {
         let hash = order.withUnsafeBytes { OrderOwnerIndex.hash($0, source) }
         guard let customer else {
             owners[hash] = nil
@@ -58,7 +96,7 @@ final class OrderOwnerIndex: OrderOwners {
             owners[hash] = nil
             pendingRecords.append(.owner(source: source, order: order, customer: nil))
         } else {
-            owners[hash] = intern(customer)
+            (owners[hash], updateTimes[hash]) = (intern(customer), updatedAt)
         }
     }
 

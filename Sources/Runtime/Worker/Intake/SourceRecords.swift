@@ -7,11 +7,18 @@ struct SourceRecords {
     private static let maxBufferedBytes = 1 << 20
 
     private(set) var inputs: [InputBuffer]
+    /// The number of sources' partitions. Those of the relay topic follow. They take no part in the merge or the
+    /// watermark, so that a merge ends soon during a backlog, and one shard's open transaction holds up no other.
+    private let sourceCount: Int
 
     /// `positions` contains the next offset to read in each partition.
-    init(_ positions: [(TopicPartition, Int64)]) {
-        inputs = positions.map { InputBuffer($0.0, from: $0.1) }
+    init(_ positions: [(TopicPartition, Int64)], relay: [(TopicPartition, Int64)] = []) {
+        inputs = (positions + relay).map { InputBuffer($0.0, from: $0.1) }
+        sourceCount = positions.count
     }
+
+    /// The first partition of the relay topic that has buffered records.
+    var nextRelayInput: Int? { inputs[sourceCount...].firstIndex { $0.bufferedCount > 0 } }
 
     var hasBufferedRecords: Bool { inputs.contains { $0.bufferedCount > 0 } }
 
@@ -38,7 +45,7 @@ struct SourceRecords {
     func next(wallTime: Int64, _ source: any RecordSource) -> Int? {
         var first: Int?
         var earliest = Int64.max
-        for index in inputs.indices {
+        for index in 0..<sourceCount {
             if inputs[index].bufferedCount == 0 {
                 if inputs[index].caughtUpAt(source.endOffset(of: inputs[index].partition), wallTime: wallTime) == nil {
                     return nil
@@ -54,7 +61,7 @@ struct SourceRecords {
     /// Returns up to `limit` records of this input that are no later than the next record of any other input.
     func nextRecords(of index: Int, wallTime: Int64, limit: Int) -> ArraySlice<RawRecord> {
         var until = Int64.max
-        for other in inputs.indices where other != index && inputs[other].bufferedCount > 0 {
+        for other in 0..<sourceCount where other != index && inputs[other].bufferedCount > 0 {
             until = min(until, inputs[other].records[inputs[other].head].timestamp ?? wallTime)
         }
         let waiting = inputs[index].records[inputs[index].head...].prefix(limit)
@@ -100,7 +107,7 @@ struct SourceRecords {
     /// processed up to its last known end offset.
     func caughtUpAt(_ source: any RecordSource) -> Int64? {
         var earliest = Int64.max
-        for input in inputs {
+        for input in inputs[..<sourceCount] {
             guard let endOffset = source.endOffset(of: input.partition),
                 (input.bufferedCount == 0 ? input.readUpTo : input.nextOffset) >= endOffset.offset
             else { return nil }

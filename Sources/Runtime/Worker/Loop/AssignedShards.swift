@@ -78,9 +78,10 @@ final class AssignedShards {
                 session.observe(.windowIncomplete(shard: shard.index, until: until))
             }
         } else {
-            let before = shard.pending.records
+            let (before, overfullMerges) = (shard.pending.records, shard.engine.overfullMerges)
             shard.apply(slice, headers: source.headers, release: source.release)
             pacer.noteRecords(shard.pending.records - before)
+            if shard.engine.overfullMerges > overfullMerges { session.observe(.mergeOverflowed(shard: shard.index)) }
         }
         return true
     }
@@ -107,9 +108,10 @@ final class AssignedShards {
         let (shard, wallTime, configured) = (active.shard, ports.clock.now(), session.configuredVersion)
         if shard.versionDigest != configured.digest && shard.engine.isSettled {
             try shard.checkCompatible(configured, session.versions)
-            if shard.isInBackfill(wallTime: wallTime) {
+            if shard.mustEndBackfill(before: configured.version, wallTime: wallTime) {
                 return shard.sliceEndingBackfill(
-                    wallTime: wallTime, endOffsets: shard.inputs.map { source.endOffset(of: $0.partition) })
+                    before: configured.version, wallTime: wallTime,
+                    endOffsets: shard.inputs.map { source.endOffset(of: $0.partition) })
             }
             var slice = Slice(version: configured.digest, wallTime: wallTime, caughtUpAt: nil, ranges: [])
             slice.installsVersion = true

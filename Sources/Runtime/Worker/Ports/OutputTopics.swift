@@ -14,6 +14,14 @@ package struct OutputTopics: Sendable {
     /// playbooks, and when the last is removed. Feedback needs only the second.
     package var actions = "rfm.actions"
     package var trials = "rfm.trials"
+    /// The topic of merged and erased ids.
+    package var identity = "rfm.identity"
+    /// With `identity` or `erasure`, commands write native events to this source of the intake, and not to `events`.
+    package var requests = "rfm.requests"
+    /// The topic on which shards pass the states of merged customers to the intake.
+    package var relay = "rfm.relay"
+    /// The topic of the digests of erased ids.
+    package var erased = "rfm.erased"
     package var deadLetters: String
     package var journal: String
     package var versions: String
@@ -45,6 +53,7 @@ package struct OutputTopics: Sendable {
         if optional.contains(.tags) { outputs.append(("tags", tags)) }
         if optional.contains(.actions) { outputs.append(("actions", actions)) }
         if optional.contains(.trials) { outputs.append(("trials", trials)) }
+        if !optional.isDisjoint(with: [.identity, .erasure]) { outputs.append(("identity", identity)) }
         return outputs
     }
 
@@ -66,13 +75,17 @@ package struct OutputTopics: Sendable {
             ("dead_letters", deadLetters), ("journal", journal), ("versions", versions),
         ]
             + (hasIntake ? [("events", events), ("intake", intake)] : [])
+            + (optional.isDisjoint(with: [.identity, .erasure]) ? [] : [("requests", requests)])
+            + (optional.contains(.identity) ? [("relay", relay)] : [])
+            + (optional.contains(.erasure) ? [("erased", erased)] : [])
     }
 
     /// Returns every partition that a batch of these shards may write to, given these ladders.
     package func partitions(shards: [Int32], ladders: [LadderSource], using optional: OptionalOutputs)
         -> [TopicPartition]
     {
-        let topics = Set(eventTopics(ladders: ladders, using: optional) + [deadLetters, journal]).sorted()
+        let others = [deadLetters, journal] + (optional.contains(.identity) ? [relay] : [])
+        let topics = Set(eventTopics(ladders: ladders, using: optional) + others).sorted()
         return topics.flatMap { topic in shards.map { TopicPartition(topic: topic, partition: $0) } }
             + [TopicPartition(topic: versions, partition: 0)]
     }
@@ -85,7 +98,9 @@ package struct OptionalOutputs: OptionSet, Sendable {
     package static let tags = OptionalOutputs(rawValue: 1)
     package static let actions = OptionalOutputs(rawValue: 2)
     package static let trials = OptionalOutputs(rawValue: 4)
-    package static let all: OptionalOutputs = [.tags, .actions, .trials]
+    package static let identity = OptionalOutputs(rawValue: 8)
+    package static let erasure = OptionalOutputs(rawValue: 16)
+    package static let all: OptionalOutputs = [.tags, .actions, .trials, .identity, .erasure]
 
     package init(rawValue: UInt8) { self.rawValue = rawValue }
 
@@ -98,5 +113,6 @@ package struct OptionalOutputs: OptionSet, Sendable {
 extension Version {
     package var optionalOutputs: OptionalOutputs {
         OptionalOutputs(hasTags: !tags.isEmpty, hasPlaybooks: !playbooks.isEmpty, readsFeedback: contact.readsFeedback)
+            .union(mergesCustomers ? .identity : []).union(erasesCustomers ? .erasure : [])
     }
 }

@@ -1,6 +1,7 @@
 // The interfaces through which a worker stores and loads snapshots. A snapshot is a file with the state of one shard
 // (the customers of one partition) after a given batch. Recovery loads it and replays the later batches from the
 // journal topic.
+import Codec
 import Model
 
 /// Identifies the shard and the batch that a snapshot captures. `journalRecord` is that batch's complete journal
@@ -24,6 +25,11 @@ package struct SnapshotIdentity: Equatable, Sendable {
         self.batch = batch
         self.chain = chain
         self.journalRecord = journalRecord
+    }
+
+    /// Returns the offset from which recovery with this snapshot reads an input.
+    package func offset(in topic: String) -> Int64? {
+        journalRecord.withUnsafeBytes { JournalRecord($0) }?.offsets[topic]
     }
 }
 

@@ -124,7 +124,8 @@ struct RecoveryContext {
             emitFrom: genesis.emitFrom, rebuiltUpTo: genesis.rebuiltUpTo, predatesPurchaseDays: !genesis.hasFixedHashKey
         )
         return Shard(
-            index: record.shard, genesis: genesis, applier: RecordApplier(engine: engine, version: version.version),
+            index: record.shard, genesis: genesis,
+            applier: RecordApplier(engine: engine, version: version.version, controlTopic: topics.events),
             bounds: bounds, versionDigest: version.digest, previousVersion: previousVersion,
             offsets: record.offsets, sealed: sealed)
     }

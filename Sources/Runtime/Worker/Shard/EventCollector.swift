@@ -1,4 +1,5 @@
 // Receives decoded events in place of an engine, for commands that keep events in order to apply them later.
+import Codec
 import Engine
 
 package struct EventCollector {
@@ -6,8 +7,14 @@ package struct EventCollector {
     let backdatesImportedOrders: Bool
     /// The event is valid only during the call.
     let receive: (EngineInput) -> Void
+    /// Receives each step of an erasure or a merge, with its customer.
+    package let receiveControl: (ControlRecord, UnsafeRawBufferPointer) -> Void
 
-    package init(backdatesImportedOrders: Bool, receive: @escaping (EngineInput) -> Void) {
+    package init(
+        backdatesImportedOrders: Bool, receive: @escaping (EngineInput) -> Void,
+        receiveControl: @escaping (ControlRecord, UnsafeRawBufferPointer) -> Void = { _, _ in }
+    ) {
+        self.receiveControl = receiveControl
         (self.backdatesImportedOrders, self.receive) = (backdatesImportedOrders, receive)
     }
 }

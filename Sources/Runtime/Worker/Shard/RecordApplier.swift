@@ -58,6 +58,11 @@ package final class RecordApplier {
     package let version: Version
     /// One decoder per input.
     package let decoders: [RecordDecoder]
+    /// The intake's events topic, and its index among the inputs. No other input has control records.
+    let controlTopic: String?
+    let controlInput: Int?
+    /// The states of the customers who have left since the caller last emptied this array.
+    package var handovers: [Handover] = []
     private let usesWallClock: Bool
     private let maxFuture: Int64
     /// The time of the latest event that was passed to a collector. It stands in for the engine's clock.
@@ -66,7 +71,8 @@ package final class RecordApplier {
     /// time zone error.
     static let clockTolerance: Int64 = 86_400_000
 
-    package init(engine: Engine, version: Version) {
+    package init(engine: Engine, version: Version, controlTopic: String? = nil) {
+        (self.controlTopic, controlInput) = (controlTopic, version.mappings.firstIndex { $0.topic == controlTopic })
         self.engine = engine
         self.version = version
         decoders = version.mappings.map {
@@ -92,7 +98,7 @@ package final class RecordApplier {
     func apply(_ value: UnsafeRawBufferPointer?, _ context: RecordContext, _ decoder: RecordDecoder) -> Disposition {
         switch decoder.decode(value, headers: context.attributes) {
         case .skipped: return .skipped
-        case .rejected(let rejection): return .rejected(rejection)
+        case .rejected(let rejection): return applyControl(value, context, else: rejection)
         case .event: return applyDecoded(decoder, isPending: false, context)
         case .pendingOrder:
             // A pending order is no sale, so it counts as skipped even if it is a sign of life.
@@ -142,7 +148,13 @@ package final class RecordApplier {
         let decoder = decoders[context.input]
         switch decoder.decode(value, headers: context.attributes) {
         case .skipped: return .skipped
-        case .rejected(let rejection): return .rejected(rejection)
+        case .rejected(let rejection):
+            guard context.input == controlInput, let record = ControlRecord(value) else { return .rejected(rejection) }
+            if record.kind != .erase, let cutoff, record.time ?? .min > cutoff { return .skipped }
+            if let key = context.key { collector?.receiveControl(record, key) }
+            // The topic also holds the `join` that each state led to.
+            defer { handovers = [] }
+            return self.apply(record, context, mute: mutesBackfill && context.isBackfill ? .backfill : .none)
         case .event: return apply(isPending: false)
         case .pendingOrder:
             if version.readsSignsOfLife { _ = apply(isPending: true) }
@@ -224,6 +236,7 @@ package final class RecordApplier {
         case .click: .click
         case .order: .order
         case .profile, .feedback: .profile
+        case .erase: preconditionFailure("the decoder rejects a request to erase")
         }
     }
 }

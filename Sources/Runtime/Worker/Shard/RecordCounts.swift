@@ -6,6 +6,8 @@ package enum Disposition: Equatable {
     case accepted
     /// The record was accepted, but it is a refund whose order has not arrived yet.
     case unmatchedRefund
+    /// The record was accepted, and is a step of an erasure or a merge instead of an event.
+    case control
     case duplicate
     case skipped
     case rejected(Rejection)
@@ -30,7 +32,7 @@ package struct RecordCounts: Sendable, Equatable {
 
     package mutating func count(_ disposition: Disposition) {
         switch disposition {
-        case .accepted: accepted += 1
+        case .accepted, .control: accepted += 1
         case .unmatchedRefund:
             accepted += 1
             unmatchedRefunds += 1

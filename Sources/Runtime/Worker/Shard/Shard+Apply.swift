@@ -36,6 +36,7 @@ extension Shard {
             }
         }
         engine.finishSlice(advancingTo: slice.caughtUpAt)
+        for handover in exchange(&applier.handovers, with: []) { pending.add(handover) }
         droppedPortraitValues += applier.droppedPortraitValues - droppedBefore
         for index in inputs.indices {
             counts.add(cursors[index].counts.records)
@@ -107,7 +108,7 @@ extension Shard {
                         noteLateness(decoder, record.timestamp ?? wallTime)
                     }
                 case .rejected(let rejection): reject(record, input, rejection, headers)
-                case .skipped: break
+                case .skipped, .control: break
                 }
             }
         }

@@ -25,15 +25,28 @@ extension Shard {
     /// Returns true if the shard has only seen backfill, so that its clock is still before `emitFrom` although the wall
     /// clock has passed it. A rules version installed now would emit no events, so the clock must first advance to the
     /// end of the backfill period.
-    func isInBackfill(wallTime: Int64) -> Bool {
+    ///
+    /// A version that only changes the inputs has nothing to emit, and an input that moves to the intake may still hold
+    /// backfill.
+    func mustEndBackfill(before next: Version, wallTime: Int64) -> Bool {
         guard applier.version.clockMode == .wall, let clock = engine.clock else { return false }
-        return clock < engine.emitFrom && engine.emitFrom <= wallTime && inputs.allSatisfy { $0.bufferedCount == 0 }
+        guard clock < engine.emitFrom && engine.emitFrom <= wallTime && inputs.allSatisfy({ $0.bufferedCount == 0 })
+        else { return false }
+        var changed = applier.version
+        (changed.mappings, changed.mergesCustomers, changed.erasesCustomers) = (
+            next.mappings, next.mergesCustomers, next.erasesCustomers
+        )
+        return changed.digest != next.digest
     }
 
     /// Returns an empty slice that advances the clock to the end of the backfill period or beyond. Returns nil until
-    /// all inputs are known to be completely read up to that time.
-    func sliceEndingBackfill(wallTime: Int64, endOffsets: [EndOffsetSample?]) -> Slice? {
-        let caughtUpTimes = zip(inputs, endOffsets).compactMap { $0.caughtUpAt($1, wallTime: wallTime) }
+    /// all inputs are known to be completely read up to that time. An input that `next` removes is no longer fetched, so
+    /// it is not waited for.
+    func sliceEndingBackfill(before next: Version, wallTime: Int64, endOffsets: [EndOffsetSample?]) -> Slice? {
+        let caughtUpTimes = zip(inputs, endOffsets).compactMap { input, end in
+            next.mappings.contains { $0.topic == input.partition.topic }
+                ? input.caughtUpAt(end, wallTime: wallTime) : engine.emitFrom
+        }
         guard caughtUpTimes.count == inputs.count, let caughtUpAt = caughtUpTimes.min(), caughtUpAt >= engine.emitFrom
         else { return nil }
         var slice = emptySlice(wallTime: wallTime)

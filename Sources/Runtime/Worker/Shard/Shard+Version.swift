@@ -11,6 +11,9 @@ extension Shard {
 
     /// Throws if `next` is incompatible with the shard's state. The error says how to resolve the problem.
     func checkCompatible(_ next: KnownVersion, _ versions: VersionCache) throws(WorkerFailure) {
+        if next.version.mergesCustomers && !genesis.hasFixedHashKey {
+            throw .misconfigured("shard \(index): \(VersionCompatibility.identityNeedsRecount)")
+        }
         // The clock starts with the first customer, so a journal record that has a clock implies that there are
         // customers.
         let hasCustomers = engine.customerCount > 0 || replayQueue.last?.clock != nil
@@ -25,7 +28,7 @@ extension Shard {
     /// `removedInputs` if it was read before, and otherwise starts at its offset in `startOffsets`.
     func install(_ known: KnownVersion, slice: Slice) {
         engine.install(known.rules, limits: known.version.limits)
-        applier = RecordApplier(engine: engine, version: known.version)
+        applier = RecordApplier(engine: engine, version: known.version, controlTopic: applier.controlTopic)
         (previousVersion, versionDigest) = (versionDigest, known.digest)
         for input in inputs { removedInputs[input.partition.topic] = input }
         inputs = known.version.mappings.map { mapping in

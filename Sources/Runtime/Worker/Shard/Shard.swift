@@ -133,7 +133,7 @@ final class Shard {
         return SealedBatch.Part(
             shard: index, genesis: genesis.id, batch: record.batch, effects: pending.effects,
             sections: pending.sections,
-            deadLetters: pending.deadLetters, journal: bytes, offsets: offsetsToCommit)
+            deadLetters: pending.deadLetters, journal: bytes, offsets: offsetsToCommit, handovers: pending.handovers)
     }
 
     /// The offsets to commit for the consumer group. Every batch must include at least one, because the offset commit

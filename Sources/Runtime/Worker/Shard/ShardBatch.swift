@@ -31,7 +31,8 @@ struct ShardBatch {
     var effects = ByteBuffer(capacity: 1 << 14)
     var sections: [(from: Int, version: Digest)] = []
     var deadLetters: [DeadLetter] = []
-    /// The rejections and record counts, which the batch digest covers in addition to the effects.
+    private(set) var handovers: [(customer: [UInt8], value: [UInt8])] = []
+    /// The rejections, handovers and record counts, which the batch digest covers in addition to the effects.
     var outcomes = ByteBuffer(capacity: 256)
     var records = 0
     /// The Kafka timestamp of the batch's oldest record, in ms.
@@ -39,13 +40,21 @@ struct ShardBatch {
 
     var isEmpty: Bool { slices.isEmpty }
 
-    /// The memory that the effects and dead letters hold until they are committed, in bytes.
-    var bytes: Int { effects.count + deadLetterBytes }
+    /// The memory that the effects, dead letters and handovers hold until they are committed, in bytes.
+    var bytes: Int { effects.count + deadLetterBytes + handoverBytes }
+    private var handoverBytes = 0
     private(set) var deadLetterBytes = 0
 
     mutating func add(_ deadLetter: DeadLetter) {
         deadLetters.append(deadLetter)
         deadLetterBytes += deadLetter.recordBytes + 512
+    }
+
+    mutating func add(_ handover: Handover) {
+        let value = handover.record.encoded
+        handovers.append((handover.customer, value))
+        handoverBytes += value.count
+        outcomes.append(Digest(of: value))
     }
 
     var digest: Digest {

@@ -64,6 +64,10 @@ package enum WorkerEvent: Sendable, Equatable {
     case sourceTakenOver(topic: String)
     /// A source record cannot be decoded yet and blocks the records after it. This is repeated at growing intervals.
     case intakeBlocked(TopicPartition, offset: Int64, reason: String)
+    /// The oldest open merge has waited this long for the shard of its old id. This is repeated at growing intervals.
+    case mergesStalled(count: Int, milliseconds: Int64)
+    /// A merged customer had too many entries, so their oldest orders were reduced to totals.
+    case mergeOverflowed(shard: Int32)
     /// The operator accepted the loss of source records, and the intake continues at another offset.
     case sourceLost(TopicPartition, from: Int64, to: Int64)
 }

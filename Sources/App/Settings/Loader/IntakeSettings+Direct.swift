@@ -1,0 +1,104 @@
+// Translates the simple overrides of an input (docs/inputs.md) into the mapping language. An input that goes through the
+// intake only because of `identity` or `erasure` is then read as it was before.
+
+extension IntakeSettings {
+    mutating func keepDirectMeaning() {
+        shareUnits()
+        addAlternativeSpellings()
+        let own = inlineMapping
+        // An override replaces the format's paths and names, while a mapping only precedes them.
+        editFormatFields { fields in
+            for name in MappingSettings.fieldNames where own.fields[name] != nil {
+                let rest = (fields[name] ?? []).filter { if case .at = $0.origin { false } else { true } }
+                fields[name] = rest.isEmpty ? nil : rest
+            }
+        }
+        guard var edited = format else { return }
+        edited.events.removeAll { own.kinds[$0.kind] != nil }
+        let kindPaths = edited.kindAt.map(\.value)
+        for index in edited.events.indices where !own.kindAt.isEmpty {
+            edited.events[index].when = edited.events[index].when.map { conditions in
+                conditions.map { condition -> MappingSettings.Condition in
+                    var condition = condition
+                    if condition.paths.map(\.value) == kindPaths { condition.paths = own.kindAt }
+                    return condition
+                }
+            }
+        }
+        if formatName == InputSettings.Format.debezium.rawValue {
+            // The first rule skips deleted rows, whatever kind the input gives to the others.
+            inlineMapping.events = Array(edited.events.prefix(1))
+            for name in MappingSettings.feedbackFields {
+                let path = Located("/\(name)", location: edited.location)
+                edited.fields[MappingSettings.feedbackPrefix + name] = [MappingSettings.Source(.at([path]))]
+            }
+        }
+        format = edited
+    }
+
+    private mutating func editFormatFields(_ edit: (inout [String: [MappingSettings.Source]]) -> Void) {
+        guard var edited = format else { return }
+        edit(&edited.fields)
+        for index in edited.events.indices { edit(&edited.events[index].fields) }
+        format = edited
+    }
+
+    /// The unit of `amount` applies to all amounts, and that of `occurred_at` to all times.
+    private mutating func shareUnits() {
+        for names in [["amount", "returned"], ["occurred_at", "updated_at"]] {
+            guard let unit = inlineMapping.fields[names[0]]?.first?.unit else { continue }
+            func share(_ fields: inout [String: [MappingSettings.Source]]) {
+                for name in names {
+                    guard var sources = fields[name] else { continue }
+                    for index in sources.indices where sources[index].unit == nil { sources[index].unit = unit }
+                    fields[name] = sources
+                }
+            }
+            share(&inlineMapping.fields)
+            editFormatFields(share)
+        }
+    }
+
+    private mutating func addAlternativeSpellings() {
+        let name = formatName
+        func paths(_ pointers: [Located<String>]) -> [Located<String>] {
+            pointers.flatMap { pointer in
+                [pointer]
+                    + IntakeSettings.alternatives(of: pointer.value, in: name).map {
+                        Located($0, location: pointer.location, key: pointer.key)
+                    }
+            }
+        }
+        inlineMapping.kindAt = paths(inlineMapping.kindAt)
+        inlineMapping.fields = inlineMapping.fields.mapValues { sources in
+            sources.map { source -> MappingSettings.Source in
+                var source = source
+                if case .at(let pointers) = source.origin { source.origin = .at(paths(pointers)) }
+                return source
+            }
+        }
+        guard name == InputSettings.Format.cloudevents.rawValue else { return }
+        // A type may have a dotted prefix and a version suffix.
+        inlineMapping.kinds = inlineMapping.kinds.mapValues { values in
+            values.flatMap { value -> [MappingSettings.Value] in
+                guard let type = value.value else { return [value] }
+                let patterns: [String?] = [type, "*.\(type)", "\(type).v*", "*.\(type).v*"]
+                return patterns.map { MappingSettings.Value($0, location: value.location, key: value.key) }
+            }
+        }
+    }
+
+    /// Returns the other paths at which a directly read input finds the value of a JSON pointer.
+    private static func alternatives(of pointer: String, in format: String) -> [String] {
+        switch InputSettings.Format(rawValue: format) {
+        case .debezium?:
+            // A pointer starts at the record, and a path at the row. The intake removes an envelope that has a schema.
+            let unwrapped = pointer.hasPrefix("/payload/") ? ["record\(pointer.dropFirst("/payload".count))"] : []
+            return ["record\(pointer)"] + unwrapped
+        case .cloudevents?:
+            if pointer.hasPrefix("/data/") { return ["/data_base64\(pointer.dropFirst("/data".count))"] }
+            return ["/type", "/id", "/subject", "/time"].contains(pointer) ? ["header/ce_\(pointer.dropFirst())"] : []
+        default: return []
+        }
+    }
+}

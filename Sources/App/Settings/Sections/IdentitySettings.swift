@@ -1,0 +1,65 @@
+// The sections `identity` and `erasure`, which turn on the merging and the erasure of customers.
+import Model
+
+package struct IdentitySettings: Sendable {
+    package var maxIDs: Int?
+    /// The patterns of ids that name nobody.
+    package var ignored: [String] = []
+}
+
+package struct ErasureSettings: Sendable {
+    /// The time within which an erased id must be gone, in milliseconds.
+    package var within: Int64 = 30 * CivilTime.millisecondsPerDay
+    package var maxPerHour: Int?
+}
+
+extension SettingsLoader {
+    static func identity(_ root: inout Section) -> IdentitySettings? {
+        guard var section = featureSection("identity", &root) else { return nil }
+        var identity = IdentitySettings()
+        identity.maxIDs = section.integer("max_ids", in: 2...Limits.idsPerCustomer)
+        for (index, node) in section.items("ignore").enumerated() {
+            guard let pattern = section.text(of: node, key: "identity.ignore[\(index)]") else { continue }
+            if pattern.value.allSatisfy({ $0 == "*" || $0.isWhitespace }) {
+                section.problems.add(
+                    pattern.location, pattern.key, "expected an id, or a pattern such as \"*@shop.example\"")
+            }
+            identity.ignored.append(pattern.value)
+        }
+        section.finish()
+        return identity
+    }
+
+    static func erasure(_ root: inout Section, _ snapshots: SnapshotSettings) -> ErasureSettings? {
+        guard var section = featureSection("erasure", &root) else { return nil }
+        var erasure = ErasureSettings()
+        erasure.within = section.duration("within", in: 60_000...3_650 * CivilTime.millisecondsPerDay) ?? erasure.within
+        erasure.maxPerHour = section.integer("max_per_hour", in: 1...100_000_000)
+        section.finish()
+        if let problem = snapshotProblem(within: erasure.within, snapshots) {
+            let location = section.names.isEmpty ? root.locationOfKey("erasure") : section.locationOfKey("within")
+            root.problems.add(location, "erasure.within", problem)
+        }
+        return erasure
+    }
+
+    /// Returns a section whose key turns a feature on, even if it has no value.
+    private static func featureSection(_ key: String, _ root: inout Section) -> Section? {
+        let node = root.node(key)
+        return root.names.contains(key) ? Section(node, path: key, problems: root.problems) : nil
+    }
+
+    /// An erased id stays in Kafka until every kept snapshot has been replaced, and for four more intervals. A quiet
+    /// shard writes 30 snapshots in `within`.
+    private static func snapshotProblem(within: Int64, _ snapshots: SnapshotSettings) -> String? {
+        let intervals = Int64(snapshots.keep + 4)
+        if intervals > 30 {
+            return "cannot be met, because \(snapshots.keep) snapshots hold an erased id for too long: "
+                + "lower snapshots.keep to 26 or less"
+        }
+        if intervals * snapshots.interval <= within { return nil }
+        let (needed, allowed) = (intervals * snapshots.interval, within / intervals / 1_000 * 1_000)
+        return "cannot be met, because an erased id may stay for (snapshots.keep + 4) times snapshots.every: "
+            + "raise it to \(Duration.text(needed)), or lower snapshots.every to \(Duration.text(allowed))"
+    }
+}

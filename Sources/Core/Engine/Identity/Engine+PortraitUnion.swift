@@ -1,0 +1,66 @@
+// Adds the portrait of a merged id to that of the surviving customer.
+import Model
+import Rules
+
+extension Engine {
+    /// `orders` has the orders that both ids know. `mergedAt` is the time of the merge, in ms.
+    func unitePortrait(
+        _ moved: [MovedCustomer.NamedItem], _ ordinal: Int, orders: [UInt64: OrderSource], mergedAt: Int64, now: Int64
+    ) {
+        redateRefusals(of: ordinal, to: mergedAt)
+        let schema = rules.schema
+        let fields: [PortraitItem.Kind: [String]] = [
+            .attribute: schema.names(of: .attribute), .clicks: schema.actions, .orderValue: schema.dimensions,
+        ]
+        // The order and dimension of the previous value, and whether the survivor takes its values.
+        var (group, isTaken) = (nil as (order: UInt64, dimension: Int)?, false)
+        for named in moved {
+            guard let field = fields[named.item.kind]?.firstIndex(of: named.name) else { continue }
+            var item = named.item
+            item.field = UInt8(field)
+            guard Engine.isValid(item, rules), (item.textCode(schema) == nil) == named.text.isEmpty else { continue }
+            switch item.kind {
+            case .attribute: uniteAttribute(item, text: named.text, ordinal, mergedAt: mergedAt)
+            case .clicks: countClicks(item.value, action: field, at: min(item.time, now), ordinal, now: now)
+            case .orderValue:
+                let order = UInt64(bitPattern: item.value)
+                if group?.order != order || group?.dimension != field {
+                    if orders[order] == .mergedID { removeValues(of: order, dimension: field, ordinal) }
+                    let isEmpty = portraits.items(ordinal).values(ofOrder: order, dimension: field).isEmpty
+                    (group, isTaken) = ((order, field), isEmpty || orders[order] == .both)
+                }
+                if isTaken { named.text.withUnsafeBytes { addValue($0, dimension: field, to: order, ordinal) } }
+            case .onlyProfiles, .tags: continue
+            }
+        }
+    }
+
+    private func uniteAttribute(_ moved: PortraitItem, text: [UInt8], _ ordinal: Int, mergedAt: Int64) {
+        let type = rules.schema.attributes[Int(moved.field)].type
+        var item = type == .consent ? Engine.redated(moved, to: mergedAt) : moved
+        let items = portraits.items(ordinal)
+        let index = items.index(of: .attribute, field: Int(item.field))
+        if let own = index.map({ items[$0] }) {
+            guard type == .consent ? Engine.consent(item, replaces: own) : item.time > own.time else { return }
+            if let code = own.textCode(rules.schema) { portraits.texts.release(code) }
+        }
+        if !text.isEmpty {
+            item.value = Int64(text.withUnsafeBytes { portraits.texts.retain($0, isShared: type == .text) })
+        }
+        guard let index else { return portraits.insert(item, at: items.lowerBound(item), of: ordinal) }
+        portraits.replace(at: index, with: item, of: ordinal)
+    }
+
+    private func redateRefusals(of ordinal: Int, to time: Int64) {
+        let items = portraits.items(ordinal)
+        for index in rules.consentFields.compactMap({ items.index(of: .attribute, field: $0) }) {
+            portraits.replace(at: index, with: Engine.redated(items[index], to: time), of: ordinal)
+        }
+    }
+
+    /// A refusal counts as repeated at the merge, so that only a grant after the merge overturns it.
+    private static func redated(_ consent: PortraitItem, to time: Int64) -> PortraitItem {
+        guard consent.value == 0, time > consent.time else { return consent }
+        return PortraitItem(.attribute, field: Int(consent.field), time: min(time, Limits.latestTime))
+    }
+}

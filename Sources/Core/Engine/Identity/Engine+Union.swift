@@ -1,0 +1,144 @@
+// Adds the state of a merged id to the surviving customer. docs/identity.md states which value wins.
+import Model
+import Rules
+
+extension Engine {
+    /// `isNew` is true if the survivor's row has just been added for this state.
+    func unite(_ moved: MovedCustomer.Body, with ordinal: Int, isNew: Bool, _ suspension: inout Suspension) {
+        let (row, now) = (table.row(ordinal), clock ?? moved.clock)
+        let savedBlock = store.open(row)
+        defer { store.close(row, savedBlock) }
+        uniteEventTimes(moved, ordinal, row, isNew: isNew)
+        if let activity = moved.activity { add(activity, to: ordinal, row, at: now) }
+        if let rolledUp = moved.rolledUp { add(rolledUp, to: ordinal, row) }
+        let orders = uniteEntries(moved, ordinal, row, &suspension)
+        unitePortrait(moved.portrait, ordinal, orders: orders, mergedAt: suspension.since, now: now)
+        pruneOrderValues(ordinal, row)
+        if moved.playbookEntries.isEmpty { return }
+        var state = playbookStates[ordinal]
+        let entries = (exchange(&state.entries, with: []) + moved.playbookEntries).sorted {
+            ($0.time, $0.playbook) < ($1.time, $1.playbook)
+        }
+        for entry in entries { state.enter(entry.playbook, at: entry.time) }
+        playbookStates[ordinal] = state
+    }
+
+    /// Profiles and waiting refunds are no signs of life, so their times count only if the other id has no better ones.
+    private func uniteEventTimes(
+        _ moved: MovedCustomer.Body, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, isNew: Bool
+    ) {
+        let hasOrder = moved.entries.contains { $0.kind == .order } || moved.rolledUp != nil || moved.activity != nil
+        let theirs = moved.portrait.first?.item.kind == .onlyProfiles ? 0 : hasOrder ? 2 : 1
+        let own = isNew ? -1 : hasOnlyProfiles(ordinal, row) ? 0 : hasOnlyRefunds(row) ? 1 : 2
+        row.pointee.firstSeen = min(row.pointee.firstSeen, moved.firstSeen)
+        if (theirs, moved.lastEvent) > (own, row.pointee.lastEvent) { row.pointee.lastEvent = moved.lastEvent }
+        if max(own, theirs) == 0 { row.pointee.lastEvent = row.pointee.firstSeen }
+        if own == 0 && theirs > 0 { portraits.remove(0..<1, of: ordinal) }
+        if isNew && theirs == 0 { portraits.insert(PortraitItem(.onlyProfiles), at: 0, of: ordinal) }
+    }
+
+    private func add(_ moved: Activity, to ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at now: Int64) {
+        // The other shard's clock may be ahead.
+        var sum = Activity(sum0: moved.sum0, sum1: moved.sum1, at: min(moved.at, now))
+        if row.pointee.contents.contains(.activity) {
+            let time = max(sum.at, table.activity(ordinal).pointee.at)
+            let (own, theirs) = (decayed(table.activity(ordinal).pointee, to: time), decayed(sum, to: time))
+            sum = Activity(sum0: own.sum0 + theirs.sum0, sum1: own.sum1 + theirs.sum1, at: time)
+        }
+        row.pointee.contents.insert(.activity)
+        table.startActivity(ordinal, sum)
+    }
+
+    private func add(_ moved: RolledUpOrders, to ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>) {
+        var sum = moved
+        if row.pointee.contents.contains(.rolledUp) {
+            let own = table.rolledUpOrders(ordinal).pointee
+            let count = min(UInt32(clamping: Int64(own.count) + Int64(moved.count)), Limits.rolledUpOrders)
+            sum = RolledUpOrders(
+                net: min(own.net, Limits.spendMinorUnits) + min(moved.net, Limits.spendMinorUnits),
+                first: min(own.first, moved.first), last: max(own.last, moved.last), count: count,
+                days: min(count, UInt32(clamping: Int64(own.days) + Int64(moved.days))))
+        }
+        sum.net = min(sum.net, Limits.spendMinorUnits)
+        row.pointee.contents.insert(.rolledUp)
+        table.rolledUpOrders(ordinal).pointee = sum
+        latestRolledUpAt = max(latestRolledUpAt, sum.last)
+    }
+
+    // MARK: Entries
+
+    /// Whose dimension values an order that both ids know keeps.
+    enum OrderSource { case survivor, mergedID, both }
+
+    /// Returns the source of each order that both ids know, by its key.
+    private func uniteEntries(
+        _ moved: MovedCustomer.Body, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>,
+        _ suspension: inout Suspension
+    ) -> [UInt64: OrderSource] {
+        let (own, places) = (Array(store.entries(of: row)), rules.currencyExponent)
+        var orders = OrderRecords.all(in: own, rates: paidRates, places: places)
+        let positions = Dictionary(uniqueKeysWithValues: orders.enumerated().map { ($1.tag, $0) })
+        var sources: [UInt64: OrderSource] = [:]
+        for (tag, theirs) in OrderRecords.all(in: moved.entries, rates: moved.rates, places: places) {
+            guard let position = positions[tag] else {
+                orders.append((tag, theirs))
+                continue
+            }
+            let (united, keepsOwn) = theirs.united(with: orders[position].records)
+            orders[position].records = united
+            if let key = united.order?.key {
+                sources[key] = !united.lines.isEmpty ? .both : keepsOwn ? .survivor : .mergedID
+            }
+        }
+        let (kept, surplus) = Engine.withinLimit(orders.map(\.records))
+        let room = Limits.entriesPerCustomer - kept.reduce(Engine.maxEntriesPerEvent) { $0 + $1.entryCount }
+        var clickKeys: Set<UInt64> = []
+        let clicks = (own + moved.entries).filter { $0.kind == .click && clickKeys.insert($0.key).inserted }
+
+        removeAllEntries(row)
+        for entry in own where entry.isWarningOrDowngrade { append(entry, row) }
+        for var entry in kept.flatMap({ $0.entries(for: self) }) + clicks.prefix(room) {
+            if entry.kind != .paid && entry.kind != .orderState {
+                entry.setTime(entry.time, zone: rules.constants.zone)
+            }
+            append(entry, row)
+        }
+        for case var order? in surplus.map(\.order) where !order.isFullyRefunded {
+            order.setTime(order.time, zone: rules.constants.zone)
+            rollUpOnArrival(order, ordinal, row)
+        }
+        if !surplus.isEmpty { overfullMerges += 1 }
+        for entry in moved.entries where entry.isWarningOrDowngrade { carry(entry, row, &suspension) }
+        return sources
+    }
+
+    /// Splits off the oldest orders that do not fit into one customer.
+    private static func withinLimit(_ orders: [OrderRecords]) -> (kept: [OrderRecords], surplus: [OrderRecords]) {
+        var excess = orders.reduce(maxEntriesPerEvent) { $0 + $1.entryCount } - Limits.entriesPerCustomer
+        if excess <= 0 { return (orders, []) }
+        var rest = orders.sorted { $0.order?.time ?? .min < $1.order?.time ?? .min }[...]
+        var surplus: [OrderRecords] = []
+        while excess > 0, let oldest = rest.popFirst() {
+            surplus.append(oldest)
+            excess -= oldest.entryCount
+        }
+        return (Array(rest), surplus)
+    }
+
+    /// Keeps the later cooldown of a warning and the later unpaid order. The survivor's own grace periods stay.
+    private func carry(_ moved: Entry, _ row: UnsafeMutablePointer<CustomerRow>, _ suspension: inout Suspension) {
+        var entry = moved
+        if moved.kind == .warning {
+            guard !moved.flags.contains(.muted), rules.warnings.contains(where: { $0.key == moved.key }) else { return }
+            if moved.flags.contains(.open) && !suspension.openWarnings.contains(moved.key) {
+                suspension.openWarnings = suspension.openWarnings.suffix(Limits.warnings) + [moved.key]
+            }
+            entry.flags = []
+        } else if !moved.isPendingOrder || !rules.hasHold {
+            return
+        }
+        guard let own = find(entry.kind, entry.key, row) else { return append(entry, row) }
+        let isOpen = entry.kind == .warning && own.pointee.flags.contains(.open)
+        if !isOpen && (own.pointee.time < entry.time || own.pointee.flags.contains(.muted)) { own.pointee = entry }
+    }
+}

@@ -1,0 +1,71 @@
+// Remembers the ids that were merged into each customer of a shard, so that queries find the customer by them.
+import Model
+
+struct FormerIDs {
+    private var byOrdinal: [Int: [[UInt8]]] = [:]
+    private var ordinals: [[UInt8]: Int] = [:]
+    /// The size according to `StateSize`.
+    private(set) var size = 0
+
+    @inline(__always)
+    func contains(_ ordinal: Int) -> Bool { size > 0 && byOrdinal[ordinal] != nil }
+
+    func ordinal(of id: UnsafeRawBufferPointer) -> Int? { size > 0 ? ordinals[Array(id)] : nil }
+
+    /// A customer's former ids, in byte order.
+    subscript(ordinal: Int) -> [[UInt8]] {
+        get { byOrdinal[ordinal] ?? [] }
+        set {
+            for id in self[ordinal] {
+                ordinals[id] = nil
+                size -= StateSize.formerID(length: id.count)
+            }
+            for id in newValue {
+                ordinals[id] = ordinal
+                size += StateSize.formerID(length: id.count)
+            }
+            byOrdinal[ordinal] = newValue.isEmpty ? nil : newValue
+        }
+    }
+
+    static func sorted(_ ids: [[UInt8]]) -> [[UInt8]] { Set(ids).sorted { $0.lexicographicallyPrecedes($1) } }
+
+    static func append(_ ids: [[UInt8]], to buffer: ByteBuffer) { for id in ids { buffer.appendShortText(id) } }
+
+    /// Throws unless `append` could have written these bytes for sorted ids.
+    static func decode(_ bytes: UnsafeRawBufferPointer) throws(ByteReader.CorruptDataError) -> [[UInt8]] {
+        var (reader, ids) = (ByteReader(bytes), [[UInt8]]())
+        while reader.remaining > 0 { ids.append(try reader.readShortText()) }
+        guard ids.count <= Limits.idsPerCustomer, ids == sorted(ids) else { throw .init(offset: 0) }
+        return ids
+    }
+}
+
+extension ByteBuffer {
+    /// Appends 1 to 255 bytes after their length.
+    func appendShortText(_ text: [UInt8]) {
+        append(UInt8(text.count))
+        append(contentsOf: text)
+    }
+}
+
+extension ByteReader {
+    mutating func readShortText() throws(CorruptDataError) -> [UInt8] {
+        let text = Array(try readBytes(Int(try read(UInt8.self))))
+        if text.isEmpty { throw CorruptDataError(offset: offset) }
+        return text
+    }
+}
+
+extension CustomerReader {
+    /// Returns the ordinal of the customer into whom this id was merged, if they are in this shard.
+    package func ordinal(ofFormerID id: UnsafeRawBufferPointer) -> Int? { engine.formerIDs.ordinal(of: id) }
+
+    package func formerIDs(of ordinal: Int) -> [[UInt8]] { engine.formerIDs[ordinal] }
+
+    /// Returns true while a merge into this customer is under way. Their rungs and warnings are then those from before
+    /// it, and a new customer has no rung yet.
+    package func isBeingMerged(_ ordinal: Int) -> Bool {
+        !engine.suspensions.isEmpty && withID(ordinal) { engine.suspensions[Array($0)] != nil }
+    }
+}

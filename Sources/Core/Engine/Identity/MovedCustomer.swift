@@ -1,0 +1,176 @@
+// A customer's state on its way to another shard (docs/development/formats/intake.md). It has exchange rates and names
+// instead of indexes, because the two shards have different tables and may run different rules versions.
+import Model
+import Rules
+
+struct MovedCustomer {
+    /// A portrait item with its field's name and its text. An attribute's name is followed by its type.
+    struct NamedItem {
+        var item: PortraitItem
+        var name: String
+        var text: [UInt8]
+    }
+
+    struct Body {
+        var clock: Int64
+        var firstSeen: Int64
+        var lastEvent: Int64
+        var rolledUp: RolledUpOrders?
+        var activity: Activity?
+        /// The rates to which `entries` refer.
+        var rates: [ExchangeRate] = []
+        var entries: [Entry] = []
+        var playbookEntries: [PlaybookState.Entry] = []
+        var portrait: [NamedItem] = []
+    }
+
+    /// The id that leaves, and its former ids.
+    var ids: [[UInt8]]
+    /// It is nil if the id was never a customer.
+    var body: Body?
+
+    private static let format: UInt8 = 1
+
+    init(ids: [[UInt8]]) { self.ids = ids }
+
+    init(_ ordinal: Int, of engine: Engine) {
+        let row = engine.table.row(ordinal)
+        let own = engine.table.withID(ordinal) { Array($0) }
+        ids = FormerIDs.sorted(engine.formerIDs[ordinal].prefix(Limits.idsPerCustomer - 1) + [own])
+        var body = Body(clock: engine.clock ?? 0, firstSeen: row.pointee.firstSeen, lastEvent: row.pointee.lastEvent)
+        if row.pointee.contents.contains(.rolledUp) { body.rolledUp = engine.table.rolledUpOrders(ordinal).pointee }
+        if row.pointee.contents.contains(.activity) { body.activity = engine.table.activity(ordinal).pointee }
+        engine.store.forEach(of: row) { entry in
+            guard let index = entry.rateIndex(among: engine.paidRates.count) else { return body.entries.append(entry) }
+            let rate = engine.paidRates[index]
+            if !body.rates.contains(rate) { body.rates.append(rate) }
+            body.entries.append(entry.with(rateIndex: body.rates.firstIndex(of: rate) ?? 0))
+        }
+        body.playbookEntries = engine.playbookStates[ordinal].entries
+        let schema = engine.rules.schema
+        for item in engine.portraits.items(ordinal) where item.kind != .tags {
+            let text = item.textCode(schema).map { Array(engine.portraits.texts[$0]) } ?? []
+            body.portrait.append(NamedItem(item: item, name: schema.names(of: item.kind)[Int(item.field)], text: text))
+        }
+        self.body = body
+    }
+
+    // MARK: Encoding
+
+    /// Leaves out the values of orders that would make the result longer than `Limits.movedCustomerBytes`, and counts them.
+    func encoded(dropped: inout UInt64) -> [UInt8] {
+        let (buffer, list) = (ByteBuffer(), ByteBuffer())
+        buffer.append(MovedCustomer.format)
+        FormerIDs.append(ids, to: list)
+        buffer.appendLengthPrefixed(list.bytes)
+        guard let body else { return buffer.array }
+        for time in [body.clock, body.firstSeen, body.lastEvent] { buffer.append(time) }
+        buffer.appendRaw(body.rolledUp.map { [$0] } ?? [])
+        buffer.appendRaw(body.activity.map { [$0] } ?? [])
+        buffer.append(UInt32(body.rates.count))
+        for rate in body.rates { buffer.append(rate) }
+        buffer.appendRaw(body.entries)
+        buffer.append(UInt32(body.playbookEntries.count))
+        for entry in body.playbookEntries {
+            buffer.appendLengthPrefixed(entry.playbook)
+            buffer.append(entry.time)
+        }
+        for named in body.portrait {
+            if named.item.kind == .orderValue && buffer.count > Limits.movedCustomerBytes {
+                dropped += 1
+                continue
+            }
+            buffer.append(named.item.kind.rawValue)
+            buffer.appendLengthPrefixed(named.name)
+            // Codes are not part of the state, so they must not reach these bytes.
+            buffer.append(named.item.kind == .attribute && !named.text.isEmpty ? 0 : named.item.value)
+            buffer.append(named.item.kind == .orderValue ? 0 : named.item.time)
+            named.text.withUnsafeBytes(buffer.appendLengthPrefixed)
+        }
+        return buffer.array
+    }
+
+    /// Checks the state as strictly as a snapshot, because it comes from a topic.
+    init(encoded bytes: UnsafeRawBufferPointer) throws(ByteReader.CorruptDataError) {
+        var reader = ByteReader(bytes)
+        guard try reader.read(UInt8.self) == MovedCustomer.format else { throw .init(offset: 0) }
+        ids = try FormerIDs.decode(try reader.readLengthPrefixed())
+        if reader.remaining == 0 { return }
+        var body = Body(clock: try reader.read(), firstSeen: try reader.read(), lastEvent: try reader.read())
+        body.rolledUp = try reader.readRaw(RolledUpOrders.self).first
+        body.activity = try reader.readRaw(Activity.self).first
+        for _ in 0..<(try reader.read(UInt32.self)) { body.rates.append(try reader.readRate()) }
+        body.entries = try reader.readRaw(Entry.self)
+        for _ in 0..<(try reader.read(UInt32.self)) {
+            body.playbookEntries.append(.init(playbook: try reader.readString(), time: try reader.read()))
+        }
+        while reader.remaining > 0 {
+            guard let kind = PortraitItem.Kind(rawValue: try reader.read()) else { throw .init(offset: reader.offset) }
+            let (name, value, time) = (
+                try reader.readString(), try reader.read(Int64.self), try reader.read(Int64.self)
+            )
+            let text = Array(try reader.readLengthPrefixed())
+            guard Engine.isValidTime(time), text.count <= Limits.portraitTextBytes else { throw .init(offset: 0) }
+            body.portrait.append(NamedItem(item: PortraitItem(kind, value: value, time: time), name: name, text: text))
+        }
+        guard body.isValid else { throw .init(offset: reader.offset) }
+        self.body = body
+    }
+}
+
+extension MovedCustomer.Body {
+    fileprivate var isValid: Bool {
+        Entry.canRepresent(clock) && Engine.isValidTime(firstSeen) && Engine.isValidTime(lastEvent)
+            && firstSeen <= lastEvent && rolledUp.map(Engine.isValid) != false && activity.map(Engine.isValid) != false
+            && rates.allSatisfy(\.isValid)
+            && entries.withUnsafeBytes { Engine.checkedUnpacked($0, rates: rates.count) } != nil
+            && (playbookEntries.isEmpty || PlaybookState(entries: playbookEntries).isValid)
+    }
+}
+
+extension PortraitSchema {
+    /// Returns the names by which moved items of this kind are matched, in the order of their fields.
+    func names(of kind: PortraitItem.Kind) -> [String] {
+        switch kind {
+        case .attribute: attributes.map { "\($0.name) \($0.type.rawValue)" }
+        case .clicks: actions
+        case .orderValue: dimensions
+        case .onlyProfiles, .tags: [""]
+        }
+    }
+}
+
+extension Entry {
+    /// Returns the index of the exchange rate to which this entry refers, if any.
+    func rateIndex(among rates: Int) -> Int? {
+        if kind == .paid { return rateIndex }
+        guard kind == .pendingRefund, case .rate(let index)? = PendingAmount(value: value, rates: rates)?.currency
+        else { return nil }
+        return index
+    }
+
+    fileprivate func with(rateIndex index: Int) -> Entry {
+        if kind == .paid { return Entry(paid: value, rateIndex: index, order: key) }
+        // The refund's `appliedEvent` entry still has the old `pendingID`, which `OrderRecords` allows for.
+        var entry = self
+        entry.value =
+            PendingAmount(PendingAmount(value: value, rates: Limits.paidRates)?.units ?? 0, .rate(index)).value
+        return entry
+    }
+}
+
+extension ByteBuffer {
+    fileprivate func appendRaw<Element: BitwiseCopyable>(_ elements: [Element]) {
+        elements.withUnsafeBytes(appendLengthPrefixed)
+    }
+}
+
+extension ByteReader {
+    fileprivate mutating func readRaw<Element: BitwiseCopyable>(_ type: Element.Type) throws(CorruptDataError)
+        -> [Element]
+    {
+        let (bytes, size) = (try readLengthPrefixed(), MemoryLayout<Element>.stride)
+        guard bytes.count % size == 0 else { throw CorruptDataError(offset: offset) }
+        return stride(from: 0, to: bytes.count, by: size).map { bytes.loadUnaligned(fromByteOffset: $0, as: type) }
+    }
+}

@@ -1,0 +1,230 @@
+// Everything that one customer's entries say about one order, in a form that depends on no shard. A merge unites the
+// records of an order that both ids know, as if the old id's events had been read first.
+import Model
+import Rules
+
+struct OrderRecords {
+    /// An applied or a pending refund.
+    private struct Refund {
+        var applied: Entry
+        /// The `pendingRefund` entry while the order is unknown, with its rate if it has one.
+        var pending: (entry: Entry, rate: ExchangeRate?)?
+    }
+
+    private(set) var order: Entry?
+    /// The rate and the remaining amount of an order in a foreign currency.
+    private var paid: (rate: ExchangeRate, units: Int64)?
+    private var latest: Int64?
+    private var returned: (until: Int64, units: Int64)?
+    private(set) var lines: [Entry] = []
+    private var refunds: [Refund] = []
+    /// The number of decimal places of the base currency.
+    private let places: Int
+
+    /// Groups the entries that belong to orders, in the order in which the orders first appear.
+    static func all(in entries: [Entry], rates: [ExchangeRate], places: Int) -> [(tag: UInt64, records: OrderRecords)] {
+        var (tags, groups) = ([UInt64](), [UInt64: [Entry]]())
+        for entry in entries where entry.isOrderOrPendingRefund || entry.isAttachedToOrder {
+            if groups[entry.orderTag] == nil { tags.append(entry.orderTag) }
+            groups[entry.orderTag, default: []].append(entry)
+        }
+        return tags.map { ($0, OrderRecords(groups[$0] ?? [], rates: rates, places: places)) }
+    }
+
+    private init(_ entries: [Entry], rates: [ExchangeRate], places: Int) {
+        self.places = places
+        for entry in entries {
+            switch entry.kind {
+            case .order: order = entry
+            case .paid: paid = (rates[entry.rateIndex], entry.value)
+            case .orderState:
+                if entry.flags.contains(.latest) { latest = entry.time }
+                if entry.flags.contains(.hasReturned) { returned = (entry.time, entry.value) }
+            case .appliedEvent where entry.isRefund: refunds.append(Refund(applied: entry))
+            case .appliedEvent: lines.append(entry)
+            case .pendingRefund, .click, .warning, .downgrade: break
+            }
+        }
+        guard order == nil else { return }
+        (paid, latest, returned, lines) = (nil, nil, nil, [])
+        // A pending id covers the index of a rate, which a move changes. Such refunds are paired in their order.
+        for entry in entries where entry.kind == .pendingRefund {
+            let free = refunds.indices.filter { refunds[$0].pending == nil }
+            guard let index = free.first(where: { refunds[$0].applied.payload == entry.pendingID }) ?? free.first
+            else { continue }
+            refunds[index].pending = (entry, entry.rateIndex(among: rates.count).map { rates[$0] })
+        }
+    }
+
+    /// The number of entries that count towards a customer's limit.
+    var entryCount: Int {
+        let updates = Set([latest, returned?.until].compactMap(\.self)).count
+        return (order == nil ? 0 : 1) + updates + lines.count + refunds.count + refunds.count { $0.pending != nil }
+    }
+
+    // MARK: Union
+
+    /// Returns the union with the survivor's records of the same order, and whether the survivor's order prevails.
+    func united(with later: OrderRecords) -> (records: OrderRecords, keepsLater: Bool) {
+        var earlier = self
+        let isReopened = isReopened(by: later)
+        if isReopened { for index in refunds.indices { earlier.refunds[index].applied.flags.insert(.inactive) } }
+        let keepsLater = isReopened || yields(to: later)
+        var (kept, other) = keepsLater ? (later, earlier) : (earlier, later)
+        if let time = other.order.map({ $0.readDay * CivilTime.millisecondsPerDay }) { kept.order?.markRead(at: time) }
+        let addsLines = !isReopened && kept.latest == nil
+        // Until its first refund, the sum of a foreign order is that of its lines, each converted by itself.
+        if addsLines && kept.paid != nil && kept.order?.flags.contains(.refunded) == false {
+            let sum = other.baseAmount(of: other.lines(notIn: kept))
+            kept.order?.sum += sum
+        }
+        other.convert(to: kept.paid?.rate)
+        kept.add(other, addsLines: addsLines)
+        return (kept, keepsLater)
+    }
+
+    /// A purchase after all refunds of a fully refunded order pays it again.
+    private func isReopened(by later: OrderRecords) -> Bool {
+        guard let order, let purchase = later.order, latest == nil, later.latest == nil else { return false }
+        return order.isFullyRefunded && (later.lines.isEmpty || order.flags.contains(.voided))
+            && !purchase.isFullyRefunded && purchase.time > order.time
+            && refunds.allSatisfy { $0.applied.time < purchase.time }
+    }
+
+    /// The later update wins, and in a tie the one that counts: a moved order is gone for one id as it counts for the other.
+    private func yields(to later: OrderRecords) -> Bool {
+        guard let order, let other = later.order else { return later.order != nil }
+        if latest != nil || later.latest != nil {
+            return (later.latest ?? .min, other.flags.contains(.voided) ? 0 : 1)
+                >= (latest ?? .min, order.flags.contains(.voided) ? 0 : 1)
+        }
+        // A sum that includes all of the other's lines is right even if their amounts are unknown.
+        return !lines.isEmpty && later.lines.count > lines.count && lines(notIn: later).isEmpty
+    }
+
+    private func lines(notIn other: OrderRecords) -> [Entry] {
+        let known = Set(other.lines.map(\.eventTag))
+        return lines.filter { !known.contains($0.eventTag) }
+    }
+
+    /// Returns amounts that add up to these lines, in the order's currency. Only a line that was read while merging was
+    /// configured has an amount of its own.
+    private func amounts(of some: [Entry]) -> [Int64] {
+        if !some.isEmpty && some.count == lines.count { return [gross] }
+        return some.filter { $0.flags.contains(.hasAmount) }.map(\.payload)
+    }
+
+    private func baseAmount(of some: [Entry]) -> Int64 {
+        if let order, !some.isEmpty, some.count == lines.count, !order.flags.contains(.refunded) { return order.sum }
+        return amounts(of: some).reduce(0) { $0 + (paid?.rate.toBase(max(0, $1), places: places) ?? $1) }
+    }
+
+    /// Adds the lines and refunds that this order lacks. `other` must be in the same currency.
+    private mutating func add(_ other: OrderRecords, addsLines: Bool) {
+        var total = gross
+        let newLines = other.lines(notIn: self)
+        if addsLines, let first = newLines.map(\.time).min() {
+            total += other.amounts(of: newLines).reduce(0, +)
+            if let own = order, first < own.time { order?.backdate(to: first) }
+        }
+        lines += newLines
+        let known = Set(refunds.map(\.applied.eventTag))
+        let newRefunds = other.refunds.filter { !known.contains($0.applied.eventTag) }
+        refunds += order == nil ? newRefunds : newRefunds.map(matched)
+        if let theirs = other.returned, let latest, theirs.until < latest, theirs.until > returned?.until ?? .min {
+            returned = theirs
+        }
+        guard var united = order else { return }
+        let active = refunds.map(\.applied).filter { !$0.flags.contains(.inactive) }
+        if !active.isEmpty || returned?.units ?? 0 > 0 { united.flags.insert(.refunded) }
+        if uncoveredRefunds.contains(where: { $0.deducted == nil }) { united.flags.insert(.voided) }
+        let remaining = (total - deducted).clampedToOrderLimit
+        if let (rate, before) = paid {
+            paid?.units = remaining
+            if united.flags.contains(.refunded) && remaining != before {
+                united.sum = rate.toBase(max(0, remaining), places: places)
+            }
+        } else {
+            united.sum = remaining
+        }
+        order = united
+    }
+
+    /// Turns a pending refund into one of this order.
+    private func matched(_ refund: Refund) -> Refund {
+        guard let (entry, rate) = refund.pending else { return refund }
+        var applied = refund.applied
+        let amount = PendingAmount(value: entry.value, rates: Limits.paidRates) ?? PendingAmount(0, .base)
+        applied.deducted = entry.flags.contains(.voided) ? nil : amount.units(at: paid?.rate, own: rate, places: places)
+        applied.flags.remove(.inactive)
+        return Refund(applied: applied)
+    }
+
+    /// The refunds that an update's `returned` amount does not include.
+    private var uncoveredRefunds: [Entry] {
+        refunds.map(\.applied).filter {
+            $0.flags.intersection([.hasAmount, .inactive]) == .hasAmount && $0.time > returned?.until ?? .min
+        }
+    }
+
+    private var deducted: Int64 { uncoveredRefunds.reduce(returned?.units ?? 0) { $0 + ($1.deducted ?? 0) } }
+
+    /// The amount before refunds, in the order's currency.
+    private var gross: Int64 { (paid?.units ?? order?.sum ?? 0) + deducted }
+
+    /// Restates all amounts in another currency. A nil rate means the base currency.
+    private mutating func convert(to rate: ExchangeRate?) {
+        guard let remaining = paid?.units ?? order?.sum, paid?.rate.currency != rate?.currency else { return }
+        let conversion = Engine.CurrencyConversion(from: paid?.rate, to: rate, places: places)
+        func convert(_ entry: inout Entry) {
+            if entry.flags.contains(.hasAmount) { entry.deducted = entry.deducted.map(conversion.units) }
+        }
+        for index in lines.indices { convert(&lines[index]) }
+        for index in refunds.indices { convert(&refunds[index].applied) }
+        if let units = returned?.units { returned?.units = conversion.units(units) }
+        paid = rate.map { ($0, conversion.units(max(0, remaining))) }
+    }
+
+    // MARK: Entries
+
+    /// Returns the entries for this engine, and adds their rates to its table. If that is full, it uses the base currency.
+    func entries(for engine: Engine) -> [Entry] {
+        var (records, entries) = (self, [Entry]())
+        if let order {
+            entries.append(order)
+            if let paid, let index = engine.rateIndex(of: paid.rate) {
+                entries.append(Entry(paid: paid.units, rateIndex: index, order: order.key))
+            } else {
+                records.convert(to: nil)
+            }
+            if let (until, units) = records.returned {
+                let flags: Entry.Flags = until == latest ? [.latest, .hasReturned] : .hasReturned
+                entries.append(Entry(.orderState, key: order.key, time: until, value: units, flags: flags))
+            }
+            if let latest, returned?.until != latest {
+                entries.append(Entry(.orderState, key: order.key, time: latest, value: 0, flags: .latest))
+            }
+        }
+        for var refund in records.refunds {
+            if case (var entry, let rate)? = refund.pending {
+                if let rate, let units = PendingAmount(value: entry.value, rates: Limits.paidRates)?.units {
+                    let inBase = PendingAmount(min(rate.toBase(units, places: places), Limits.amountMinorUnits), .base)
+                    entry.value = (engine.rateIndex(of: rate).map { PendingAmount(units, .rate($0)) } ?? inBase).value
+                }
+                refund.applied.payload = entry.pendingID
+                entries.append(entry)
+            }
+            entries.append(refund.applied)
+        }
+        return entries + records.lines
+    }
+}
+
+extension Entry {
+    /// Like `move`, but leaves the local day to whoever stores the entry.
+    fileprivate mutating func backdate(to time: Int64) {
+        let read = readDay
+        timeAndFlags = time << 16 | timeAndFlags & 0xFFFF
+        readDelayDays = read - utcDay
+    }
+}

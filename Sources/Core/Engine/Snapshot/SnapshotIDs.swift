@@ -1,0 +1,13 @@
+// Finds an id among the customers of a snapshot, without restoring them or knowing their rules.
+
+package enum SnapshotIDs {
+    /// Returns how many customers in a chunk of `Engine.continueSnapshot` have this id, now or as a former id.
+    package static func count(_ id: [UInt8], in chunk: UnsafeRawBufferPointer) throws(Engine.CorruptState) -> Int {
+        var (customers, count) = (EncodedCustomerIterator(chunk), 0)
+        while let customer = try customers.next() {
+            let formerIDs = customer.formerIDs.flatMap { try? FormerIDs.decode($0) } ?? []
+            if customer.id.elementsEqual(id) || formerIDs.contains(id) { count += 1 }
+        }
+        return count
+    }
+}

@@ -1,0 +1,48 @@
+// Removes a customer from the engine. The last customer takes their ordinal, so that ordinals stay dense and no scan has
+// to skip a gap.
+import Model
+import Rules
+
+extension Engine {
+    /// The customer must be under the current rules version, preserved for a running snapshot, and their entries closed.
+    func removeCustomer(_ ordinal: Int) {
+        let (row, last) = (table.row(ordinal), table.count - 1)
+        // The sweep may already have passed the ordinal to which the last customer moves.
+        preserveForSnapshot(last)
+        catchUpVersion(last, table.row(last))
+
+        let savedBlock = store.open(row)
+        removeAllEntries(row)
+        store.close(row, savedBlock)
+        removePortrait(ordinal)
+        playbookStates[ordinal] = PlaybookState()
+        formerIDs[ordinal] = []
+        tableSize -= StateSize.customer(idLength: Int(row.pointee.idLength))
+        customerCounters.removeRungs(of: row)
+        customerCounters.moveDeadline(from: row.pointee.due, to: CustomerRow.never)
+        archive?.remove(ordinal, movingIn: last)
+
+        wheel.remove(ordinal, table.rows)
+        wheel.remove(last, table.rows)
+        table.remove(ordinal)
+        if ordinal != last {
+            portraits.move(from: last, to: ordinal)
+            playbookStates[ordinal] = exchange(&playbookStates[last], with: PlaybookState())
+            formerIDs[ordinal] = exchange(&formerIDs[last], with: [])
+            wheel.schedule(ordinal, table.rows)
+        }
+        (fireCursor, pruneCursor) = (min(fireCursor, last), min(pruneCursor, last))
+        if let cursor = sweep?.cursor { sweep?.cursor = min(cursor, last) }
+        removedCustomers += 1
+    }
+
+    func removeAllEntries(_ row: UnsafeMutablePointer<CustomerRow>) {
+        while row.pointee.entryCount > 0 { remove(Int(row.pointee.entryCount) - 1, row) }
+    }
+
+    private func removePortrait(_ ordinal: Int) {
+        let items = portraits.items(ordinal)
+        for item in items { if let code = item.textCode(rules.schema) { portraits.texts.release(code) } }
+        portraits.remove(items.indices, of: ordinal)
+    }
+}

@@ -1,0 +1,69 @@
+// Knows which ids have been merged, and into whom. An id that was merged is an alias, and the id that remains is its survivor.
+import Model
+
+package struct AliasTable: Sendable {
+    package struct Alias: Equatable, Sendable {
+        package var id: [UInt8]
+        /// The survivor at the time of the merge. It may have become an alias since.
+        package var into: [UInt8]
+        /// False for a link, which rfmd inferred.
+        package var isExplicit: Bool
+        /// The number of the merge while the state of `id` has not reached the survivor.
+        package var openMerge: Int64?
+
+        package init(id: [UInt8], into: [UInt8], isExplicit: Bool, openMerge: Int64?) {
+            (self.id, self.into, self.isExplicit, self.openMerge) = (id, into, isExplicit, openMerge)
+        }
+    }
+
+    private var aliases: [[UInt8]: Alias] = [:]
+    /// The aliases of each survivor, including those of earlier survivors.
+    private var members: [[UInt8]: [[UInt8]]] = [:]
+    /// The numbers of the open merges, by their alias.
+    package private(set) var openMerges: [[UInt8]: Int64] = [:]
+
+    /// Builds the table from the stored aliases.
+    package init(_ stored: some Sequence<Alias> = []) {
+        for alias in stored { (aliases[alias.id], openMerges[alias.id]) = (alias, alias.openMerge) }
+        for id in aliases.keys.sorted(by: { $0.lexicographicallyPrecedes($1) }) {
+            members[survivor(of: id), default: []].append(id)
+        }
+    }
+
+    package var count: Int { aliases.count }
+    package var isEmpty: Bool { aliases.isEmpty }
+
+    package subscript(id: [UInt8]) -> Alias? { aliases[id] }
+
+    /// Returns the id itself unless it is an alias.
+    package func survivor(of id: [UInt8]) -> [UInt8] {
+        var current = id
+        // The bound only matters if someone else has written a cycle to the intake's topic.
+        for _ in 0..<Limits.idsPerCustomer {
+            guard let next = aliases[current]?.into else { break }
+            current = next
+        }
+        return current
+    }
+
+    package func aliases(of survivor: [UInt8]) -> [[UInt8]] { members[survivor] ?? [] }
+
+    /// Both ids of `alias` must be survivors.
+    mutating func add(_ alias: Alias) {
+        (aliases[alias.id], openMerges[alias.id]) = (alias, alias.openMerge)
+        let moved = (members.removeValue(forKey: alias.id) ?? []) + [alias.id]
+        members[alias.into, default: []] += moved
+    }
+
+    mutating func closeMerge(of id: [UInt8]) {
+        aliases[id]?.openMerge = nil
+        openMerges[id] = nil
+    }
+
+    /// Removes all aliases of a survivor, and returns them in byte order.
+    mutating func removeAliases(of survivor: [UInt8]) -> [[UInt8]] {
+        let removed = members.removeValue(forKey: survivor) ?? []
+        for id in removed { (aliases[id], openMerges[id]) = (nil, nil) }
+        return removed.sorted { $0.lexicographicallyPrecedes($1) }
+    }
+}

@@ -1,0 +1,248 @@
+// Decides whose event each mapped event is, and turns links, merges and erase requests into control records for the shards
+// (docs/development/decisions/0051). It sees all records in one order, so it alone decides who is merged or erased.
+import Codec
+import Model
+
+package final class CustomerRouter {
+    package enum Output {
+        /// An event for `survivor`, or for the customer that it names if that is nil.
+        case event(RecordMapper.Event, survivor: [UInt8]?)
+        case control(ControlRecord, customer: [UInt8], isBackfill: Bool)
+    }
+
+    /// What has to be stored in the same transaction as the outputs.
+    package struct Changes {
+        /// A nil alias is one that was removed.
+        package var aliases: [(id: [UInt8], alias: AliasTable.Alias?)] = []
+        package var erasedRecords: [ErasedList.Record] = []
+        package var erasedIDs: [[UInt8]] = []
+    }
+
+    package struct Counts: Equatable, Sendable {
+        package var merges: UInt64 = 0
+        package var links: UInt64 = 0
+        /// The links that were not made, because the id belongs to someone else or the person has too many ids.
+        package var refusedLinks: UInt64 = 0
+        package var movedOrders: UInt64 = 0
+        package var erasures: UInt64 = 0
+        /// The events that were dropped because they name an erased id.
+        package var droppedEvents: UInt64 = 0
+
+        package init() {}
+    }
+
+    package var identity: IdentityPolicy?
+    package var erasure: ErasurePolicy?
+    package private(set) var aliases: AliasTable
+    package private(set) var erased: ErasedList
+    package var counts = Counts()
+    private var changes = Changes()
+    private var lastMerge: Int64
+    /// When the erasures of the last hour were carried out, in ms.
+    private var recentErasures: ArraySlice<Int64> = []
+
+    package init(
+        identity: IdentityPolicy?, erasure: ErasurePolicy?, aliases: AliasTable = AliasTable(),
+        erased: ErasedList = ErasedList()
+    ) {
+        (self.identity, self.erasure, self.aliases, self.erased) = (identity, erasure, aliases, erased)
+        recentErasures = erased.erasureTimes[...]
+        lastMerge = aliases.openMerges.values.max() ?? 0
+    }
+
+    package func takeChanges() -> Changes { exchange(&changes, with: Changes()) }
+
+    /// Returns when a merge with this number began, in ms.
+    package static func start(ofMerge number: Int64) -> Int64 { number / 1_000 }
+
+    /// Routes the events of one record. `receivedAt` is its Kafka timestamp. If it returns a rejection, the record's other
+    /// events have been routed nevertheless.
+    package func route(_ events: [RecordMapper.Event], receivedAt: Int64, now: Int64, _ emit: (Output) -> Void)
+        -> Rejection?
+    {
+        var rejection: Rejection?
+        for event in events {
+            do throws(Rejection) {
+                switch event.kind {
+                case .erase: try erase(event, receivedAt: receivedAt, now: now, emit)
+                case .merge: try merge(event, receivedAt: receivedAt, now: now, emit)
+                default: forward(event, receivedAt: receivedAt, now: now, emit)
+                }
+            } catch { rejection = rejection ?? error }
+        }
+        return rejection
+    }
+
+    // MARK: Events
+
+    private func forward(_ event: RecordMapper.Event, receivedAt: Int64, now: Int64, _ emit: (Output) -> Void) {
+        let time = event.time ?? receivedAt
+        guard admits(event.customer, at: time, isOrder: event.isOrder) else {
+            counts.droppedEvents += 1
+            return
+        }
+        if aliases.isEmpty && event.also.isEmpty && event.formerOwner == nil && !event.isOnlyLink {
+            return emit(.event(event, survivor: nil))
+        }
+        let named = Array(event.customer)
+        for id in event.weakerIDs { link(id, to: named, event, at: time, now: now, emit) }
+        let survivor = aliases.survivor(of: named)
+        if let (owner, removal) = event.formerOwner, erased[owner]?.drops(at: time, isOrder: false) != true {
+            let former = aliases.survivor(of: owner)
+            if former != survivor {
+                counts.movedOrders += 1
+                removal.withUnsafeBytes { emit(.event(event.replacingJSON($0), survivor: former)) }
+            }
+        }
+        // Without a declared attribute, a profile is read only for its links.
+        if event.isOnlyLink { return }
+        emit(.event(event, survivor: survivor == named ? nil : survivor))
+    }
+
+    /// Returns false for an event of an erased person. An order after the erasure begins a new customer.
+    private func admits(_ id: UnsafeRawBufferPointer, at time: Int64, isOrder: Bool) -> Bool {
+        guard var erasure = erased[id] else { return true }
+        if erasure.drops(at: time, isOrder: isOrder) { return false }
+        if time < erasure.returnedAt ?? .max {
+            erasure.returnedAt = time
+            changes.erasedRecords += erased.set(erasure, for: Array(id))
+        }
+        return true
+    }
+
+    // MARK: Links and merges
+
+    /// Only an id that belongs to nobody else is linked, so a shared device or address never joins two accounts. For
+    /// the same reason, neither is an id into which an account may have been merged.
+    private func link(
+        _ id: [UInt8], to named: [UInt8], _ event: RecordMapper.Event, at time: Int64, now: Int64,
+        _ emit: (Output) -> Void
+    ) {
+        let survivor = aliases.survivor(of: named)
+        guard identity != nil, aliases.survivor(of: id) != survivor else { return }
+        guard aliases[id] == nil, !aliases.aliases(of: id).contains(where: { aliases[$0]?.isExplicit == true }),
+            hasRoom(id, survivor)
+        else {
+            counts.refusedLinks += 1
+            return
+        }
+        guard id.withUnsafeBytes({ admits($0, at: time, isOrder: event.isOrder) }) else { return }
+        counts.links += 1
+        beginMerge(of: id, into: survivor, event, now: now, emit)
+    }
+
+    private func merge(_ event: RecordMapper.Event, receivedAt: Int64, now: Int64, _ emit: (Output) -> Void)
+        throws(Rejection)
+    {
+        let (named, time) = (Array(event.customer), event.time ?? receivedAt)
+        let (old, survivor) = (aliases.survivor(of: named), aliases.survivor(of: event.into))
+        if erased[named]?.drops(at: time, isOrder: false) == true {
+            counts.droppedEvents += 1
+            return
+        }
+        if let earlier = erased[event.into], earlier.drops(at: time, isOrder: false) {
+            if time > earlier.cutoff {
+                counts.droppedEvents += 1
+                return
+            }
+            // The two were one person before the erasure. An alias may be a shared device, and its survivor someone else.
+            if aliases[named] != nil { throw Rejection(.erasesAlias) }
+            try countErasure(at: now)
+            return erase([old], cutoff: earlier.cutoff, time: event.time, now: now, emit)
+        }
+        if old == survivor { return }
+        guard hasRoom(old, survivor) else { throw Rejection(.limitIDs) }
+        counts.merges += 1
+        beginMerge(of: old, into: survivor, event, now: now, emit)
+    }
+
+    private func hasRoom(_ one: [UInt8], _ other: [UInt8]) -> Bool {
+        aliases.aliases(of: one).count + aliases.aliases(of: other).count + 2 <= identity?.maxIDs ?? 0
+    }
+
+    private func beginMerge(
+        of id: [UInt8], into survivor: [UInt8], _ event: RecordMapper.Event, now: Int64, _ emit: (Output) -> Void
+    ) {
+        // The clock keeps a number from being used again after a takeover.
+        lastMerge = max(lastMerge + 1, now * 1_000)
+        let alias = AliasTable.Alias(id: id, into: survivor, isExplicit: event.kind == .merge, openMerge: lastMerge)
+        aliases.add(alias)
+        changes.aliases.append((id, alias))
+        var leave = ControlRecord(.leave, time: event.time)
+        (leave.merge, leave.survivor, leave.announcesUnknown) = (lastMerge, survivor, alias.isExplicit)
+        emit(.control(leave, customer: id, isBackfill: event.isBackfill))
+        emit(.control(ControlRecord(.suspend, time: event.time), customer: survivor, isBackfill: event.isBackfill))
+    }
+
+    /// Passes a state from the relay topic on to the person's present survivor. It drops the state of a merge that an
+    /// erasure has closed.
+    package func receive(_ state: ControlRecord, of id: [UInt8], _ emit: (Output) -> Void) {
+        guard state.kind == .state, aliases.openMerges[id] == state.merge else { return }
+        aliases.closeMerge(of: id)
+        changes.aliases.append((id, aliases[id]))
+        let survivor = aliases.survivor(of: id)
+        var join = ControlRecord(.join)
+        join.state = state.state
+        join.isLast = !aliases.aliases(of: survivor).contains { aliases.openMerges[$0] != nil }
+        emit(.control(join, customer: survivor, isBackfill: false))
+    }
+
+    /// Asks again for the state of every open merge. If the first reply was lost, the second is empty and ends the merge.
+    package func repeatOpenMerges(_ emit: (Output) -> Void) {
+        for (id, number) in aliases.openMerges.sorted(by: { $0.value < $1.value }) {
+            var leave = ControlRecord(.leave)
+            (leave.merge, leave.survivor) = (number, aliases.survivor(of: id))
+            emit(.control(leave, customer: id, isBackfill: false))
+        }
+    }
+
+    // MARK: Erasure
+
+    private func erase(_ event: RecordMapper.Event, receivedAt: Int64, now: Int64, _ emit: (Output) -> Void)
+        throws(Rejection)
+    {
+        if erasure == nil { throw Rejection(.erasureOff) }
+        let named = Array(event.customer)
+        if aliases[named] != nil && !event.isWholePerson { throw Rejection(.erasesAlias) }
+        let survivor = aliases.survivor(of: named)
+        // A further id is either one of the person's aliases, someone else's alias, or a customer of its own.
+        let survivors = [survivor] + event.also.filter { aliases[$0] == nil && $0 != survivor }
+        let cutoff = max(event.time ?? .min, receivedAt)
+        let isRepeated = survivors.allSatisfy { id in
+            erased[id].map { $0.returnedAt == nil || cutoff <= $0.cutoff } == true
+        }
+        if !isRepeated { try countErasure(at: now) }
+        erase(survivors, cutoff: cutoff, time: event.time, now: now, emit)
+    }
+
+    private func countErasure(at now: Int64) throws(Rejection) {
+        recentErasures = recentErasures.drop { now - $0 >= 3_600_000 }
+        guard recentErasures.count < erasure?.maxPerHour ?? 0 else { throw Rejection(.limitErasures) }
+        recentErasures.append(now)
+    }
+
+    private func erase(_ survivors: [[UInt8]], cutoff: Int64, time: Int64?, now: Int64, _ emit: (Output) -> Void) {
+        var isNew = false
+        for survivor in survivors {
+            // An old request that is read again must spare whoever has ordered since, and not write the id anew.
+            if let earlier = erased[survivor], cutoff <= earlier.cutoff { continue }
+            let removed = aliases.removeAliases(of: survivor)
+            changes.aliases += removed.map { ($0, nil) }
+            for id in [survivor] + removed {
+                let earlier = erased[id]
+                var record = ControlRecord(.erase, time: time)
+                record.announcesUnknown = earlier == nil || earlier?.returnedAt != nil
+                if record.announcesUnknown || cutoff > earlier?.cutoff ?? .min {
+                    let erasedAt = record.announcesUnknown ? now : earlier?.erasedAt ?? now
+                    let erasure = ErasedList.Erasure(cutoff: max(cutoff, earlier?.cutoff ?? .min), erasedAt: erasedAt)
+                    changes.erasedRecords += erased.set(erasure, for: id)
+                }
+                isNew = isNew || record.announcesUnknown
+                changes.erasedIDs.append(id)
+                // A repeated request reaches the shard too, whose state may have been restored from a backup.
+                emit(.control(record, customer: id, isBackfill: false))
+            }
+        }
+        if isNew { counts.erasures += 1 }
+    }
+}

@@ -1,0 +1,81 @@
+// The ids that have been erased, as salted digests (docs/development/formats/intake.md). The list keeps old records from
+// bringing a person back, and tells the cockpit and the sender what to delete.
+internal import CSodium
+import Model
+
+package struct ErasedList: Sendable {
+    /// All times are in ms.
+    package struct Erasure: Equatable, Sendable {
+        /// Records that are dated up to this time belong to the erased person.
+        package var cutoff: Int64
+        /// When the intake carried out the erasure, by its own clock.
+        package var erasedAt: Int64
+        /// When the first order after the cutoff was placed. It began a new customer with the same id.
+        package var returnedAt: Int64?
+
+        /// Returns true if an event of this time is dropped. `isOrder` means a purchase or an order that counts.
+        package func drops(at time: Int64, isOrder: Bool) -> Bool {
+            time <= cutoff || !isOrder && time < returnedAt ?? .max
+        }
+
+        /// Whatever was stored or decided up to this time must be deleted. The erasure may have been carried out long
+        /// after its cutoff.
+        package var coveredUntil: Int64 { returnedAt.map { max(cutoff, min($0, erasedAt) - 1) } ?? .max }
+
+        package func covers(_ time: Int64) -> Bool { time <= coveredUntil }
+    }
+
+    package typealias Record = (key: [UInt8], value: [UInt8])
+
+    private var salt: [UInt8] = []
+    private var erasures: [Digest: Erasure] = [:]
+    private static let saltKey = Array("salt".utf8)
+
+    package init() {}
+
+    package var count: Int { erasures.count }
+    package var isEmpty: Bool { erasures.isEmpty }
+
+    /// The distinct times at which erasures were carried out, in ascending order.
+    var erasureTimes: [Int64] { Set(erasures.values.lazy.map(\.erasedAt)).sorted() }
+
+    package subscript(id: UnsafeRawBufferPointer) -> Erasure? { isEmpty ? nil : erasures[digest(id)] }
+    package subscript(id: [UInt8]) -> Erasure? { id.withUnsafeBytes { self[$0] } }
+
+    /// Adds a record of the topic. It ignores other records, such as the one that an aborted transaction writes.
+    package mutating func load(key: UnsafeRawBufferPointer?, value: UnsafeRawBufferPointer?) {
+        guard let key, let value else { return }
+        if key.elementsEqual(ErasedList.saltKey) {
+            salt = Array(value.prefix(Int(crypto_generichash_KEYBYTES_MAX)))
+            return
+        }
+        let times = String(decoding: value, as: UTF8.self).split(separator: " ").compactMap { Int64($0) }
+        guard let digest = Digest(hex: String(decoding: key, as: UTF8.self)), times.count >= 2 else { return }
+        erasures[digest] = Erasure(cutoff: times[0], erasedAt: times[1], returnedAt: times.dropFirst(2).first)
+    }
+
+    /// Stores an erasure, and returns the records to write.
+    mutating func set(_ erasure: Erasure, for id: [UInt8]) -> [Record] {
+        var records: [Record] = []
+        if salt.isEmpty {
+            // The salt is public, so it only has to differ between installations.
+            salt = Array(Digest(of: Array(String(erasure.erasedAt).utf8)).description.utf8)
+            records.append((ErasedList.saltKey, salt))
+        }
+        let digest = id.withUnsafeBytes(digest)
+        erasures[digest] = erasure
+        let times = [erasure.cutoff, erasure.erasedAt, erasure.returnedAt].compactMap { $0?.description }
+        return records + [(Array(digest.description.utf8), Array(times.joined(separator: " ").utf8))]
+    }
+
+    /// Returns the BLAKE2b digest of 16 bytes, with the salt as its key.
+    private func digest(_ id: UnsafeRawBufferPointer) -> Digest {
+        var words: (UInt64, UInt64) = (0, 0)
+        withUnsafeMutableBytes(of: &words) { out in
+            guard let start = out.baseAddress?.assumingMemoryBound(to: UInt8.self) else { return }
+            let input = id.baseAddress?.assumingMemoryBound(to: UInt8.self)
+            crypto_generichash(start, out.count, input, UInt64(id.count), salt, salt.count)
+        }
+        return Digest(high: UInt64(bigEndian: words.0), low: UInt64(bigEndian: words.1))
+    }
+}

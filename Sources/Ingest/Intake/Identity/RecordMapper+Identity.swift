@@ -1,0 +1,110 @@
+// Maps erase and merge requests, and finds an event's further ids and the customer who loses a moved order.
+import Codec
+import Model
+
+extension RecordMapper {
+    /// Neither request needs more than its ids, so that no other field can cause it to be lost.
+    func readRequest(_ rule: MappingRule, _ index: Int) throws(Rejection) -> SkipReason? {
+        if rule.kind == .erase && !mapping.erases { throw Rejection(.erasureOff) }
+        if rule.kind == .merge && mapping.identity == nil { return .skipRule }
+        guard let customer = try fields.identifier(rule, .customerID) else { throw fields.missing(rule, .customerID) }
+        if customer.count > Limits.customerIDBytes { throw Rejection(.customerIDLength, field: Field.customerID.name) }
+        var event = Event(rule.kind, index: index, isBackfill: isBackfill)
+        // A time in the future would keep the person from ever becoming a customer again.
+        event.time = (try? fields.time(rule, .occurredAt)).map { min($0, view.record.timestamp) }
+        event.also = fields.customerIDs(rule.also, rule)
+        event.isWholePerson = fields.text(of: rule.person)?.text == "true"
+        if rule.kind == .merge {
+            guard let into = fields.customerIDs(rule.into, rule).first else {
+                throw Rejection(
+                    .missingField, field: "into", expected: "a customer id\(FieldReader.pathList(rule.into))")
+            }
+            event.into = into
+        }
+        let start = json.count
+        json.append(text: "{\"type\":\"\(rule.kind.rawValue)\",\"customer_id\":")
+        json.appendJSON(fields.bytes(customer))
+        json.append(UInt8(ascii: "}"))
+        pendingEvents.append(
+            PendingEvent(event: event, customer: customer, json: start..<json.count, item: fields.item))
+        return nil
+    }
+
+    /// Returns the customer of an event about an order that follows its latest owner, and the customer who loses it.
+    /// Returns nil if the usual rules apply.
+    func latestOwner(_ rule: MappingRule, _ order: Range<Int>?, _ status: String?) throws(Rejection) -> (
+        customer: Range<Int>, former: Range<Int>?
+    )? {
+        guard mapping.movesOrders, let order, rule.kind != .purchase,
+            let owner = owner(of: order, isProvisional: false),
+            !fields.bytes(owner).isPlaceholderCustomer
+        else { return nil }
+        let known = owners.updateTime(of: fields.bytes(order), source: mapping.shop)
+        if rule.kind == .refund { return known == nil ? nil : (owner, nil) }
+        // An unpaid order changes nothing, and an older update must not take the order back.
+        guard status != "pending", let named = try fields.identifier(rule, .customerID),
+            named.count <= Limits.customerIDBytes, !fields.bytes(named).hasSameBytes(as: fields.bytes(owner)),
+            try fields.time(rule, .updatedAt) ?? .max >= known ?? .min
+        else { return (owner, nil) }
+        return (named, owner)
+    }
+
+    /// Returns the event that takes an order away from its former customer. It keeps the currency, because
+    /// converting the order's refunds to the base currency and back would round them.
+    func removal(
+        of order: Range<Int>, from customer: Range<Int>, currency: String?, occurredAt: Int64, updatedAt: Int64?
+    ) -> [UInt8] {
+        let json = ByteBuffer()
+        json.append(contentsOf: "{\"type\":\"order\",\"event_id\":")
+        json.appendJSON(fields.bytes(order))
+        json.append(contentsOf: ",\"customer_id\":")
+        json.appendJSON(fields.bytes(customer))
+        json.append(contentsOf: ",\"order_id\":")
+        json.appendJSON(fields.bytes(order))
+        json.append(contentsOf: ",\"amount\":\"0\",\"status\":\"gone\",\"occurred_at\":")
+        json.appendTimestamp(occurredAt)
+        if let updatedAt {
+            json.append(contentsOf: ",\"updated_at\":")
+            json.appendTimestamp(updatedAt)
+        }
+        if let currency {
+            json.append(contentsOf: ",\"currency\":")
+            json.appendJSON(currency)
+        }
+        json.append(UInt8(ascii: "}"))
+        return json.array
+    }
+
+    /// Returns true if a record that is being rejected names an erased customer. A dead letter would store the id again.
+    func namesErasedCustomer(_ rule: MappingRule) -> Bool {
+        guard let erased = router?.erased, !erased.isEmpty, let customer = try? fields.identifier(rule, .customerID),
+            let erasure = erased[fields.bytes(customer)]
+        else { return false }
+        return erasure.covers((try? fields.time(rule, .occurredAt)) ?? .max)
+    }
+}
+
+extension RecordMapper.Event {
+    /// The further ids that are weaker than the customer's own. `also` lists them from the strongest to the weakest.
+    var weakerIDs: ArraySlice<[UInt8]> { also[(also.firstIndex { $0.elementsEqual(customer) }.map { $0 + 1 } ?? 0)...] }
+
+    func replacingJSON(_ json: UnsafeRawBufferPointer) -> Self {
+        var event = self
+        event.json = json
+        return event
+    }
+
+    /// Appends the event's JSON with another customer id.
+    package func appendJSON(for customer: [UInt8], to buffer: ByteBuffer) {
+        // Quotes inside strings are escaped, so the first match is the member itself.
+        let key = ",\"customer_id\":".utf8
+        guard let start = json.indices.first(where: { json[$0...].starts(with: key) }).map({ $0 + key.count }) else {
+            preconditionFailure("an event has no customer")
+        }
+        var end = start + 1
+        while json[end] != UInt8(ascii: "\"") { end += json[end] == UInt8(ascii: "\\") ? 2 : 1 }
+        buffer.append(contentsOf: UnsafeRawBufferPointer(rebasing: json[..<start]))
+        customer.withUnsafeBytes(buffer.appendJSON)
+        buffer.append(contentsOf: UnsafeRawBufferPointer(rebasing: json[(end + 1)...]))
+    }
+}

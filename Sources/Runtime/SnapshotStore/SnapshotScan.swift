@@ -1,0 +1,38 @@
+// Reads every snapshot file in a folder, whether or not a recovery could use it, so that it can be searched.
+import Model
+import Worker
+
+package enum SnapshotScan {
+    /// Returns the paths of the group's snapshots, and of all temporary files, whose names do not reveal their group.
+    package static func files(in folder: String, group: String) throws(SnapshotFailure) -> [String] {
+        guard let names = FileCalls.system.names(folder) else { throw .failed("cannot be listed", folder) }
+        let prefix = SnapshotName.prefix(ofGroup: group)
+        return names.filter { SnapshotName($0)?.group == prefix || TemporaryName($0) != nil }.sorted().map {
+            "\(folder)/\($0)"
+        }
+    }
+
+    /// Calls `body` with the index and the decompressed bytes of each chunk. The file may lack its footer. A file that
+    /// is gone, empty or another group's has no chunks.
+    package static func read(
+        _ path: String, group: String, _ body: (Int, UnsafeRawBufferPointer) throws(SnapshotFailure) -> Void
+    ) throws(SnapshotFailure) {
+        guard let source = try PositionalReader(path, .system), source.size > 0 else { return }
+        let (identity, digest, start) = try SnapshotFile.readHeader(source)
+        guard identity.group == group else { return }
+        guard let decompressor = Decompressor() else { throw .io(file: path, reason: "there is not enough memory") }
+        let (chunk, content) = (ByteBuffer(), ByteBuffer())
+        var footer: SnapshotFooter?
+        if source.size - start >= SnapshotFormat.footerBytes {
+            try source.read(source.size - SnapshotFormat.footerBytes, SnapshotFormat.footerBytes, into: chunk)
+            footer = try? SnapshotFooter(chunk.bytes, size: source.size)
+        }
+        let end = source.size - (footer == nil ? 0 : SnapshotFormat.footerBytes)
+        var (chunks, index) = (ChunkIterator(source, footer, start..<end, digest), 0)
+        while let info = try chunks.next(into: chunk) {
+            try chunks.decompress(chunk, info, with: decompressor, into: content)
+            try body(index, content.bytes)
+            index += 1
+        }
+    }
+}

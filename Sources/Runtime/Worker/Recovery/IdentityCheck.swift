@@ -1,0 +1,78 @@
+// Decides whether the existing state allows `identity` and `erasure` to be added or removed. It runs before the process
+// creates a topic or starts the intake, so that a refused start changes nothing.
+import Codec
+import Intake
+import Model
+
+package struct IdentityCheck: Sendable {
+    private let group: String
+    private let topics: OutputTopics
+    private let merges: Bool
+    private let erases: Bool
+    private let directInputs: [String]
+
+    package init(group: String, topics: OutputTopics, configured: Version, directInputs: [String]) {
+        (self.group, self.topics, self.directInputs) = (group, topics, directInputs)
+        (merges, erases) = (configured.mergesCustomers, configured.erasesCustomers)
+    }
+
+    /// Returns false if `run` has nothing to read. `existing` holds the partition count of each topic.
+    package func isNeeded(existing: [String: Int32]) -> Bool {
+        lacksErasure(existing) || addsIdentity(existing) || mayLeaveIntake(existing)
+    }
+
+    private func lacksErasure(_ existing: [String: Int32]) -> Bool { !erases && existing[topics.erased] != nil }
+
+    /// The relay topic is created only after this check has passed.
+    private func addsIdentity(_ existing: [String: Int32]) -> Bool {
+        merges && existing[topics.journal] != nil && existing[topics.relay] == nil
+    }
+
+    /// The requests topic shows that every input has gone through the intake at some time.
+    private func mayLeaveIntake(_ existing: [String: Int32]) -> Bool {
+        !directInputs.isEmpty && [topics.requests, topics.intake, topics.journal].allSatisfy { existing[$0] != nil }
+    }
+
+    /// Throws if the process must not start. The ranges of `reader` must end at the last stable offset.
+    package func run(existing: [String: Int32], _ reader: any LogReader) throws(WorkerFailure) {
+        if lacksErasure(existing) { try checkNobodyIsErased(reader) }
+        guard addsIdentity(existing) || mayLeaveIntake(existing) else { return }
+        var hasReadEvents = false
+        for shard in 0..<(existing[topics.journal] ?? 0) {
+            let journal = try JournalHistory.read(
+                TopicPartition(topic: topics.journal, partition: shard), of: group, reader, progress: {})
+            guard let last = journal.last?.record else { continue }
+            if merges && !last.genesis.hasFixedHashKey {
+                throw .misconfigured("shard \(shard): \(VersionCompatibility.identityNeedsRecount)")
+            }
+            if last.offsets[topics.events] != nil { hasReadEvents = true }
+        }
+        if hasReadEvents && mayLeaveIntake(existing) { try checkDirectInputs(reader) }
+    }
+
+    private func checkNobodyIsErased(_ reader: any LogReader) throws(WorkerFailure) {
+        var erased = ErasedTopic(topics.erased)
+        do throws(TransportFailure) { try erased.refresh(reader) } catch { throw .transport(error) }
+        if erased.list.isEmpty { return }
+        throw .misconfigured(
+            "the topic '\(topics.erased)' lists erased customers, who could come back: add 'erasure' to the configuration. "
+                + "If the topic belongs to another group, set outputs.topics.erased to another name")
+    }
+
+    private func checkDirectInputs(_ reader: any LogReader) throws(WorkerFailure) {
+        let clock = TrustedClock()
+        let state = try IntakeState.read(
+            TopicPartition(topic: topics.intake, partition: 0), reader, now: clock.now(), erased: ErasedList(),
+            progress: {},
+            pause: {
+                reader.serveCallbacks()
+                clock.sleep(100)
+            })
+        guard state.group == group, let input = directInputs.first(where: { state.positions[$0] != nil }) else {
+            return
+        }
+        throw .misconfigured(
+            "the input '\(input)' went through the intake before, so reading it directly would count its records twice: "
+                + "set intake: true on it, or add 'identity' or 'erasure' again")
+    }
+}

@@ -1,0 +1,57 @@
+// Applies the intake's control records, which erase and merge customers. They need no rules version, because a shard may
+// read one before it has installed the version that turned the feature on.
+import Codec
+import Engine
+import Model
+
+/// The state of a customer who has left a shard. It goes to the relay topic.
+package struct Handover: Equatable, Sendable {
+    package var customer: [UInt8]
+    package var record: ControlRecord
+}
+
+extension RecordApplier {
+    /// Applies a record that is not an event, if it is a control record. Otherwise it returns the rejection.
+    @inline(never)
+    func applyControl(_ value: UnsafeRawBufferPointer?, _ context: RecordContext, else rejection: Rejection)
+        -> Disposition
+    {
+        guard context.input == controlInput, let record = ControlRecord(value) else { return .rejected(rejection) }
+        let timestamp = context.timestamp ?? context.wallTime
+        let isBackfill = timestamp < engine.emitFrom || context.isBackfill
+        return apply(record, context, mute: isBackfill ? .backfill : context.wasSentBefore ? .rebuild : .none)
+    }
+
+    /// The customer is the key in `context`. After a `leave`, their state is in `handovers`.
+    package func apply(_ record: ControlRecord, _ context: RecordContext, mute: Mute) -> Disposition {
+        if record.kind == .filler { return .control }
+        guard let customer = context.key, (1...Limits.customerIDBytes).contains(customer.count) else {
+            return .rejected(Rejection(.customerIDLength, field: Field.customerID.name))
+        }
+        let knownAt = min(context.timestamp ?? context.wallTime, context.wallTime)
+        let time = version.clockMode == .wall ? knownAt : record.time
+        let announcedAt = record.announcesUnknown ? knownAt : nil
+        switch record.kind {
+        case .erase:
+            engine.erase(customer, at: time, announcedAt: announcedAt, mute: context.wasSentBefore ? .rebuild : .none)
+        case .leave:
+            var reply = ControlRecord(.state)
+            reply.merge = record.merge
+            reply.state = record.survivor.withUnsafeBytes {
+                engine.leave(customer, into: $0, at: time, announcedAt: announcedAt, mute: mute)
+            }
+            // The state before a rebuild has already sent it.
+            if !context.wasSentBefore { handovers.append(Handover(customer: Array(customer), record: reply)) }
+        case .suspend: engine.suspend(customer, at: time, mute: mute)
+        case .join:
+            let isIntact = record.state.withUnsafeBytes {
+                engine.join(
+                    customer, state: $0, isLast: record.isLast, followsSender: version.clockMode == .event,
+                    wasSentBefore: context.wasSentBefore)
+            }
+            if !isIntact { return .rejected(Rejection(.wrongField, expected: "the state of a merged customer")) }
+        case .state, .filler: return .skipped
+        }
+        return .control
+    }
+}
