@@ -64,6 +64,12 @@ extension Destination {
         counts.stored - (contact != nil && !kind.isChat ? counts.refused : 0)
     }
 
+    /// Whether a marketing system must not get the event. One about a merged-away id could create a profile there, and
+    /// only the lookup of a contact tells that id from the survivor's.
+    func withholds(_ event: OutputEvent) -> Bool {
+        (event.hasRefusedConsent || event.mayCloseFormerID && contact == nil) && kind.isMarketing
+    }
+
     /// Makes a receiver's or libcurl's words safe to store and to log. It removes this destination's secrets, what
     /// `mask` hides and every control character, and keeps 256 bytes.
     package func redacted(_ text: String, mask: ContactMask? = nil) -> String {

@@ -11,7 +11,7 @@ package struct EventFilter: Sendable, Equatable {
     package var to: [String] = []
     package var warnings: [String] = []
     package var tags: [String] = []
-    /// `event`, `deadline` or `version`.
+    /// `event`, `deadline`, `version` or `merge`.
     package var causes: [String] = []
 
     package init() {}

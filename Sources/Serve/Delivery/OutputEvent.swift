@@ -8,6 +8,7 @@ package struct OutputEvent: Sendable {
         case tagEntered, tagLeft
         case alertRaised, alertResolved
         case actionDue, actionWithdrawn
+        case merged, erased
         /// A customer's present state, from `rfmd deliver sync`. Its data is a line of `rfmd query --json`.
         case profile
         /// The sample of `rfmd deliver test`.
@@ -29,9 +30,12 @@ package struct OutputEvent: Sendable {
         var trial: String
         /// It is nil for a withdrawal.
         var due: (phase: String, expiresAt: Int64)?
+        /// Whether it is withdrawn because the customer was erased.
+        var isErased = false
     }
 
-    static let actionType = "rfm.action.due.v1"
+    package static let actionType = "rfm.action.due.v1"
+    static let erasedType = "rfm.customer.erased.v1"
     package static let profileType = "rfm.customer.profile.v1"
     package static let testType = "rfm.test.v1"
 
@@ -50,7 +54,7 @@ package struct OutputEvent: Sendable {
     private(set) var action: Action?
     /// Whether the customer had refused a consent, and granted none, at the time of the event.
     package let hasRefusedConsent: Bool
-    /// `event`, `deadline` or `version`.
+    /// `event`, `deadline`, `version` or `merge`.
     package let cause: String?
     /// Every scalar in `data` with its path, such as `["values", "spend", "90d"]`, in the order of the JSON. The elements
     /// of an array all have the array's path. `distance` and `prevention` are left out.
@@ -62,6 +66,7 @@ package struct OutputEvent: Sendable {
         "rfm.alert.raised.v1": .alertRaised, "rfm.alert.resolved.v1": .alertResolved, profileType: .profile,
         testType: .test, "rfm.tag.entered.v1": .tagEntered, "rfm.tag.left.v1": .tagLeft,
         actionType: .actionDue, "rfm.action.withdrawn.v1": .actionWithdrawn,
+        "rfm.customer.merged.v1": .merged, erasedType: .erased,
     ]
 
     /// Returns nil if the JSON is not one of rfmd's events. Without `readsFields`, which is faster, `fields` is empty.
@@ -86,6 +91,7 @@ package struct OutputEvent: Sendable {
             guard let playbook = data.string("playbook"), let arm = data.string("arm"), let trial = data.string("trial")
             else { return nil }
             action = Action(route: .init(playbook: playbook, arm: arm), trial: trial)
+            action?.isErased = kind == .actionWithdrawn && data.string("reason") == "erased"
         }
         if kind == .actionDue {
             guard let phase = data.string("phase"), let end = data.string("expires_at").flatMap({ CivilTime.parse($0) })
@@ -93,6 +99,16 @@ package struct OutputEvent: Sendable {
             action?.due = (phase, end)
         }
         if readsFields { addFields(of: data, path: []) }
+    }
+
+    /// Returns the time of a queued event, in ms.
+    static func time(of body: [UInt8], _ document: Document) -> Int64? {
+        body.withUnsafeBytes { OutputEvent($0, document, readsFields: false)?.time }
+    }
+
+    /// Whether the event ends something because of a merge. The event does not say whether it is about the old id.
+    var mayCloseFormerID: Bool {
+        cause == "merge" && [.warningResolved, .downgradeWithdrawn, .tagLeft, .actionWithdrawn].contains(kind)
     }
 
     private mutating func addFields(of node: Node, path: [String]) {

@@ -48,6 +48,7 @@ package final class RunningDestination: Sendable {
     package let destination: Destination
     package let topics: DestinationTopics
     private let queue: DeliveryQueue
+    private let erasures: (@Sendable () -> KnownErasures)?
     private let clock = TrustedClock()
     private let report: @Sendable (DeliveryEvent) -> Void
     private let state = Mutex(Status())
@@ -61,12 +62,13 @@ package final class RunningDestination: Sendable {
     /// How long a stop waits for the requests in flight, in ms.
     private static let drainTime: Int64 = 5_000
 
-    /// Starts both threads. They call `report`.
+    /// Starts both threads. They call `report`. `erasures` is nil without erasure.
     package init(
         _ destination: Destination, _ topics: DestinationTopics, _ queue: DeliveryQueue, _ ports: FeedPorts,
-        report: @escaping @Sendable (DeliveryEvent) -> Void
+        erasures: (@Sendable () -> KnownErasures)? = nil, report: @escaping @Sendable (DeliveryEvent) -> Void
     ) {
         (self.destination, self.topics, self.queue, self.report) = (destination, topics, queue, report)
+        self.erasures = erasures
         SystemThread.detached("feed") { [self] in
             repeatUntilStopped { read(ports) }
             isFeedDone.store(true, ordering: .releasing)
@@ -140,7 +142,7 @@ package final class RunningDestination: Sendable {
         wakeSender.withLock { $0 = wake }
         do throws(DatabaseFailure) {
             let sender = try Sender(
-                destination, queue, pool, lookup: ContactLookup(for: destination), now: clock.now,
+                destination, queue, pool, lookup: ContactLookup(for: destination), erasures: erasures, now: clock.now,
                 actionsReadAt: { [self] in actionsReadAt.withLock { $0 } }, report: report)
             while shouldRun {
                 try sender.step()

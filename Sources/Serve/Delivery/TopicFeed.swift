@@ -249,7 +249,7 @@ final class TopicFeed {
             if clock.now() - event.time > ActionHold.lateness { hasLateRecord = true }
             return DeliveryQueue.Entry(event, action, body: body, for: destination)
         }
-        if event.hasRefusedConsent && destination.kind.isMarketing { return nil }
+        if destination.withholds(event) { return nil }
         let sendsEvent = topics.events.contains(partition.topic) && destination.filter.accepts(event)
         // An event from before the last sync must not undo it.
         let updatesProfile =

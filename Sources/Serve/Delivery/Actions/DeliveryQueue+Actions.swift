@@ -168,6 +168,6 @@ extension DeliveryQueue.Entry {
     init?(_ event: OutputEvent, _ action: OutputEvent.Action, body: [UInt8], for destination: Destination) {
         let isDue = action.due != nil
         if isDue && !destination.actions.routes.contains(action.route) { return nil }
-        self.init(event, body: body, sendsEvent: isDue || destination.kind == .webhook)
+        self.init(event, body: body, sendsEvent: isDue || destination.kind == .webhook && !action.isErased)
     }
 }

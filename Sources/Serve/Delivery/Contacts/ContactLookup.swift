@@ -13,6 +13,8 @@ struct ContactLookup {
         /// The customers that the cockpit has found or knows not to exist. Ids are bytes, because `String` takes
         /// different spellings of a letter to be equal.
         var customers: [[UInt8]: (contact: Secret?, hasRefused: Bool)] = [:]
+        /// Those of them that do not exist.
+        var unknown: Set<[UInt8]> = []
     }
 
     /// The name of the contact.
@@ -42,7 +44,8 @@ struct ContactLookup {
                 return .failure(Failure(text: "the cockpit is \(behind / 1_000) s behind the daemon"))
             }
             var answer = Answer(behind: behind)
-            for id in unknown.children { answer.customers[Array(id.bytes)] = (nil, false) }
+            answer.unknown = Set(unknown.children.map { Array($0.bytes) })
+            for id in answer.unknown { answer.customers[id] = (nil, false) }
             for customer in found.children {
                 guard let id = customer.member("customer_id"),
                     let contact = customer.member("contacts")?.children.first(where: {

@@ -9,7 +9,7 @@ struct ContactResolver {
     }
 
     private let lookup: ContactLookup
-    private let respectsConsent: Bool
+    private let isMarketing: Bool
     private let report: (DeliveryEvent) -> Void
     private var failedAt: Int64?
     /// Why messages are waiting for their contacts.
@@ -19,7 +19,7 @@ struct ContactResolver {
     private static let (failureDelay, catchUpDelay): (Int64, Int64) = (1_000, 250)
 
     init(_ lookup: ContactLookup, for destination: Destination, report: @escaping (DeliveryEvent) -> Void) {
-        (self.lookup, respectsConsent, self.report) = (lookup, destination.kind.isMarketing, report)
+        (self.lookup, isMarketing, self.report) = (lookup, destination.kind.isMarketing, report)
     }
 
     /// Whether the pause after a failed lookup is over. The clock may have been set back since.
@@ -28,9 +28,11 @@ struct ContactResolver {
     /// Looks up the customers of these messages. If that fails, the result has none of them, and they stay as they are.
     mutating func resolve(_ claimed: [DeliveryQueue.Claimed], now: Int64) -> Resolution {
         let document = Document()
-        let customers = claimed.map { each in
-            each.message.body.withUnsafeBytes { OutputEvent($0, document, readsFields: false)?.customer }
+        let events = claimed.map { each in
+            each.message.body.withUnsafeBytes { OutputEvent($0, document, readsFields: false) }
         }
+        // An id that is merged or erased has no contact any more.
+        let customers: [String?] = events.map { $0?.kind == .merged || $0?.kind == .erased ? nil : $0?.customer }
         var answer = ContactLookup.Answer(behind: 0)
         do throws(ContactLookup.Failure) {
             let ids = customers.compactMap(\.self)
@@ -44,8 +46,8 @@ struct ContactResolver {
         (problem, failedAt) = (nil, nil)
 
         var result = Resolution()
-        for (each, customer) in zip(claimed, customers) {
-            guard let customer else {
+        for (index, each) in claimed.enumerated() {
+            guard let customer = customers[index] else {
                 result.ready.append(each)
                 continue
             }
@@ -58,8 +60,12 @@ struct ContactResolver {
                 result.outcomes.append((each.claim, .later(due: due, attempts: each.claim.attempts, reason: reason)))
                 continue
             }
+            if events[index]?.mayCloseFormerID == true && answer.unknown.contains(Array(customer.utf8)) {
+                if isMarketing { result.outcomes.append((each.claim, .skipped)) } else { result.ready.append(each) }
+                continue
+            }
             // An action has its playbook's own rule of consent, and the daemon withdraws it after a refusal.
-            let isWithheld = respectsConsent && found.hasRefused && !each.claim.isAction
+            let isWithheld = isMarketing && found.hasRefused && !each.claim.isAction
             guard let contact = found.contact, !isWithheld else {
                 let reason =
                     isWithheld

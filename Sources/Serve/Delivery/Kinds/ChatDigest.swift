@@ -64,7 +64,7 @@ package struct ChatDigest {
         let (ladder, warning) = (event.ladder ?? "", event.warning ?? "")
         switch event.kind {
         case .test: isTest = true
-        case .profile, .actionDue, .actionWithdrawn: break
+        case .profile, .actionDue, .actionWithdrawn, .merged, .erased: break
         case .alertRaised, .alertResolved: addAlert(event)
         case .rungChanged:
             let kind: Change.Kind = event.from == nil ? .newCustomer : .move

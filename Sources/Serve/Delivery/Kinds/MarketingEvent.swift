@@ -47,7 +47,7 @@ struct MarketingEvent {
         (id, time) = (message.id, event.time)
         name = event.type.split(separator: ".").dropLast().joined(separator: "_")
         // The ids of the sample and of alerts are no email addresses or phone numbers, so they take the default identifier.
-        let isCustomer = event.customer != nil && event.kind != .test
+        let isCustomer = event.customer != nil && event.kind != .test && event["test"] != .bool(true)
         let identifier = (isCustomer ? destination.identifier : nil) ?? destination.kind.identifiers.first ?? "id"
         let customer = message.contact?.revealed() ?? event.customer ?? Self.alertCustomer
         identity = Self.members([(identifier, .string(customer))])

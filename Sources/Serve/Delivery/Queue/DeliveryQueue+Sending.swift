@@ -11,10 +11,14 @@ struct Claim: Sendable {
     /// Whether it is a playbook's action, which can become stale. A withdrawal is none.
     var isAction = false
     var queuedAt: Int64 = 0
+    var isErasedEvent = false
+    var customer: [UInt8] = []
 }
 
 enum Settlement: Sendable {
     case done
+    /// The message turned out not to be for this receiver.
+    case skipped
     /// The message stays open, and is sent again from `due` on.
     case later(due: Int64, attempts: Int64, reason: String)
     case refused(String)
@@ -24,16 +28,19 @@ enum Settlement: Sendable {
 extension DeliveryQueue {
     typealias Claimed = (claim: Claim, message: Message)
 
-    static let claimColumns = "number, customer_hash, attempts, sends_event, updates_profile, id, body, type, queued_at"
+    static let claimColumns =
+        "number, customer_hash, attempts, sends_event, updates_profile, id, body, type, queued_at, customer"
     /// The most new messages that one call sets behind an earlier message, which bounds the time that it takes.
     private static let maxBlockedPerCall = 20_000
 
     static func claimed(_ row: Database.Row) -> Claimed {
         var message = Message(number: row.number(0), id: row.text(5), body: row.bytes(6))
         (message.sendsEvent, message.updatesProfile) = (row.number(3) == 1, row.number(4) == 1)
+        let type = row.text(7)
         let claim = Claim(
             number: message.number, customerHash: row.number(1), attempts: row.number(2), state: .ready,
-            isAction: row.text(7) == OutputEvent.actionType, queuedAt: row.number(8))
+            isAction: type == OutputEvent.actionType, queuedAt: row.number(8),
+            isErasedEvent: type == OutputEvent.erasedType, customer: row.bytes(9))
         return (claim, message)
     }
 
@@ -83,7 +90,7 @@ extension DeliveryQueue {
                 ) { row in
                     (last, unseen) = (row.number(0), unseen - 1)
                     guard found.count < limit, held[last] == nil else { return }
-                    if row.number(9) == 0 && busyCustomers.insert(row.number(1)).inserted {
+                    if row.number(10) == 0 && busyCustomers.insert(row.number(1)).inserted {
                         found.append(DeliveryQueue.claimed(row))
                     } else {
                         blocked.append(last)
@@ -102,17 +109,17 @@ extension DeliveryQueue {
     }
 
     /// Calls `body` with the oldest `limit` waiting messages of all customers, in order, and returns their claims. It
-    /// leaves out actions. No message may be in the state `sending`.
-    func forEachWaiting(limit: Int, _ body: ([UInt8]) -> Void) throws(DatabaseFailure) -> [Claim] {
+    /// leaves out actions, and the messages for which `body` returns false. No message may be in the state `sending`.
+    func forEachWaiting(limit: Int, _ body: ([UInt8]) -> Bool) throws(DatabaseFailure) -> [Claim] {
         try reading { database throws(DatabaseFailure) in
             var claims: [Claim] = []
             try database.run(
                 "SELECT number, customer_hash, attempts, body FROM messages INDEXED BY open WHERE state < 3 AND type != ? ORDER BY number LIMIT ?",
                 .text(OutputEvent.actionType), .number(Int64(limit))
             ) { row in
+                guard body(row.bytes(3)) else { return }
                 claims.append(
                     Claim(number: row.number(0), customerHash: row.number(1), attempts: row.number(2), state: .ready))
-                body(row.bytes(3))
             }
             return claims
         }
@@ -165,6 +172,10 @@ extension DeliveryQueue {
                     try database.run("DELETE FROM messages WHERE number = ?", .number(claim.number))
                     if claim.isAction { try database.countDelivered(claim) }
                     counts.done += 1
+                    continue
+                case .skipped:
+                    try database.run("DELETE FROM messages WHERE number = ?", .number(claim.number))
+                    counts.skipped += 1
                     continue
                 case .later(let time, let count, let text): (due, attempts, reason) = (time, count, text)
                 case .refused(let text): (state, reason) = (.refused, text)

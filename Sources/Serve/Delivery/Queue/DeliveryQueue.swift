@@ -60,17 +60,17 @@ package final class DeliveryQueue: Sendable {
     /// Returns the path of a destination's queue.
     package static func path(of destination: String, in folder: String) -> String { "\(folder)/\(destination).db" }
 
-    /// Opens the queue, and creates it if it does not exist.
-    package init(_ path: String) throws(DatabaseFailure) {
+    /// Opens the queue, and creates it if it does not exist. `overwritesDeleted` is for erasure.
+    package init(_ path: String, overwritesDeleted: Bool = false) throws(DatabaseFailure) {
         self.path = path
-        database = Mutex(try DeliveryQueue.open(path))
+        database = Mutex(try DeliveryQueue.open(path, overwritesDeleted))
         readingLock = Glibc.open("\(path).lock", O_RDONLY | O_CREAT | O_CLOEXEC, 0o644)
         if readingLock < 0 { throw DatabaseFailure(text: "\(path).lock: \(String(cString: strerror(errno)))") }
     }
 
     deinit { if readingLock >= 0 { close(readingLock) } }
 
-    private static func open(_ path: String) throws(DatabaseFailure) -> Database {
+    private static func open(_ path: String, _ overwritesDeleted: Bool) throws(DatabaseFailure) -> Database {
         let database = try Database(path)
         // A power failure may undo the last transactions. Their events are then read and sent again.
         try database.execute(
@@ -78,6 +78,7 @@ package final class DeliveryQueue: Sendable {
         )
         try database.execute(
             "PRAGMA journal_size_limit = 67108864; PRAGMA wal_autocheckpoint = 2048; PRAGMA secure_delete = FAST")
+        if overwritesDeleted { try database.execute("PRAGMA secure_delete = ON") }
         if try database.number("PRAGMA user_version") ?? 0 < 1 {
             try database.prepareSchema(schema, version: 1, purpose: "queued messages")
         }
@@ -220,6 +221,8 @@ package final class DeliveryQueue: Sendable {
         case syncedAt = "synced_at"
         /// When events were last found to be lost to retention.
         case lostAt = "lost_at"
+        /// When the file was last rewritten for erasure.
+        case vacuumedAt = "vacuumed_at"
     }
 
     package func value(of fact: Fact) throws(DatabaseFailure) -> Int64? {

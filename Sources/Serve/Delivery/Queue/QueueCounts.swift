@@ -29,8 +29,9 @@ package struct QueueCounts: Sendable, Equatable {
     package var done: Int64 = 0
     package var refused: Int64 = 0
     package var inDoubt: Int64 = 0
+    /// Those that a person deleted, and those about an erased customer.
     package var discarded: Int64 = 0
-    /// The actions that became stale before the receiver had accepted them.
+    /// The actions that became stale before the receiver had accepted them, and the erased events that were given up.
     package var expired: Int64 = 0
     package var withdrawn: Int64 = 0
     /// The offsets that a topic's retention deleted before they were read. Some of them were transaction markers.

@@ -1,4 +1,4 @@
-// Sends the marked sample of `rfmd deliver test`. It uses neither Kafka nor the queue.
+// Sends the marked samples of `rfmd deliver test`. It uses neither Kafka nor the queue.
 import HTTPClient
 import Intake
 import Model
@@ -9,17 +9,39 @@ extension Destination {
 
     /// Sends one event of the type `rfm.test.v1`, and waits for the receiver's verdict. `now` is in ms since 1970.
     package func sendSample(now: Int64) -> Verdict {
-        let (id, customer) = ("test-\(now)", Destination.sampleCustomer)
+        send(id: "test-\(now)", type: OutputEvent.testType, members: "", now: now)
+    }
+
+    /// Sends one action of this arm, with the arm's `with` as `parameters`.
+    package func sendSampleAction(of route: ActionPolicy.Route, parameters: [String: String], now: Int64) -> Verdict {
+        let with = parameters.sorted { $0.key < $1.key }.map { "\($0.key.quotedJSON):\($0.value.quotedJSON)" }
+        let members = """
+            ,"playbook":\(route.playbook.quotedJSON),"phase":"00000000","arm":\(route.arm.quotedJSON),\
+            "trial":"test-\(now)","with":{\(with.joined(separator: ","))},"triggered_at":"\(CivilTime.text(now))",\
+            "expires_at":"\(CivilTime.text(now + 3_600_000))"
+            """
+        return send(id: "test-action-\(now)", type: OutputEvent.actionType, members: members, now: now)
+    }
+
+    /// `members` is the JSON of further members of `data`, with a leading comma.
+    private func send(id: String, type: String, members: String, now: Int64) -> Verdict {
+        let customer = Destination.sampleCustomer
         let json = """
-            {"specversion":"1.0","id":"\(id)","source":"/rfmd/test","type":"\(OutputEvent.testType)","subject":"\(customer)",\
-            "time":"\(CivilTime.text(now))","datacontenttype":"application/json","data":{"customer_id":"\(customer)","test":true}}
+            {"specversion":"1.0","id":"\(id)","source":"/rfmd/test","type":"\(type)","subject":"\(customer)",\
+            "time":"\(CivilTime.text(now))","datacontenttype":"application/json","data":{"customer_id":"\(customer)","test":true\(members)}}
             """
         let message = Message(number: 0, id: id, body: Array(json.utf8))
         let pool = WebPool(for: self)
         switch kind.implementation {
         case let chat as any ChatKind.Type:
             var digest = ChatDigest()
-            if let event = message.event(Document()) { digest.add(event) }
+            if let event = message.event(Document()) {
+                if event.action == nil {
+                    digest.add(event)
+                } else {
+                    digest = ChatDigest(actions: [event], names: [:], for: self)
+                }
+            }
             pool.start(chat.request(for: digest, to: self, now: now), tag: 0)
         case let kind as any EventKind.Type:
             pool.start(kind.request(for: [message], to: self, now: now).request, tag: 0)

@@ -45,6 +45,10 @@ final class Sender {
     private var pace: Pace
     /// It is nil unless the destination looks up a contact.
     private var resolver: ContactResolver?
+    /// It is nil without erasure.
+    private var erasure: ErasureGuard?
+    /// No request starts while this is set.
+    private var isScrubDue = false
     /// No contact in `buffer` was looked up before this time.
     private var lookedUpAt: Int64 = 0
 
@@ -76,13 +80,14 @@ final class Sender {
 
     init(
         _ destination: Destination, _ queue: DeliveryQueue, _ transport: any Transport, lookup: ContactLookup? = nil,
-        now: @escaping () -> Int64, actionsReadAt: @escaping () -> Int64?,
+        erasures: (() -> KnownErasures)? = nil, now: @escaping () -> Int64, actionsReadAt: @escaping () -> Int64?,
         report: @escaping (DeliveryEvent) -> Void
     ) throws(DatabaseFailure) {
         (self.destination, self.queue, self.transport, self.now, self.report) = (
             destination, queue, transport, now, report
         )
         self.actionsReadAt = actionsReadAt
+        erasure = erasures.map { ErasureGuard($0) }
         resolver = lookup.map { ContactResolver($0, for: destination, report: report) }
         let kind = destination.kind.implementation
         (eventKind, chatKind) = (kind as? any EventKind.Type, kind as? any ChatKind.Type)
@@ -104,6 +109,7 @@ final class Sender {
     /// Starts the requests that are due, and waits a short while for responses.
     func step() throws(DatabaseFailure) {
         if now() - checkedAt >= 1_000 { try checkQueue() }
+        try followErasures()
         var wait = pace.wait(inFlight: flights.count, now: now())
         while wait == 0 {
             guard try startRequest() else {
@@ -151,6 +157,35 @@ final class Sender {
         buffer = []
     }
 
+    // MARK: Erasure
+
+    private func followErasures() throws(DatabaseFailure) {
+        // The buffer was screened with the earlier list, and may hold an erased customer's contact.
+        if erasure?.update() == true { emptyBuffer() }
+        if erasure?.isSweepDue(now: now()) == true { try sweep() }
+        // Scrubbing blocks the thread, so it waits for requests that would be in doubt if they timed out meanwhile.
+        guard isScrubDue, !hasUnrepeatableFlight, let known = erasure?.known else { return }
+        isScrubDue = false
+        do throws(DatabaseFailure) { try queue.scrub(known, now: now()) } catch {
+            report(.stalled("deleted messages cannot be removed from the queue's file: \(error.text)"))
+        }
+    }
+
+    private func sweep() throws(DatabaseFailure) {
+        guard erasure != nil else { return }
+        try store()
+        emptyBuffer()
+        try erasure?.sweep(queue, except: Set(flights.values.flatMap(\.claims).map(\.number)), now: now)
+        isScrubDue = true
+    }
+
+    private func withoutErased(_ messages: [DeliveryQueue.Claimed]) throws(DatabaseFailure) -> [DeliveryQueue.Claimed] {
+        guard let result = try erasure?.screen(messages, in: queue, now: now()) else { return messages }
+        for (claim, _) in result.outcomes { held[claim.number] = claim.customerHash }
+        outcomes += result.outcomes
+        return result.ready
+    }
+
     // MARK: Actions
 
     private func removeStaleActions() throws(DatabaseFailure) {
@@ -182,6 +217,7 @@ final class Sender {
 
     /// Returns false if nothing is due.
     private func startRequest() throws(DatabaseFailure) -> Bool {
+        if isScrubDue || erasure?.known.isCurrent(at: now()) == false { return false }
         var next: Prepared?
         if let eventKind { next = try nextBatch(eventKind) }
         if let chatKind { next = try nextDigest(chatKind) }
@@ -212,6 +248,7 @@ final class Sender {
             try store()
             let limit = isProbe ? 1 : max(batchLimit, Sender.bufferSize) - buffer.count
             var more = try queue.ready(now: now(), limit: limit, except: held, prefersUntried: isProbe)
+            more = try withoutErased(more)
             if let resolution = resolver?.resolve(more, now: now()) {
                 if buffer.isEmpty { lookedUpAt = now() }
                 for (claim, _) in resolution.outcomes { held[claim.number] = claim.customerHash }
@@ -234,15 +271,20 @@ final class Sender {
         }
         // Setting a profile's properties twice does no harm.
         let isRepeatable = traits.dropsRepeats || !included.contains { offered[$0].message.sendsEvent }
-        let contacts = resolver == nil ? [] : included.compactMap { offered[$0].message.contact }
+        var contacts: [Secret] = resolver == nil ? [] : included.compactMap { offered[$0].message.contact }
+        // The receiver's response may be logged, and an erased id must not be.
+        let first = offered[0].claim
+        if first.isErasedEvent { contacts.append(Secret(String(decoding: first.customer, as: UTF8.self))) }
         return (request, included.map { offered[$0].claim }, isRepeatable, contacts)
     }
 
     /// A lookup blocks the thread. It therefore waits for requests that would be in doubt if they timed out meanwhile.
     private var mayRefill: Bool {
         guard let resolver else { return true }
-        return resolver.isDue(now: now()) && !flights.values.contains { $0.claims[0].state == .sending }
+        return resolver.isDue(now: now()) && !hasUnrepeatableFlight
     }
+
+    private var hasUnrepeatableFlight: Bool { flights.values.contains { $0.claims[0].state == .sending } }
 
     /// Whether the oldest message has waited for related ones, and the interval since the last digest has passed.
     private func isDigestDue(oldest: Int64, last: DeliveryQueue.Fact) throws(DatabaseFailure) -> Bool {
@@ -254,7 +296,8 @@ final class Sender {
     }
 
     private func nextActionDigest(_ chat: any ChatKind.Type) throws(DatabaseFailure) -> Prepared? {
-        let due = try queue.dueActions(now: now(), limit: ChatDigest.mostActions + 1)
+        let found = try queue.dueActions(now: now(), limit: ChatDigest.mostActions + 1)
+        let due = try withoutErased(found)
         guard let oldest = due.first?.claim.queuedAt, try isDigestDue(oldest: oldest, last: .lastActionDigestAt)
         else { return nil }
         let document = Document()
@@ -265,7 +308,7 @@ final class Sender {
         let names = resolver?.names(of: actions.map { Array(($0.event.customer ?? "").utf8) }) ?? [:]
         let digest = ChatDigest(actions: actions.map(\.event), names: names, for: destination)
         let claims = actions.prefix(digest.actionLines.count).map(\.claim)
-        hasMoreActions = claims.count < due.count
+        hasMoreActions = claims.count < found.count
         return (chat.request(for: digest, to: destination, now: now()), claims, false, Array(names.values))
     }
 
@@ -273,10 +316,15 @@ final class Sender {
         try store()
         guard let oldest = try queue.oldestEventQueuedAt(), try isDigestDue(oldest: oldest, last: .lastDigestAt)
         else { return nil }
+        try sweep()
         var digest = ChatDigest()
-        let document = Document()
+        let (document, erased) = (Document(), erasure?.known.list)
         let claims = try queue.forEachWaiting(limit: Sender.digestSize) { body in
-            if let event = body.withUnsafeBytes({ OutputEvent($0, document) }) { digest.add(event) }
+            guard let event = body.withUnsafeBytes({ OutputEvent($0, document) }) else { return true }
+            // Such a message outlasted the sweep because it waits for a newer list.
+            if erased?[Array((event.customer ?? "").utf8)]?.covers(event.time) == true { return false }
+            digest.add(event)
+            return true
         }
         if digest.isEmpty {
             try queue.settle(claims.map { ($0, .done) })

@@ -1,0 +1,76 @@
+// Removes the messages about erased customers from a queue, and their bytes from its files.
+import History
+import Intake
+
+extension DeliveryQueue {
+    private static let rowsPerPage = 2_000
+
+    /// Removes every message that `erasures` rules out, apart from those in `held`. Returns false if it left one that a
+    /// later sweep may remove. While a sender runs, only that sender may call it.
+    @discardableResult
+    package func sweep(_ erasures: KnownErasures, now: Int64, except held: Set<Int64> = []) throws(DatabaseFailure)
+        -> Bool
+    {
+        if erasures.list.isEmpty && erasures.readAt != nil { return true }
+        var (last, hasMore, isComplete) = (Int64(0), true, true)
+        let document = Document()
+        while hasMore {
+            var (numbers, rows) = ([Int64](), 0)
+            try reading { database throws(DatabaseFailure) in
+                try database.run(
+                    "SELECT number, customer, type, queued_at, body FROM messages WHERE number > ? ORDER BY number LIMIT ?",
+                    .number(last), .number(Int64(DeliveryQueue.rowsPerPage))
+                ) { row in
+                    (last, rows) = (row.number(0), rows + 1)
+                    let (customer, queuedAt) = (row.bytes(1), row.number(3))
+                    let ruling: KnownErasures.Ruling
+                    if row.text(2) == OutputEvent.erasedType {
+                        ruling = erasures.isOverdue(customer: customer, queuedAt: queuedAt, now: now) ? .drop : .keep
+                    } else {
+                        ruling = erasures.ruling(customer: customer, queuedAt: queuedAt, now: now) {
+                            OutputEvent.time(of: row.bytes(4), document)
+                        }
+                    }
+                    if ruling == .keep { return }
+                    if ruling == .drop && !held.contains(last) { numbers.append(last) } else { isComplete = false }
+                }
+            }
+            try removeErased(numbers)
+            hasMore = rows == DeliveryQueue.rowsPerPage
+        }
+        return isComplete
+    }
+
+    /// Counts an erased event as expired, and any other message as discarded.
+    func removeErased(_ numbers: [Int64]) throws(DatabaseFailure) {
+        if numbers.isEmpty { return }
+        try writing { database, counts throws(DatabaseFailure) in
+            var unblocked: [(customerHash: Int64, number: Int64)] = []
+            for number in numbers {
+                var message: (state: MessageState?, customerHash: Int64, type: String) = (nil, 0, "")
+                try database.run("SELECT state, customer_hash, type FROM messages WHERE number = ?", .number(number)) {
+                    message = (MessageState(rawValue: $0.number(0)), $0.number(1), $0.text(2))
+                }
+                guard let state = message.state else { continue }
+                try database.run("DELETE FROM messages WHERE number = ?", .number(number))
+                counts[state] -= 1
+                if message.type == OutputEvent.erasedType { counts.expired += 1 } else { counts.discarded += 1 }
+                if state == .new || state == .ready { unblocked.append((message.customerHash, number)) }
+            }
+            for (customerHash, number) in unblocked { try database.promoteNext(in: customerHash, after: number) }
+        }
+    }
+
+    /// Removes the bytes of deleted messages from the file and its write-ahead log. `secure_delete` misses what was
+    /// deleted without it, and the copies that SQLite leaves when it moves rows between pages. The file is therefore
+    /// rewritten at the first call, and then once in each period if anybody is erased.
+    package func scrub(_ erasures: KnownErasures, now: Int64) throws(DatabaseFailure) {
+        let last = try value(of: .vacuumedAt)
+        if last.map({ !erasures.list.isEmpty && abs(now - $0) >= erasures.policy.period }) ?? true {
+            try reading { database throws(DatabaseFailure) in try database.execute("VACUUM") }
+            try set(.vacuumedAt, to: now)
+        }
+        // If a command is reading the file, this does not finish, and the next call does the rest.
+        try reading { database throws(DatabaseFailure) in try database.execute("PRAGMA wal_checkpoint(TRUNCATE)") }
+    }
+}

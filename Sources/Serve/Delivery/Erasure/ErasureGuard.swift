@@ -1,0 +1,62 @@
+// Keeps a sender from sending anything about an erased customer, and decides when its queue is swept.
+import History
+import Intake
+
+struct ErasureGuard {
+    private let latest: () -> KnownErasures
+    private(set) var known: KnownErasures
+    private var sweptAt: Int64?
+    /// The revision of the list at the last sweep, or nil if that sweep left something.
+    private var sweptRevision: Int?
+    /// The least time between two sweeps, in ms. It grows with the queue, so that sweeps take at most 5 % of the time.
+    private var rest: Int64 = 1_000
+
+    /// How long a message waits for a newer list, in ms.
+    private static let recheckDelay: Int64 = 250
+
+    init(_ latest: @escaping () -> KnownErasures) { (self.latest, known) = (latest, latest()) }
+
+    /// Fetches the latest list, and returns whether it has changed.
+    mutating func update() -> Bool {
+        let revision = known.revision
+        known = latest()
+        return known.revision != revision
+    }
+
+    func isSweepDue(now: Int64) -> Bool {
+        guard let sweptAt else { return true }
+        return abs(now - sweptAt) >= min(known.sweepInterval, sweptRevision == known.revision ? .max : rest)
+    }
+
+    mutating func sweep(_ queue: DeliveryQueue, except held: Set<Int64>, now: () -> Int64) throws(DatabaseFailure) {
+        let start = now()
+        sweptRevision = try queue.sweep(known, now: start, except: held) ? known.revision : nil
+        (sweptAt, rest) = (now(), max(1_000, 20 * (now() - start)))
+    }
+
+    /// Returns the messages that may be sent, and the outcomes of those that must wait. It removes the others.
+    func screen(_ messages: [DeliveryQueue.Claimed], in queue: DeliveryQueue, now: Int64) throws(DatabaseFailure)
+        -> ContactResolver.Resolution
+    {
+        var (result, erased) = (ContactResolver.Resolution(), [Int64]())
+        for each in messages {
+            let claim = each.claim
+            let ruling: KnownErasures.Ruling =
+                claim.isErasedEvent
+                ? .keep
+                : known.ruling(customer: claim.customer, queuedAt: claim.queuedAt, now: now) {
+                    OutputEvent.time(of: each.message.body, Document())
+                }
+            switch ruling {
+            case .keep: result.ready.append(each)
+            case .drop: erased.append(claim.number)
+            case .wait:
+                let reason = "the customer is erased, unless they have just returned"
+                result.outcomes.append(
+                    (claim, .later(due: now + Self.recheckDelay, attempts: claim.attempts, reason: reason)))
+            }
+        }
+        try queue.removeErased(erased)
+        return result
+    }
+}
