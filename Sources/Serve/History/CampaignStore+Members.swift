@@ -37,6 +37,7 @@ extension CampaignStore {
                 """
                 \(CampaignStore.measurementColumns) FROM members m CROSS JOIN campaigns c
                 WHERE c.id = m.campaign AND (m.campaign, m.customer) > (?, ?) AND m.measured_at >= ?
+                    AND typeof(m.customer) = 'blob'
                 ORDER BY m.campaign, m.customer LIMIT ?
                 """, .number(previous?.campaign ?? 0), .bytes(previous?.customer ?? [0]), .number(time),
                 .number(Int64(limit))
@@ -50,7 +51,9 @@ extension CampaignStore {
         if measurements.isEmpty { return }
         try write { database throws(DatabaseFailure) in
             for member in measurements {
-                let totals: [Database.Value] = [member.outcome?.after, member.outcome?.before].flatMap {
+                // The shards have no orders of an erased member, which does not mean that they bought nothing.
+                let outcome = isErased(member.customer, at: member.enteredAt) ? nil : member.outcome
+                let totals: [Database.Value] = [outcome?.after, outcome?.before].flatMap {
                     totals -> [Database.Value] in
                     guard let totals else { return [.none, .none] }
                     return [.number(Int64(totals.orders)), .number(totals.spend)]
@@ -172,7 +175,7 @@ extension CampaignStore {
         var customers: [[UInt8]] = []
         try read { database throws(DatabaseFailure) in
             guard let id = try database.id(of: name, phase: "") else { return }
-            // SQLite sorts every number before every blob.
+            // SQLite sorts every number before every blob, and erased members have negative numbers.
             try database.run(
                 "SELECT customer FROM members WHERE campaign = ? AND customer > ? AND arm = ? ORDER BY customer LIMIT ?",
                 .number(id), previous.map(Database.Value.bytes) ?? .number(0), .text(arm), .number(Int64(limit))
@@ -181,13 +184,13 @@ extension CampaignStore {
         return customers
     }
 
-    /// Returns the number of members in one arm of a campaign that has no phases.
+    /// Returns the number of members in one arm of a campaign that has no phases, without those who were erased.
     package func memberCount(of name: String, arm: String) throws(DatabaseFailure) -> Int {
         var count: Int64?
         try read { database throws(DatabaseFailure) in
             guard let id = try database.id(of: name, phase: "") else { return }
             count = try database.number(
-                "SELECT count(*) FROM members WHERE campaign = ? AND arm = ?", .number(id), .text(arm))
+                "SELECT count(*) FROM members WHERE campaign = ? AND customer > 0 AND arm = ?", .number(id), .text(arm))
         }
         return Int(count ?? 0)
     }

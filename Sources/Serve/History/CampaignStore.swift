@@ -7,6 +7,8 @@ package final class CampaignStore: Sendable {
     package let path: String
     /// It is nil until the first write, so that a shop without campaigns has no file.
     private let database: Mutex<Database?>
+    let erasures = Mutex(Erasures())
+    let expectsMerges = Atomic(false)
 
     private static let schema = """
         CREATE TABLE positions (topic TEXT, partition INTEGER, next INTEGER, PRIMARY KEY (topic, partition)) WITHOUT ROWID;
@@ -83,17 +85,25 @@ package final class CampaignStore: Sendable {
             for event in events {
                 switch event {
                 case .entered(let campaign, let member):
-                    _ = try database.add(member, to: try database.id(creating: campaign))
+                    if isErased(member.customer, at: member.enteredAt) { continue }
+                    let id = try database.id(creating: campaign)
+                    if expectsMerges.load(ordering: .relaxed) {
+                        _ = try database.addEarliest(member, to: id)
+                    } else {
+                        _ = try database.add(member, to: id)
+                    }
                 case .skipped(let playbook, let customer, let reason, let triggeredAt, let at):
+                    if isErased(customer, at: triggeredAt) { continue }
                     try database.run(
                         "INSERT OR IGNORE INTO skips VALUES (?, ?, ?, ?, ?)", .text(playbook), .bytes(customer),
                         .number(triggeredAt), .number(at), .text(reason))
                 case .feedback(let name, let member, let mark, let joins):
+                    if isErased(member.customer, at: member.enteredAt) { continue }
                     if let mark { try database.add(mark, of: member, to: name) }
                     guard joins, !playbooks.contains(name), try database.kind(of: name) ?? .external == .external
                     else { continue }
                     let campaign = CampaignRecord(name: name, kind: .external, window: window)
-                    _ = try database.addExternal(member, to: try database.id(creating: campaign))
+                    _ = try database.addEarliest(member, to: try database.id(creating: campaign))
                 }
             }
             for (partition, offset) in offsets {
@@ -124,7 +134,9 @@ package final class CampaignStore: Sendable {
             let id = try database.id(creating: campaign)
             try database.apply(changes, to: id)
             var count = 0
-            for member in members where try database.addExternal(member, to: id) { count += 1 }
+            for member in members where !isErased(member.customer, at: member.enteredAt) {
+                if try database.addEarliest(member, to: id) { count += 1 }
+            }
             added = count
         }
         return added
@@ -230,8 +242,9 @@ extension Database {
         return changedRows > 0
     }
 
-    /// Like `add`, but an earlier entry replaces a later one, because other systems report in any order.
-    fileprivate func addExternal(_ member: CampaignMember, to campaign: Int64) throws(DatabaseFailure) -> Bool {
+    /// Like `add`, but an earlier entry replaces a later one, because other systems report in any order, and the
+    /// entries of merged ids come from different partitions.
+    fileprivate func addEarliest(_ member: CampaignMember, to campaign: Int64) throws(DatabaseFailure) -> Bool {
         if try add(member, to: campaign) { return true }
         try run(
             """
@@ -250,7 +263,7 @@ extension Database {
             """, .text(name), .bytes(member.customer), .number(mark.rawValue), .number(member.enteredAt))
     }
 
-    /// After a change of the window, all members are measured again.
+    /// After a change of the window, all members are measured again. Those who were erased lose their outcome.
     fileprivate func apply(_ changes: CampaignChanges, to campaign: Int64) throws(DatabaseFailure) {
         func value(_ real: Double?) -> Value { real.map(Value.real) ?? .none }
         try run(
@@ -262,6 +275,7 @@ extension Database {
         try run("UPDATE campaigns SET span = ?2 WHERE id = ?1 AND span != ?2", .number(campaign), .number(window))
         if changedRows > 0 {
             try run("UPDATE members SET \(Database.unmeasured) WHERE campaign = ?", .number(campaign))
+            try run("UPDATE members SET measured_at = 0 WHERE campaign = ? AND customer < 0", .number(campaign))
         }
     }
 }

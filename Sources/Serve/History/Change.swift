@@ -9,9 +9,9 @@ package struct Change: Sendable, Equatable {
 
     package enum Cause: Int64, Sendable, CaseIterable {
         case event = 0
-        case deadline, version
+        case deadline, version, merge
 
-        package var name: String { ["event", "deadline", "version"][Int(rawValue)] }
+        package var name: String { ["event", "deadline", "version", "merge"][Int(rawValue)] }
     }
 
     /// The time of the decision in milliseconds. `day` is its day in the configured time zone.
@@ -23,6 +23,7 @@ package struct Change: Sendable, Equatable {
     package var subject: String
     /// The previous rung, or nil for a new customer. For a warning, both `from` and `to` are nil.
     package var from: String?
+    /// The new rung, or nil for an id that leaves because it was merged into another.
     package var to: String?
     package var cause: Cause
     /// The rules version that made the decision.

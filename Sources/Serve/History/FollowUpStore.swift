@@ -160,4 +160,39 @@ package final class FollowUpStore: Sendable {
             state.marks[customer]?.removeAll { $0.reason == reason && $0.episode == episode }
         }
     }
+
+    /// Deletes the marks and notes of erased customers.
+    package func removeErased(_ erasures: ErasureLookup) throws(DatabaseFailure) {
+        try state.withLock { state throws(DatabaseFailure) in
+            var erased: [(customer: [UInt8], through: Int64)] = []
+            for (customer, marks) in state.marks {
+                guard let erasure = erasures(customer), marks.contains(where: { erasure.covers($0.at) }) else {
+                    continue
+                }
+                erased.append((customer, erasure.through))
+            }
+            if erased.isEmpty { return }
+            try write(&state) { database throws(DatabaseFailure) in
+                try database.enableSecureDelete()
+                try database.transaction { () throws(DatabaseFailure) in
+                    for (customer, through) in erased {
+                        try database.run(
+                            "DELETE FROM ticks WHERE customer = ? AND at <= ?", .bytes(customer), .number(through))
+                    }
+                }
+            }
+            for (customer, through) in erased {
+                let kept = state.marks[customer, default: []].filter { $0.at > through }
+                state.marks[customer] = kept.isEmpty ? nil : kept
+            }
+        }
+    }
+
+    /// Removes the bytes of deleted marks from the file, and deletes what an interrupted repair left behind.
+    package func compact() throws(DatabaseFailure) {
+        try state.withLock { state throws(DatabaseFailure) in
+            try write(&state) { database throws(DatabaseFailure) in try database.compact() }
+            for suffix in [".new", ".new-journal"] { unlink(path + suffix) }
+        }
+    }
 }

@@ -26,9 +26,9 @@ extension HistoryStore {
         package var isReconstructed = false
     }
 
-    /// Returns the changes that match `filter`, newest first.
+    /// Returns the changes that match `filter`, newest first. Departures and erased customers are left out.
     package func changes(_ filter: Filter, limit: Int) throws(DatabaseFailure) -> [StoredChange] {
-        var clauses: [String] = []
+        var clauses = ["name IS NOT NULL", "(kind > 0 OR changes.\"to\" != 0)"]
         var values: [Database.Value] = []
         func addClause(_ condition: String, _ value: Database.Value) {
             clauses.append(condition)
@@ -42,7 +42,7 @@ extension HistoryStore {
         }
         if filter.ladder != nil { clauses.append("kind = 0") }
         if filter.warning != nil { clauses.append("kind > 0") }
-        let condition = clauses.isEmpty ? "" : "WHERE \(clauses.joined(separator: " AND "))"
+        let condition = "WHERE \(clauses.joined(separator: " AND "))"
         values.append(.number(Int64(limit)))
         let sql = """
             SELECT at, name, kind, s.word, f.word, t.word, cause, number FROM changes JOIN customers ON customers.id = customer
@@ -59,8 +59,20 @@ extension HistoryStore {
                         subject: row.text(3), from: from.isEmpty ? nil : from, to: to.isEmpty ? nil : to,
                         cause: Change.Cause(rawValue: row.number(6)) ?? .event, isReconstructed: row.number(7) < 0))
             }
-            return found
+            let findErasure = state.findErasure
+            return found.filter { findErasure($0.customer)?.covers($0.at) != true }
         }
+    }
+
+    /// Returns the matching changes of one person who has had several ids, or of everybody if `ids` is nil.
+    package func changes(_ filter: Filter, of ids: [[UInt8]]?, limit: Int) throws(DatabaseFailure) -> [StoredChange] {
+        guard let ids else { return try changes(filter, limit: limit) }
+        var (filter, found) = (filter, [StoredChange]())
+        for id in ids {
+            filter.customer = id
+            found += try changes(filter, limit: limit)
+        }
+        return Array(found.sorted { $0.at > $1.at }.prefix(limit))
     }
 
     /// Returns the customer and the time of each warning raised in the period, newest first. Reconstructed warnings are left
@@ -88,12 +100,14 @@ extension HistoryStore {
     }
 
     /// A net move from one rung to another over a period, ignoring the rungs in between. `from` is nil for new
-    /// customers.
+    /// customers, and `to` is empty for those who were merged into another customer or erased.
     package struct Move: Hashable, Sendable {
         package var from: String?
         package var to: String
 
         package init(from: String?, to: String) { (self.from, self.to) = (from, to) }
+
+        package var isRemoval: Bool { to.isEmpty }
     }
 
     /// Returns how many customers made each move on a ladder in the period (`after`, `until`], in milliseconds.
@@ -134,6 +148,7 @@ extension HistoryStore {
             for rung in to { toRungIDs.append(try state.id(of: rung)) }
             var found: [[UInt8]] = []
             for (customer, net) in try state.netMoves(ladder, after: after, until: until) where net.from != net.to {
+                if net.to == 0 { continue }
                 let matchesOrigin =
                     switch from {
                     case .unrestricted: true
@@ -143,7 +158,9 @@ extension HistoryStore {
                 guard matchesOrigin, to.isEmpty || toRungIDs.contains(net.to) && !toRungIDs.contains(net.from) else {
                     continue
                 }
-                try state.database.run("SELECT name FROM customers WHERE id = ?", .number(customer)) {
+                try state.database.run(
+                    "SELECT name FROM customers WHERE id = ? AND name IS NOT NULL", .number(customer)
+                ) {
                     found.append($0.bytes(0))
                 }
             }
@@ -152,6 +169,7 @@ extension HistoryStore {
     }
 
     /// A net move into a group of rungs, or out of it. New customers make none, because they were on no rung before.
+    /// Neither do customers who were merged or erased in the period.
     package struct Crossing: Sendable {
         package var ladder: String
         package var rungs: [String]
@@ -194,12 +212,14 @@ extension HistoryStore {
                 // The plus sign keeps SQLite from reading the whole table in the order of the index on customers.
                 try database.run(
                     """
-                    SELECT customer, at, ("to" \(inRungs)) - ("from" \(inRungs)) AS step, "from" = 0 FROM changes
-                    WHERE at > ? AND at <= ? AND kind = 0 AND subject = ? AND (step != 0 OR "from" = 0)
+                    SELECT customer, at, ("to" \(inRungs)) - ("from" \(inRungs)) AS step, "from" = 0 OR "to" = 0
+                    FROM changes
+                    WHERE at > ? AND at <= ? AND kind = 0 AND subject = ? AND (step != 0 OR "from" = 0 OR "to" = 0)
                     ORDER BY +customer
                     """, .number(span.after), .number(span.until), .number(subject)
                 ) {
-                    counter.add(customer: $0.number(0), at: $0.number(1), step: $0.number(2), isNew: $0.number(3) != 0)
+                    counter.add(
+                        customer: $0.number(0), at: $0.number(1), step: $0.number(2), isExempt: $0.number(3) != 0)
                 }
                 counter.finishCustomer()
             }
@@ -223,7 +243,7 @@ private struct CrossingCounter {
     private let sign: Int64
     private(set) var counts: [Int64]
     private var customer: Int64?
-    /// The current customer's balance in each period, or nil if they were new in it.
+    /// The current customer's balance in each period, or nil if they were new or removed in it.
     private var balances: [Int64?]
 
     init(_ periods: [HistoryStore.CrossingPeriod], sign: Int64) {
@@ -233,11 +253,11 @@ private struct CrossingCounter {
     }
 
     /// Adds a change. The changes of one customer must be consecutive.
-    mutating func add(customer: Int64, at: Int64, step: Int64, isNew: Bool) {
+    mutating func add(customer: Int64, at: Int64, step: Int64, isExempt: Bool) {
         if customer != self.customer { finishCustomer() }
         self.customer = customer
         for index in periods.indices where at > periods[index].after && at <= periods[index].until {
-            balances[index] = isNew ? nil : balances[index].map { $0 + step }
+            balances[index] = isExempt ? nil : balances[index].map { $0 + step }
         }
     }
 

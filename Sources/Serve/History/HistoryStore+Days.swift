@@ -41,7 +41,7 @@ extension HistoryStore {
                         .number(subject)
                     ) { row in
                         if row.number(0) != 0 { countsByRungID[row.number(0), default: 0] += row.number(2) }
-                        countsByRungID[row.number(1), default: 0] -= row.number(2)
+                        if row.number(1) != 0 { countsByRungID[row.number(1), default: 0] -= row.number(2) }
                     }
                 }
             }
@@ -54,8 +54,9 @@ extension HistoryStore {
             var flows: [Move: Int64] = [:]
             try state.database.run(
                 """
-                SELECT f.word, t.word, sum(customers) FROM flows LEFT JOIN words f ON f.id = "from" JOIN words t ON t.id = "to"
-                WHERE ladder = ? AND day >= ? GROUP BY "from", "to"
+                SELECT f.word, t.word, sum(customers) FROM flows LEFT JOIN words f ON f.id = "from"
+                LEFT JOIN words t ON t.id = "to"
+                WHERE ladder = ? AND day >= ? GROUP BY "from", "to" HAVING sum(customers) != 0
                 """, .number(try state.id(of: ladder)), .number(day)
             ) { row in
                 let from = row.text(0)

@@ -134,7 +134,12 @@ extension HistoryStore {
             var names: [Int64] = [0]
             for name in changes.names { names.append(try state.id(of: name)) }
             for customer in changes.customers[changes.customerIDs.count...] {
-                changes.customerIDs.append(try state.id(ofCustomer: customer))
+                // The customer may have been erased since their orders were read.
+                if let erasure = state.findErasure(customer), erasure.covers(.max) {
+                    changes.customerIDs.append(try state.anonymousID(of: customer, erasure))
+                } else {
+                    changes.customerIDs.append(try state.id(ofCustomer: customer))
+                }
             }
             var values: [Int64] = []
             for start in stride(from: 0, to: changes.rows.count, by: 10_000) {

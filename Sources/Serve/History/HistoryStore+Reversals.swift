@@ -20,7 +20,8 @@ extension HistoryStore {
             try state.database.run(
                 """
                 SELECT customer, at, "from", "to" FROM changes
-                WHERE at > ? AND at <= ? AND kind = 0 AND subject = ? AND cause != ? ORDER BY +customer, at, number
+                WHERE at > ? AND at <= ? AND kind = 0 AND subject = ? AND cause != ? AND "to" != 0
+                ORDER BY +customer, at, number
                 """, .number(after), .number(until), .number(subject), .number(Change.Cause.version.rawValue)
             ) { row in
                 if row.number(0) != customer { (customer, leftAt) = (row.number(0), [:]) }

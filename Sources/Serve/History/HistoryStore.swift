@@ -21,6 +21,9 @@ package final class HistoryStore: Sendable {
         var nextReconstructed = Int64(Int32.min)
         /// Why `checkIntegrity` rejected the file.
         var failedCheck: String?
+        var findErasure: ErasureLookup = { _ in nil }
+        /// The rows that stand for erased customers, by a hash of their id that is valid only in this process.
+        var anonymousIDs: [Int: Int64] = [:]
     }
 
     let state: Mutex<State>
@@ -31,7 +34,8 @@ package final class HistoryStore: Sendable {
 
     private static let schemaVersion: Int64 = 1
     // `standing` holds the number of customers on each rung (segment) at the end of a day. `flows` holds the number of
-    // moves between each pair of rungs on a day. In `flows`, rung 0 means no rung, which marks a new customer.
+    // moves between each pair of rungs on a day. In `flows`, rung 0 means no rung, which marks a new customer or,
+    // as the destination, one who was merged or erased. An erased customer has no name in `customers`.
     // `positions` holds Kafka offsets, `words` interned names, `figures` daily aggregates, and `facts` metadata.
     private static let schema = """
         CREATE TABLE positions (topic TEXT, partition INTEGER, next INTEGER, PRIMARY KEY (topic, partition)) WITHOUT ROWID;
@@ -168,6 +172,7 @@ package final class HistoryStore: Sendable {
             if hasDeleted {
                 try database.noteRetained(from: first)
                 try database.run("DELETE FROM customers WHERE id NOT IN (SELECT customer FROM changes)")
+                state.anonymousIDs = [:]
                 try database.execute("PRAGMA incremental_vacuum")
             }
             return hasDeleted
@@ -214,6 +219,14 @@ extension HistoryStore.State {
         return try database.number("INSERT INTO customers (name) VALUES (?) RETURNING id", .bytes(name)) ?? 0
     }
 
+    func addFlow(day: Int64, ladder: Int64, from: Int64, to: Int64, count: Int64) throws(DatabaseFailure) {
+        try database.run(
+            """
+            INSERT INTO flows VALUES (?, ?, ?, ?, ?)
+            ON CONFLICT DO UPDATE SET customers = customers + excluded.customers
+            """, .number(day), .number(ladder), .number(from), .number(to), .number(count))
+    }
+
     private struct Flow: Hashable {
         var day: Int64
         var ladder: Int64
@@ -224,13 +237,22 @@ extension HistoryStore.State {
     fileprivate mutating func write(_ batch: HistoryBatch) throws(DatabaseFailure) {
         var flows: [Flow: Int64] = [:]
         var versions: [String: (at: Int64, customers: Int64)] = [:]
+        var erased: [Int64: CustomerErasure] = [:]
         for change in batch.changes {
+            let customer: Int64
+            if let erasure = findErasure(change.customer), erasure.covers(change.at) {
+                guard change.kind == .rung else { continue }
+                customer = try anonymousID(of: change.customer, erasure)
+                erased[customer] = erasure
+            } else {
+                customer = try id(ofCustomer: change.customer)
+            }
             let subject = try id(of: change.subject)
             let (from, to) = (try id(of: change.from), try id(of: change.to))
             try database.run(
                 "INSERT INTO changes VALUES (?, ?, ?, ?, ?, ?, ?, ?)", .number(change.at), .number(nextSequence),
                 .number(change.kind.rawValue), .number(subject), .number(from), .number(to),
-                .number(change.cause.rawValue), .number(try id(ofCustomer: change.customer)))
+                .number(change.cause.rawValue), .number(customer))
             nextSequence += 1
             let moved: Int64
             switch change.kind {
@@ -243,6 +265,7 @@ extension HistoryStore.State {
             let known = versions[change.version] ?? (change.at, 0)
             versions[change.version] = (min(known.at, change.at), known.customers + moved)
         }
+        for (customer, erasure) in erased { try recordDeparture(of: customer, erasure) }
         for (rulesVersion, totals) in versions {
             try database.run(
                 """
@@ -251,11 +274,7 @@ extension HistoryStore.State {
                 """, .text(rulesVersion), .number(totals.at), .number(totals.customers))
         }
         for (flow, count) in flows {
-            try database.run(
-                """
-                INSERT INTO flows VALUES (?, ?, ?, ?, ?)
-                ON CONFLICT DO UPDATE SET customers = customers + excluded.customers
-                """, .number(flow.day), .number(flow.ladder), .number(flow.from), .number(flow.to), .number(count))
+            try addFlow(day: flow.day, ladder: flow.ladder, from: flow.from, to: flow.to, count: count)
         }
         for (hour, totals) in batch.hours {
             try database.run(

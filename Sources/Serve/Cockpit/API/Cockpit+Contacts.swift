@@ -65,24 +65,27 @@ extension Cockpit {
     /// declared.
     func displayNames(of ids: [[UInt8]], _ rules: Ruleset, for principal: Principal) -> [[UInt8]: String]? {
         guard PortraitFields(rules, showsContacts: principal.canEdit).hasContacts else { return nil }
-        return lookUp(ids) { $0.displayName($1) }.found
+        return lookUp(ids, resolvesFormerIDs: true) { $0.displayName($1) }.found
     }
 
     private final class Found<Value: Sendable>: Sendable {
         let values = Mutex<[[UInt8]: Value]>([:])
     }
 
-    /// Reads the portraits of the customers with these ids, including their contacts.
+    /// Reads the portraits of the customers with these ids, including their contacts. A sender must not get a survivor's
+    /// contacts for a former id, because it would send them that id's outdated events.
     private func lookUp<Value: Sendable>(
-        _ ids: [[UInt8]], _ read: @escaping @Sendable (PortraitFields, Portrait) -> Value?
+        _ ids: [[UInt8]], resolvesFormerIDs: Bool = false,
+        _ read: @escaping @Sendable (PortraitFields, Portrait) -> Value?
     ) -> (found: [[UInt8]: Value], metadata: QueryMetadata) {
         let found = Found<Value>()
         let metadata = shards.query { shard in
             let reader = CustomerReader(shard.engine)
             let fields = PortraitFields(reader.query.rules, showsContacts: true)
             for id in ids {
-                guard let ordinal = id.withUnsafeBytes({ reader.ordinal(of: $0) }),
-                    let value = read(fields, reader.portrait(of: ordinal))
+                let ordinal =
+                    resolvesFormerIDs ? reader.ordinal(ofAnyID: id) : id.withUnsafeBytes { reader.ordinal(of: $0) }
+                guard let ordinal, let value = read(fields, reader.portrait(of: ordinal))
                 else { continue }
                 found.values.withLock { $0[id] = value }
             }

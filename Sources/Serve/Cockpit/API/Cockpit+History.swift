@@ -80,12 +80,12 @@ extension Cockpit {
             limit = min(number, 1_000)
         }
         var filter = HistoryStore.Filter()
-        filter.customer = parameter("customer").map { Array($0.utf8) }
+        let ids = parameter("customer").map { shards.allIDs(of: Array($0.utf8)) }
         (filter.ladder, filter.warning) = (parameter("ladder"), parameter("warning"))
         (filter.from, filter.to) = (parameter("from"), parameter("to"))
         let aggregates = try aggregatesCache.current()
         let (changes, since) = try readHistory { () throws(DatabaseFailure) in
-            (try history.store.changes(filter, limit: limit), try history.store.oldestChangeTime())
+            (try history.store.changes(filter, of: ids, limit: limit), try history.store.oldestChangeTime())
         }
         let severities = Dictionary(
             aggregates.rules.warnings.map { ($0.source.name, $0.source.severity.rawValue) }, uniquingKeysWith: { $1 })

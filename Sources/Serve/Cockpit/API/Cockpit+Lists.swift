@@ -19,7 +19,8 @@ extension Cockpit {
         let query = try CustomerQuery(request: request, principal)
         let movement = try MovementQuery(request.parameters)
         let cacheKey = "\(format) \(query) \(movement.map { "\($0)" } ?? "")"
-        let list = try customerListCache.value(cacheKey, requiresFresh: page.number == 1) { () throws(Problem) in
+        let list = try customerListCache.value(cacheKey, requiresFresh: page.number == 1 || format != .json) {
+            () throws(Problem) in
             try CustomerSearch(
                 query, of: try candidates(movement), try displayFit(), format, limit: Cockpit.maxPagedRows,
                 isDisconnected: request.isDisconnected
@@ -57,8 +58,17 @@ extension Cockpit {
             list.caveats.write(to: json)
             json.number("total", Int64(list.total))
             json.decimal("sum", list.sum, digits: list.sumDigits)
-            page.write(total: list.total, list.rows, to: json)
+            page.write(total: list.total, list.rows, omitting: removedRows(on: page, list.ids, list.metadata), to: json)
         }
+    }
+
+    /// Returns the indices of a page's rows whose customers have been merged or erased since the list was cached. The other
+    /// rows keep their pages, so that nobody appears twice. The first page always comes from a fresh list.
+    private func removedRows(on page: Page, _ ids: [[UInt8]], _ metadata: QueryMetadata) -> Set<Int> {
+        guard page.number > 1, metadata.removesCustomers else { return [] }
+        let indices = page.indices(among: ids.count)
+        let existing = shards.existing(Array(ids[indices]))
+        return Set(indices.filter { !existing.contains(ids[$0]) })
     }
 
     /// Exports customers as NDJSON. With the parameter `offsets`, the export is the initial load of another system.
@@ -100,9 +110,10 @@ extension Cockpit {
     func reportExport(_ request: HTTPRequest, _ principal: Principal, rows: Int) {
         if principal.isLocalProcess && request.path.hasSuffix(".txt") { return }
         var logged = request.parameters
-        // A search text may be a contact, which must not reach the log.
-        if logged["q"] != nil, (try? AllShards(shards).activeRules())?.rules.schema.fields(of: .contact) != [] {
-            logged["q"] = "(hidden)"
+        // A search text may be a contact, a former id or an erased id, none of which may reach the log.
+        if logged["q"] != nil {
+            let hasContacts = (try? AllShards(shards).activeRules())?.rules.schema.fields(of: .contact) != []
+            if hasContacts || shards.query({ _ in }).removesCustomers { logged["q"] = "(hidden)" }
         }
         let parameters = logged.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
         options.onExport(principal.name, "\(request.path) \(parameters.joined(separator: " "))", rows)
@@ -113,7 +124,7 @@ extension Cockpit {
     ) throws(Problem) -> HTTPResponse {
         let page = try Page(request.parameters)
         let query = try FollowUpQuery(request.parameters, principal)
-        let list = try followUpCache.value("\(format) \(query)", requiresFresh: page.number == 1) {
+        let list = try followUpCache.value("\(format) \(query)", requiresFresh: page.number == 1 || format != .json) {
             () throws(Problem) in
             try FollowUpSearch(
                 query, options.followUpRule, try displayFit(), format, limit: Cockpit.maxPagedRows,
@@ -144,7 +155,9 @@ extension Cockpit {
             if let sum = list.withoutConsent { write("without_consent", sum, to: json) }
             json.object("reasons") { for (name, sum) in list.reasons { write(name, sum, to: json) } }
             if let effect { effect.write(to: json) } else { json.string("effect", nil) }
-            page.write(total: list.shown.customers, list.rows, to: json)
+            page.write(
+                total: list.shown.customers, list.rows, omitting: removedRows(on: page, list.ids, list.metadata),
+                to: json)
         }
     }
 
@@ -214,12 +227,19 @@ private struct Page {
         }
     }
 
-    func write(total: Int, _ rows: [[UInt8]], to json: JSONWriter) {
+    /// Returns the indices of this page's rows in a list of `count` rows.
+    func indices(among count: Int) -> Range<Int> {
+        let first = min(count, min(number - 1, count) * limit)
+        return first..<min(count, first + limit)
+    }
+
+    func write(total: Int, _ rows: [[UInt8]], omitting omitted: Set<Int>, to json: JSONWriter) {
         json.number("page", Int64(number))
         json.number("pages", Int64((total + limit - 1) / limit))
         // Pages beyond `pages_kept` are only available with a different sort order or in an export.
         json.number("pages_kept", Int64((rows.count + limit - 1) / limit))
-        let (first, overflows) = (number - 1).multipliedReportingOverflow(by: limit)
-        json.array("rows") { if !overflows { for row in rows.dropFirst(first).prefix(limit) { json.raw(nil, row) } } }
+        json.array("rows") {
+            for index in indices(among: rows.count) where !omitted.contains(index) { json.raw(nil, rows[index]) }
+        }
     }
 }

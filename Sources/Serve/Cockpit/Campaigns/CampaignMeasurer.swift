@@ -93,7 +93,7 @@ struct CampaignMeasurer: Sendable {
         var result = ShardOutcomes(clock: clock, keptFrom: keptFrom(engine, at: clock))
         let reader = CustomerReader(engine)
         for (index, member) in members.enumerated() {
-            guard let ordinal = member.customer.withUnsafeBytes({ reader.ordinal(of: $0) }) else { continue }
+            guard let ordinal = reader.ordinal(ofAnyID: member.customer) else { continue }
             let retained = reader.orders(of: ordinal).filter { !$0.isRefunded }.map {
                 (at: $0.at, netAmount: $0.netAmount)
             }

@@ -15,6 +15,7 @@ package final class CampaignRecorder: Sendable {
         /// These times are on the monotonic clock, in ms.
         var nextUpdateAt = Int64.min
         var nextCorrectionAt = Int64.min
+        var nextMergeAt = Int64.min
         var lastCompleteUpdate: Int64?
         var expectsEvents = false
     }
@@ -96,6 +97,7 @@ package final class CampaignRecorder: Sendable {
         if version?.playbooks.isEmpty == false, let status = try? options.senderStatus?().get() {
             try saveDelivered(status)
         }
+        if state.withLock({ startedAt >= $0.nextMergeAt }) { try applyMerges(shards, now: options.now()) }
         let measurer = CampaignMeasurer(store: store, shards: shards)
         guard try measurer.measureDue(now: options.now()) else { return }
         let corrects = state.withLock { state in
@@ -105,6 +107,19 @@ package final class CampaignRecorder: Sendable {
             return true
         }
         if corrects { try measurer.correctRecent(now: options.now()) }
+    }
+
+    /// Makes each person one member of a campaign. Updates spend at most a twentieth of the time on this.
+    func applyMerges(_ shards: FollowedShards, now: Int64) throws(DatabaseFailure) {
+        guard store.exists, (try? AllShards(shards).activeRules())?.version.mergesCustomers == true else { return }
+        let startedAt = TrustedClock.monotonic()
+        let survivors = shards.survivors(of: try store.customerIDs())
+        try store.merge(survivors, at: now)
+        let pause = 20 * (TrustedClock.monotonic() - startedAt)
+        state.withLock { state in
+            state.nextMergeAt = startedAt + pause
+            if !survivors.isEmpty { state.nextCorrectionAt = min(state.nextCorrectionAt, startedAt + pause) }
+        }
     }
 
     /// The store keeps the economics, so that a playbook's results outlive its configuration.

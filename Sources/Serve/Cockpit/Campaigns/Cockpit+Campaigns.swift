@@ -120,6 +120,7 @@ extension Cockpit {
         let (recorder, format) = (try requireCampaignRecorder(), try RowFormat(csv: request.parameters))
         let count: Int?
         do throws(DatabaseFailure) {
+            try recorder.applyMerges(shards, now: options.now())
             let isOneOff = try recorder.store.kind(of: name) == .oneOff
             count = isOneOff ? try recorder.store.memberCount(of: name, arm: PlaybookSource.Arm.defaultName) : nil
         } catch { throw .campaignStore(error) }

@@ -14,7 +14,7 @@ struct RecipientCheck {
         let parts = try AllShards(shards).scan { engine, _ in
             let reader = CustomerReader(engine)
             return (
-                known: members.count { $0.customer.withUnsafeBytes(reader.ordinal(of:)) != nil },
+                known: members.count { reader.ordinal(ofAnyID: $0.customer) != nil },
                 firstOrderAt: (0..<reader.customerCount).lazy.map(reader.features).filter { $0.ordersTotal > 0 }
                     .map(\.firstOrder).min()
             )

@@ -1,4 +1,5 @@
-// Streams the recipients of a one-off campaign as CSV. It leaves out those who have opted out since the draw.
+// Streams the recipients of a one-off campaign as CSV. It leaves out those who have opted out since the draw, and
+// lists a person once even if their ids are merged meanwhile.
 import Engine
 import HTTPServer
 import History
@@ -14,7 +15,9 @@ final class RecipientStream: @unchecked Sendable {
     private let shards: FollowedShards
     private let display: DisplayFit
     private let format: RowFormat
-    private var lastCustomer: [UInt8]?
+    /// The ids that remain to be sent. They are read at once, because a merge changes their order in the store.
+    private var remaining: ArraySlice<[UInt8]>?
+    private let sent = Mutex(Set<[UInt8]>())
     private var hasSentHeader = false
 
     private static let chunkSize = 20_000
@@ -31,18 +34,19 @@ final class RecipientStream: @unchecked Sendable {
 
     func nextPart() -> HTTPResponse.Part {
         while true {
-            guard
-                let ids = try? store.customers(
-                    of: name, arm: PlaybookSource.Arm.defaultName, after: lastCustomer, limit: RecipientStream.chunkSize
-                )
-            else { return .aborted }
+            if remaining == nil {
+                let all = try? store.customers(of: name, arm: PlaybookSource.Arm.defaultName, after: nil, limit: .max)
+                remaining = all.map { $0[...] }
+            }
+            guard let pending = remaining else { return .aborted }
+            let ids = Array(pending.prefix(RecipientStream.chunkSize))
             if ids.isEmpty && hasSentHeader { return .end }
             let chunk = Chunk()
             let metadata = shards.query { [self] in write(ids, $0, to: chunk) }
             guard (try? metadata.requireCurrentConsents()) != nil else { return .aborted }
             let (header, rows) = chunk.text.withLock { $0 }
             let bytes = hasSentHeader ? rows : header + rows
-            (lastCustomer, hasSentHeader) = (ids.last, true)
+            (remaining, hasSentHeader) = (pending.dropFirst(ids.count), true)
             if !bytes.isEmpty { return .bytes(bytes) }
         }
     }
@@ -52,9 +56,10 @@ final class RecipientStream: @unchecked Sendable {
         let writer = RowWriter(format, reader, showsContacts: true)
         let out = ByteBuffer(capacity: 1 << 16)
         for id in ids {
-            guard let ordinal = id.withUnsafeBytes({ reader.decisions.ordinal(of: $0) }), consent.allows(ordinal)
-            else { continue }
-            writer.append(ordinal, to: out)
+            guard let ordinal = reader.decisions.ordinal(ofAnyID: id), consent.allows(ordinal) else { continue }
+            let (current, former) = (reader.decisions.id(of: ordinal), reader.decisions.formerIDs(of: ordinal))
+            let isNew = sent.withLock { sent in sent.isDisjoint(with: former) && sent.insert(current).inserted }
+            if isNew { writer.append(ordinal, to: out) }
         }
         let (header, rows) = (writer.header(), out.array)
         chunk.text.withLock {

@@ -14,6 +14,8 @@ package final class TrialFeed: Sendable {
         package var reader: @Sendable () throws(TransportFailure) -> any LogReader
         /// Reports how many offsets of a partition were deleted before they were read.
         package var reportLoss: @Sendable (TopicPartition, Int64) -> Void
+        /// It is nil unless erasure is configured.
+        package var erased: ErasedIDs?
 
         package init(
             partitionCount: @escaping @Sendable () throws(TransportFailure) -> Int32,
@@ -92,6 +94,7 @@ package final class TrialFeed: Sendable {
             if events.count >= TrialFeed.maxEventsPerWrite
                 || !reached.isEmpty && now - writtenAt >= TrialFeed.writeInterval
             {
+                try ports.erased?.refresh()
                 try recorder.record(events, offsets: reached, of: topic)
                 (events, reached, writtenAt) = ([], [:], now)
             }

@@ -8,7 +8,7 @@ import Worker
 
 package final class HistoryFeed: Sendable {
     package struct Options: Sendable {
-        /// The partitions that hold the events of all ladders and warnings.
+        /// The partitions that hold the events of all ladders and warnings, and those of merged and erased ids.
         package var events: [TopicPartition]
         package var deadLetters: [TopicPartition]
         /// The time zone that determines the day of each change.
@@ -25,6 +25,8 @@ package final class HistoryFeed: Sendable {
         package var clock: TrustedClock
         /// Reports why the feed has stalled.
         package var reportProblem: @Sendable (String) -> Void
+        /// It is nil unless erasure is configured.
+        package var erased: ErasedIDs?
 
         package init(
             source: @escaping @Sendable () throws(TransportFailure) -> any RecordSource,
@@ -149,6 +151,7 @@ package final class HistoryFeed: Sendable {
             if pending.changes.count >= HistoryFeed.maxChangesPerWrite
                 || !pending.isEmpty && now - writtenAt >= HistoryFeed.writeInterval
             {
+                do throws(TransportFailure) { try ports.erased?.refresh() } catch { throw FeedError(error) }
                 do throws(DatabaseFailure) { try store.write(pending) } catch { throw FeedError(error) }
                 (pending, writtenAt) = (HistoryBatch(), now)
             }
@@ -209,17 +212,18 @@ package final class HistoryFeed: Sendable {
             return
         }
         pending.count(partition.topic, isDeadLetterReason: false, at: timestamp)
-        guard let (change, batch) = parser.parse(record, { source.headers(of: record) }) else { return }
-        pending.changes.append(change)
-        guard change.kind == .rung, let to = change.to else { return }
+        guard let (changes, batch) = parser.parse(record, { source.headers(of: record) }) else { return }
+        pending.changes += changes
         let now = ports.clock.elapsed()
         state.withLock { state in
             // Nothing uses recent changes until the feed has caught up for the first time.
             guard state.firstCaughtUpAt != nil else { return }
-            state.recent.append(
-                RecentChange(
-                    shard: partition.partition, batch: batch, ladder: change.subject,
-                    move: .init(from: change.from, to: to), readAt: now))
+            for change in changes where change.kind == .rung {
+                state.recent.append(
+                    RecentChange(
+                        shard: partition.partition, batch: batch, ladder: change.subject,
+                        move: .init(from: change.from, to: change.to ?? ""), readAt: now))
+            }
         }
     }
 

@@ -139,11 +139,11 @@ package final class HistoryQueries: Sendable {
             var counts = aggregates.counts(index)
             for (move, count) in try store.flows(on: name, from: aggregates.today) {
                 if let from = move.from { counts[from, default: 0] += count }
-                counts[move.to, default: 0] -= count
+                if !move.isRemoval { counts[move.to, default: 0] -= count }
             }
             for change in unapplied where change.ladder == name {
                 if let from = change.move.from { counts[from, default: 0] -= 1 }
-                counts[change.move.to, default: 0] += 1
+                if !change.move.isRemoval { counts[change.move.to, default: 0] += 1 }
             }
             var firstChange = try store.firstDayWithChanges(on: name) ?? aggregates.today
             // A reconstruction ends with the first recorded change of any kind, and its ladders continue from there.

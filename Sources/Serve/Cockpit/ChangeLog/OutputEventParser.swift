@@ -10,21 +10,30 @@ final class OutputEventParser {
 
     init(_ zone: ZoneTable) { self.zone = zone }
 
-    /// Returns the change that an event describes and the batch that produced it, or nil if the record is not one of
+    /// Returns the changes that an event describes and the batch that produced it, or nil if the record is not one of
     /// the daemon's events.
-    func parse(_ record: RawRecord, _ headers: () -> [RecordHeader]) -> (change: Change, batch: UInt64)? {
+    func parse(_ record: RawRecord, _ headers: () -> [RecordHeader]) -> (changes: [Change], batch: UInt64)? {
         guard let (data, type, id) = document.readEvent(record, headers) else { return nil }
         // An event id has the form GENESIS-SHARD-BATCH-POSITION.
         let parts = id.split(separator: "-")
         guard type.hasPrefix("rfm."), parts.count == 4, let batch = UInt64(parts[2]),
             let customer = data.member("customer_id").map({ [UInt8]($0.bytes) }),
-            let at = data.time("decided_at"), let rule = data.member("rule"),
-            let kind = data.member("cause")?.text("kind")
+            let at = data.time("decided_at")
         else { return nil }
-        let cause = Change.Cause.allCases.first { $0.name == kind } ?? .event
         var change = Change(
             at: at, day: zone.day(of: at), customer: customer, kind: .rung, subject: "", from: nil, to: nil,
-            cause: cause, version: data.text("rules_version") ?? "")
+            cause: .merge, version: data.text("rules_version") ?? "")
+        if type == "rfm.customer.merged.v1", let rungs = data.member("rungs") {
+            var departures: [Change] = []
+            for rung in rungs.children {
+                change.subject = String(decoding: rung.key, as: UTF8.self)
+                change.from = String(decoding: rung.bytes, as: UTF8.self)
+                departures.append(change)
+            }
+            return (departures, batch)
+        }
+        guard let rule = data.member("rule"), let kind = data.member("cause")?.text("kind") else { return nil }
+        change.cause = Change.Cause.allCases.first { $0.name == kind } ?? .event
         if let warning = data.text("warning") {
             (change.kind, change.subject) = (type.hasSuffix(".resolved.v1") ? .resolved : .raised, warning)
         } else {
@@ -34,7 +43,7 @@ final class OutputEventParser {
             }
             (change.subject, change.from, change.to) = (ladder, data.text("from"), to)
         }
-        return (change, batch)
+        return ([change], batch)
     }
 }
 

@@ -12,7 +12,12 @@ extension CustomerDetails {
         let features = reader.features(ordinal)
         let metrics = CustomerMetrics(features, reader.query)
         reader.withCustomer(ordinal) { customer in
-            lines.append("\(String(decoding: customer.id, as: UTF8.self)): \(customer.rungs.joined(separator: ", "))")
+            let rungs = reader.awaitsFirstDecision(ordinal) ? "no rung yet" : customer.rungs.joined(separator: ", ")
+            lines.append("\(String(decoding: customer.id, as: UTF8.self)): \(rungs)")
+            if !formerIDs.isEmpty { lines.append("former ids: \(formerIDs.joined(separator: ", "))") }
+            if reader.isBeingMerged(ordinal) {
+                lines.append("a merge is under way, so nothing is decided until it ends")
+            }
             if let recency = customer.recency, let last = customer.lastOrder {
                 lines.append(
                     "last order \(day(last)), \(recency.counted("day")) ago; \(customer.ordersTotal.counted("order")), \(money(customer.spendTotal)) in total"

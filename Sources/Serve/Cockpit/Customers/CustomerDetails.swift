@@ -67,7 +67,7 @@ struct CustomerDetails {
     var reader: CustomerReader { scored.decisions }
     var rules: Ruleset { reader.query.rules }
 
-    /// Returns nil if the shard does not have the customer.
+    /// Returns nil if the shard has no customer with this present or former id.
     init?(
         _ id: [UInt8], _ shard: ShardView, _ display: DisplayFit, _ distributions: IndexDistributions?,
         showsContacts: Bool
@@ -76,7 +76,7 @@ struct CustomerDetails {
             return nil
         }
         let scored = ScoredReader(shard, display, query)
-        guard let ordinal = id.withUnsafeBytes({ scored.decisions.ordinal(of: $0) }) else { return nil }
+        guard let ordinal = scored.decisions.ordinal(ofAnyID: id) else { return nil }
         (self.shard, self.scored, self.ordinal) = (shard, scored, ordinal)
         (fields, self.distributions) = (PortraitFields(query.rules, showsContacts: showsContacts), distributions)
         caveats = Caveats(
@@ -108,6 +108,17 @@ struct CustomerDetails {
         writePlaybooks(upcoming, to: json)
         json.array("orders_kept") { writeOrders(to: json) }
         writePortrait(features, to: json)
+        writeMerges(to: json)
+    }
+
+    var formerIDs: [String] { reader.formerIDs(of: ordinal).map { String(decoding: $0, as: UTF8.self) } }
+
+    private func writeMerges(to json: JSONWriter) {
+        guard shard.version.mergesCustomers || !formerIDs.isEmpty else { return }
+        if !rules.hasLadder(named: "former_ids") {
+            json.array("former_ids") { for id in formerIDs { json.string(nil, id) } }
+        }
+        if !rules.hasLadder(named: "being_merged") { json.bool("being_merged", reader.isBeingMerged(ordinal)) }
     }
 
     private func writeOrders(to json: JSONWriter) {
@@ -236,6 +247,8 @@ struct CustomerDetails {
     }
 
     func upcomingChanges() -> [Change] {
+        // The future depends on the orders that are still on their way.
+        if reader.isBeingMerged(ordinal) { return [] }
         let simulation = shard.engine.isolatedCopy(ordinal)
         let end = (shard.asOf ?? 0) + CustomerDetails.horizon
         var changes: [Change] = []
@@ -256,7 +269,7 @@ struct CustomerDetails {
                 case .actionDue: kind = .playbook(PlaybookChange(.actionDue, effect))
                 case .trialSkipped: kind = .playbook(PlaybookChange(.skipped, effect))
                 case .actionWithdrawn: kind = .playbook(PlaybookChange(.withdrawn, effect))
-                case .feedback: continue
+                case .feedback, .customerMerged, .customerErased: continue
                 }
                 changes.append(Change(at: effect.decidedAt, name: text(effect.name), kind: kind))
             }

@@ -14,6 +14,8 @@ struct CustomerList: Sendable {
     /// The number of decimal places in the sum.
     var sumDigits = 0
     var rows: [[UInt8]] = []
+    /// The customer of each row.
+    var ids: [[UInt8]] = []
     var header: [UInt8] = []
 }
 
@@ -64,6 +66,7 @@ final class CustomerSearch: @unchecked Sendable {
                 list.sumDigits = value.digits(query.rules)
             }
             list.rows = ranking.rows.map(\.text)
+            list.ids = ranking.rows.map(\.id)
             list.header = header
             return .success(list)
         }.get()

@@ -71,6 +71,7 @@ struct CustomerQuery: Sendable, Hashable {
         let fields = PortraitFields(reader.query.rules, showsContacts: showsContacts)
         return { ordinal in
             reader.withID(ordinal, search.isPart(ofID:))
+                || reader.formerIDs(of: ordinal).contains { id in id.withUnsafeBytes { search.isPart(ofID: $0) } }
                 || fields.hasContacts && fields.hasContact(matching: search, reader.portrait(of: ordinal))
         }
     }

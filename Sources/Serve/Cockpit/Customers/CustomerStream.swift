@@ -16,9 +16,10 @@ final class CustomerStream: @unchecked Sendable {
     /// Whether the client will consume the events afterwards. Such a client needs to know which warnings no event will
     /// resolve.
     private let isInitialLoad: Bool
-    /// The shards that remain to be scanned, and the index of the next candidate in the first of them.
+    /// The shards that remain to be scanned, the next chunk of the first of them, and that shard's ids.
     private var remainingShards: [Int32]
     private var next = 0
+    private var ids: CustomerIDList?
     private var header: [UInt8]?
 
     /// The number of customers that are scanned for one chunk.
@@ -38,6 +39,7 @@ final class CustomerStream: @unchecked Sendable {
     private final class Chunk: @unchecked Sendable {
         var bytes: [UInt8]?
         var isLast = false
+        var ids: CustomerIDList?
     }
 
     func nextPart() -> HTTPResponse.Part {
@@ -46,29 +48,42 @@ final class CustomerStream: @unchecked Sendable {
             return .bytes(header)
         }
         while let index = remainingShards.first {
-            let (chunk, from) = (Chunk(), next)
+            let (chunk, number) = (Chunk(), next)
+            chunk.ids = ids
             shards.query { [self] shard in
                 guard shard.index == index else { return }
-                write(shard, from: from, to: chunk)
+                write(shard, number: number, to: chunk)
             }
             guard let bytes = chunk.bytes else { return .aborted }
-            next = chunk.isLast ? 0 : from + CustomerStream.chunkSize
+            next = chunk.isLast ? 0 : number + 1
+            ids = chunk.isLast ? nil : chunk.ids
             if chunk.isLast { remainingShards.removeFirst() }
             if !bytes.isEmpty { return .bytes(bytes) }
         }
         return .end
     }
 
-    private func write(_ shard: ShardView, from: Int, to chunk: Chunk) {
+    /// Returns the ordinals of the candidates in the chunk with this number, and notes whether it is the last one.
+    private func ordinals(number: Int, of chunk: Chunk, _ reader: CustomerReader) -> [Int] {
+        let size = CustomerStream.chunkSize
+        if case .listed(let listed) = candidates {
+            let end = min(listed.count, (number + 1) * size)
+            chunk.isLast = end == listed.count
+            return (number * size..<end).compactMap { candidates.ordinal($0, reader) }
+        }
+        let all = chunk.ids ?? CustomerIDList(reader, chunkSize: size)
+        chunk.ids = all
+        chunk.isLast = number + 1 >= all.chunkCount
+        return all.ordinals(inChunk: number, reader).filter { !reader.awaitsFirstDecision($0) }
+    }
+
+    private func write(_ shard: ShardView, number: Int, to chunk: Chunk) {
         guard let query = try? criteria.compiled(for: shard, display) else { return }
         let reader = CustomerReader(shard.engine, query, at: shard.asOf ?? 0)
         let writer = RowWriter(format, ScoredReader(shard, display), showsContacts: criteria.showsContacts)
         let out = ByteBuffer(capacity: 1 << 16)
-        let count = candidates.count(reader)
-        let end = min(count, from + CustomerStream.chunkSize)
         let isFound = criteria.searchFilter(reader)
-        for index in min(from, end)..<end {
-            guard let ordinal = candidates.ordinal(index, reader) else { continue }
+        for ordinal in ordinals(number: number, of: chunk, reader) {
             if isFound?(ordinal) == false { continue }
             if let orders = criteria.orders, orders.matches(ordinal, reader) != true { continue }
             if !query.matches(reader.features(ordinal)) { continue }
@@ -78,7 +93,6 @@ final class CustomerStream: @unchecked Sendable {
             }
             writer.append(ordinal, to: out, fields: muted.isEmpty ? nil : fields)
         }
-        chunk.isLast = end == count
         chunk.bytes = out.array
     }
 }

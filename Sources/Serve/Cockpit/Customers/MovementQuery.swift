@@ -129,13 +129,16 @@ enum Candidates: Sendable {
         }
     }
 
-    /// Returns the ordinal of the candidate at `index`, or nil if that customer belongs to another shard.
+    /// Returns the ordinal of the candidate at `index`, or nil if that customer belongs to another shard or has no rung yet.
     @inline(__always)
     func ordinal(_ index: Int, _ reader: CustomerReader) -> Int? {
+        let found: Int?
         switch self {
-        case .all: index
-        case .listed(let ids): ids[index].withUnsafeBytes { reader.ordinal(of: $0) }
+        case .all: found = index
+        case .listed(let ids): found = ids[index].withUnsafeBytes { reader.ordinal(of: $0) }
         }
+        guard let found, !reader.awaitsFirstDecision(found) else { return nil }
+        return found
     }
 }
 

@@ -61,12 +61,14 @@ final class WhatIfSearch: @unchecked Sendable {
         }
         let texts = query.rules.texts
         var (shardMoves, shardSamples): ([Move: Int], [Move: [[UInt8]]]) = ([:], [:])
-        var (movedCount, eventCount, incompleteCount) = (0, 0, 0)
+        var (customerCount, movedCount, eventCount, incompleteCount) = (0, 0, 0, 0)
         var shardSpend: [Move: Int128] = [:]
         var shardDelayed: Set<Move> = []
         var shardPortraits = PortraitChanges(shard.engine, to: query.rules)
         for ordinal in 0..<reader.customerCount {
             if ordinal % 8_192 == 8_191 && isDisconnected() { return }
+            if reader.awaitsFirstDecision(ordinal) { continue }
+            customerCount += 1
             let change = reader.change(of: ordinal)
             eventCount += change.warnings
             shardPortraits.add(ordinal, change, reader)
@@ -98,7 +100,7 @@ final class WhatIfSearch: @unchecked Sendable {
             delayedMoves.formUnion(shardDelayed)
             incompleteCustomers += incompleteCount
             samples.merge(shardSamples) { Array(($0 + $1).prefix(WhatIfSearch.maxSamples)) }
-            customers += reader.customerCount
+            customers += customerCount
             moved += movedCount
             events += eventCount + shardPortraits.events
             portraitChanges.merge(shardPortraits)

@@ -27,7 +27,11 @@ struct AllShards: CustomerSource, Sendable {
     }
 
     func scan<Part: Sendable>(_ body: @escaping @Sendable (Engine, _ time: Int64?) -> Part) throws(Problem) -> [Part] {
-        let (parts, metadata) = collect { body($0.engine, $0.asOf) }
+        try scanShards { body($0.engine, $0.asOf) }
+    }
+
+    func scanShards<Part: Sendable>(_ body: @escaping @Sendable (ShardView) -> Part) throws(Problem) -> [Part] {
+        let (parts, metadata) = collect(body)
         if parts.isEmpty { throw .noShardsAvailable(followed) }
         if parts.count < metadata.shardCount {
             let missing = "\(metadata.shardCount - parts.count) of \(metadata.shardCount) shards are unavailable"

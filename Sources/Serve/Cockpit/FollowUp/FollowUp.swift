@@ -70,6 +70,8 @@ struct FollowUpList: Sendable {
     var reasons: [(name: String, sum: FollowUpSum)] = []
     var exponent = 2
     var rows: [[UInt8]] = []
+    /// The customer of each row.
+    var ids: [[UInt8]] = []
     var header: [UInt8] = []
 }
 
@@ -107,6 +109,7 @@ final class FollowUpSearch: @unchecked Sendable {
             guard var list else { return .failure(.noShardsAvailable(shards)) }
             list.metadata = metadata
             list.rows = ranking.rows.map(\.text)
+            list.ids = ranking.rows.map(\.id)
             return .success(list)
         }.get()
     }
@@ -174,10 +177,7 @@ final class FollowUpSearch: @unchecked Sendable {
     /// Returns the mark that says that this occurrence of the customer's reason was followed up, or nil if there is
     /// none.
     private func mark(_ ordinal: Int, _ entry: FollowUpEntry, _ entries: FollowUpEntries) -> FollowUpMark? {
-        if marks.isEmpty { return nil }
-        return marks[entries.reader.withID(ordinal) { [UInt8]($0) }]?.first {
-            $0.reason == entries.reasons[entry.reason] && $0.episode == entry.episode
-        }
+        marks.isEmpty ? nil : entries.marks(of: ordinal, entry, among: marks).first?.mark
     }
 
     private func add(_ partial: FollowUpList) {

@@ -1,6 +1,7 @@
 // Decides whether a customer is on the follow-up list of at-risk customers to contact, for which reason, and since
 // when. One reason is an imminent downgrade from the top rung (segment) of the first ladder (segmentation).
 import Engine
+import History
 import Model
 import Rules
 import Worker
@@ -130,6 +131,23 @@ struct FollowUpEntries {
         }
         guard let move = due, move.at < weekEnd else { return nil }
         return FollowUpEntry(reason: 0, episode: move.at, due: move, valueAtRisk: value, spend: spend)
+    }
+
+    /// Returns the marks that apply to a customer's entry, with the ids under which they are stored. Their own comes first.
+    /// A merge can begin a new episode, so the mark of a former id also applies until the customer orders again.
+    func marks(of ordinal: Int, _ entry: FollowUpEntry, among stored: [[UInt8]: [FollowUpMark]])
+        -> [(id: [UInt8], mark: FollowUpMark)]
+    {
+        let current = reader.id(of: ordinal)
+        var found: [(id: [UInt8], mark: FollowUpMark)] = []
+        for id in [current] + reader.formerIDs(of: ordinal) {
+            for mark in stored[id] ?? [] where mark.reason == reasons[entry.reason] {
+                let isInherited =
+                    id != current && !reader.orders(of: ordinal).contains { !$0.isRefunded && $0.at > mark.at }
+                if isInherited || mark.episode == entry.episode { found.append((id, mark)) }
+            }
+        }
+        return found
     }
 
     func isDueThisWeek(_ entry: FollowUpEntry) -> Bool {

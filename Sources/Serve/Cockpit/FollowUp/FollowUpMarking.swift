@@ -59,8 +59,7 @@ extension Cockpit {
                 "cockpit.ticks is false, or the cockpit's folder is not writable")
         }
         let body = try MarkRequest(request.body)
-        let customer = Array(id.utf8)
-        guard let (reason, episode) = try reason(of: customer) else {
+        guard let listed = try listedCustomer(Array(id.utf8), marks: followUpStore.marks) else {
             throw Problem(
                 404, "'\(id)' is not on the follow-up list",
                 "the customer has ordered or refused consent, or the reason no longer applies"
@@ -69,33 +68,47 @@ extension Cockpit {
         do throws(DatabaseFailure) {
             if body.isDone {
                 let mark = FollowUpMark(
-                    reason: reason, episode: episode, by: principal.name, at: TrustedClock.systemClocks().real,
+                    reason: listed.reason, episode: listed.episode, by: principal.name,
+                    at: TrustedClock.systemClocks().real,
                     outcome: body.outcome, note: body.note)
-                try followUpStore.add(mark, of: customer)
+                try followUpStore.add(mark, of: listed.id)
             } else {
-                try followUpStore.remove(reason: reason, episode: episode, of: customer)
+                for (owner, mark) in listed.marks {
+                    try followUpStore.remove(reason: mark.reason, episode: mark.episode, of: owner)
+                }
             }
         } catch { throw Problem(500, "cannot save the follow-up mark", error.text) }
         invalidateFollowUpCache()
         return HTTPResponse(204, "")
     }
 
-    private final class ReasonBox: Sendable {
-        let reason = Mutex<(name: String, episode: Int64)?>(nil)
+    /// A customer on the follow-up list, with their present id and the marks that apply to their entry.
+    private struct ListedCustomer: Sendable {
+        var id: [UInt8]
+        var reason: String
+        var episode: Int64
+        var marks: [(id: [UInt8], mark: FollowUpMark)]
     }
 
-    private func reason(of customer: [UInt8]) throws(Problem) -> (name: String, episode: Int64)? {
-        let result = ReasonBox()
+    private final class ListedBox: Sendable {
+        let customer = Mutex<ListedCustomer?>(nil)
+    }
+
+    private func listedCustomer(_ id: [UInt8], marks: [[UInt8]: [FollowUpMark]]) throws(Problem) -> ListedCustomer? {
+        let result = ListedBox()
         let display = try displayFit()
         let metadata = shards.query { [condition = options.followUpRule] shard in
             guard let entries = try? FollowUpEntries(shard, condition, display),
-                let ordinal = customer.withUnsafeBytes({ entries.reader.ordinal(of: $0) }),
+                let ordinal = entries.reader.ordinal(ofAnyID: id),
                 let entry = entries.entry(ordinal, entries.reader.features(ordinal))
             else { return }
-            result.reason.withLock { $0 = (entries.reasons[entry.reason], entry.episode) }
+            let listed = ListedCustomer(
+                id: entries.reader.id(of: ordinal), reason: entries.reasons[entry.reason], episode: entry.episode,
+                marks: entries.marks(of: ordinal, entry, among: marks))
+            result.customer.withLock { $0 = listed }
         }
         if metadata.respondingShards == 0 { throw .noShardsAvailable(shards) }
-        return result.reason.withLock { $0 }
+        return result.customer.withLock { $0 }
     }
 }
 
@@ -145,7 +158,7 @@ struct FollowUpEffect: Sendable {
             func group(_ customers: [(customer: [UInt8], at: Int64)]) -> Group {
                 var group = Group()
                 for entry in customers {
-                    guard let ordinal = entry.customer.withUnsafeBytes({ reader.ordinal(of: $0) }) else { continue }
+                    guard let ordinal = reader.ordinal(ofAnyID: entry.customer) else { continue }
                     group.customers += 1
                     let until = entry.at + FollowUpEffect.observationDays * day
                     if reader.orders(of: ordinal).contains(where: { $0.at > entry.at && $0.at <= until }) {

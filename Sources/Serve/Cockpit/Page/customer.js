@@ -225,6 +225,15 @@ function title(c, ladder) {
     : rich('customer.stands', { tier });
 }
 
+// The ids that were merged into the customer, and whether another merge is under way. A ladder may have either name.
+function merges(c) {
+  const ids = Array.isArray(c.former_ids) ? c.former_ids.map((id, i) => [i ? ', ' : '', h('bdi', {}, id)]) : [];
+  return [
+    ids.length ? h('p', { class: 'small' }, rich('customer.former', { ids: h('span', {}, ids) })) : null,
+    c.being_merged === true ? h('p', { class: 'small' }, t('customer.merging')) : null,
+  ];
+}
+
 function who(c, ladder, others) {
   const link = outside(c.customer_id),
     raised = c.alerts.filter(a => a.active).map(a => h('span', { class: 'tag warned' }, warningName(a.warning))),
@@ -248,6 +257,7 @@ function who(c, ladder, others) {
       ),
       h('h1', {}, ladder ? mark(ladder, c[ladder]) : null, h('span', {}, title(c, ladder))),
       h('p', { class: 'lead' }, t('customer.since', { day: day(c.first_seen, true) }), stands),
+      merges(c),
     ),
     link && h('a', { class: 'primary', href: link, target: '_blank', rel: 'noreferrer' }, icon('out', 14), t('crm')),
   );
@@ -328,6 +338,8 @@ export default {
       const back = h('a', { class: 'text', href: href('customers') }, t('customer.back'));
       return h('header', {}, h('h1', {}, rich('customer.unknown', { id: h('bdi', {}, id) })), h('p', {}, back));
     }
+    if (c.being_merged === true && c.ladders.some(stand => stand.rung === null))
+      return h('header', {}, h('h1', {}, h('bdi', {}, nameOf(c) ?? c.customer_id)), merges(c));
     const ladder = names.ladders[0]?.name,
       [first, ...others] = c.ladders;
     const warned = a =>

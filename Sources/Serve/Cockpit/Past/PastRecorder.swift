@@ -41,7 +41,8 @@ package final class PastRecorder {
         case .warningRaised: kind = .raised
         case .warningResolved: kind = .resolved
         case .downgradePending, .downgradeWithdrawn, .tagEntered, .tagLeft: return
-        case .actionDue, .actionWithdrawn, .trialEntered, .trialSkipped, .feedback: return
+        case .actionDue, .actionWithdrawn, .trialEntered, .trialSkipped, .feedback, .customerMerged, .customerErased:
+            return
         }
         let subject = index(of: effect.name)
         let (from, to) = kind == .rung ? (index(of: effect.from), index(of: effect.to)) : (-1, -1)

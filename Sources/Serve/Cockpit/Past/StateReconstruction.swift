@@ -6,6 +6,7 @@ import Engine
 import History
 import Model
 import Rules
+import Worker
 
 struct StateReconstruction {
     private let shards: AllShards
@@ -53,10 +54,17 @@ struct StateReconstruction {
         var gaps = RebuiltEvents.Gaps()
         let size = max(1, StateReconstruction.chunkSize / sample.shardCount)
         let query = Query(against: version.ruleset(with: version.fit))
-        for first in stride(from: 0, to: sample.largestShard, by: size) {
-            let parts = try shards.scan { [end] engine, _ in
-                let ordinals = (first..<first + size).clamped(to: 0..<engine.customerCount)
-                return RebuiltEvents(CustomerReader(engine, query, at: end), ordinals, before: end)
+        let lists = try shards.scanShards { shard in
+            (shard: shard.index, ids: CustomerIDList(CustomerReader(shard.engine), chunkSize: size))
+        }
+        let chunkCount = lists.map { $0.ids.chunkCount }.max() ?? 0
+        for chunk in 0..<chunkCount {
+            let parts = try shards.scanShards { [end] shard -> RebuiltEvents in
+                let reader = CustomerReader(shard.engine, query, at: end)
+                let ordinals = lists.filter { $0.shard == shard.index }.flatMap {
+                    $0.ids.ordinals(inChunk: chunk, reader)
+                }
+                return RebuiltEvents(reader, ordinals, before: end)
             }
             for part in parts {
                 gaps.add(part.gaps)
@@ -107,7 +115,6 @@ struct StateReconstruction {
         /// The number of customers that each sampled one stands for.
         var step = 1
         var shardCount = 0
-        var largestShard = 0
     }
 
     private func takeSample() throws(Problem) -> Sample {
@@ -122,13 +129,12 @@ struct StateReconstruction {
                     query.rules.ladders.indices.map { reader.rung(of: ordinal, on: $0) }
                 )
             }
-            return (events: RebuiltEvents(reader, ordinals, before: end), rungs: rungs, count: reader.customerCount)
+            return (events: RebuiltEvents(reader, ordinals, before: end), rungs: rungs)
         }
         for part in parts {
             sample.events.append(part.events.sorted())
             sample.rungs.merge(part.rungs) { $1 }
             sample.hasClicks = sample.hasClicks || part.events.gaps.hasClicks
-            sample.largestShard = max(sample.largestShard, part.count)
         }
         sample.shardCount = parts.count
         return sample

@@ -99,7 +99,7 @@ extension CustomerAggregates {
         let recentDays = DayRange(length: GroupTest.days, until: today - 1)
         let earlierDays = DayRange(length: RegionOrders.earlierDays, until: recentDays.lowerBound - 1)
         var (orders, positions): ([OrderDays.Order], [Int]) = ([], [])
-        for ordinal in 0..<reader.customerCount {
+        for ordinal in 0..<reader.customerCount where !reader.awaitsFirstDecision(ordinal) {
             if let selector {
                 if selector.hasIncompleteWindow(ordinal) { filter?.caveats.incompleteCustomers += 1 }
                 guard selector.query.matches(selector.features(ordinal)) else { continue }

@@ -137,6 +137,8 @@ extension [HistoryStore.Move: Int] {
     func departures(from rung: String) -> Int { filter { $0.key.from == rung }.values.reduce(0, +) }
 
     var largestFirst: [Element] {
-        sorted { ($1.value, $0.key.to, $0.key.from ?? "") < ($0.value, $1.key.to, $1.key.from ?? "") }
+        filter { !$0.key.isRemoval }.sorted {
+            ($1.value, $0.key.to, $0.key.from ?? "") < ($0.value, $1.key.to, $1.key.from ?? "")
+        }
     }
 }

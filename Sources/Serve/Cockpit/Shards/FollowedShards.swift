@@ -107,6 +107,8 @@ package struct QueryMetadata: Sendable {
     package let shardCount: Int
     package private(set) var respondingShards = 0
     package private(set) var staleShards: [Int32] = []
+    /// Whether customers can be merged or erased.
+    private(set) var removesCustomers = false
 
     init(shardCount: Int) { self.shardCount = shardCount }
 
@@ -114,6 +116,7 @@ package struct QueryMetadata: Sendable {
         respondingShards += 1
         if let time = shard.asOf { asOf = min(asOf ?? time, time) }
         version = version ?? shard.digest
+        if shard.version.mergesCustomers || shard.version.erasesCustomers { removesCustomers = true }
         if shard.lagMilliseconds > QueryMetadata.staleMilliseconds { staleShards.append(shard.index) }
     }
 }

@@ -1,0 +1,59 @@
+// Follows the topic of erased ids for all of the cockpit's stores.
+import History
+import Intake
+import Model
+import Synchronization
+import Worker
+
+package final class ErasedIDs: @unchecked Sendable {
+    private let zone: ZoneTable
+    private let makeReader: @Sendable () throws(TransportFailure) -> any LogReader
+    // The lock guards `topic` and `reader`. Lookups use `published`, so that they never wait for a broker.
+    private let lock = ConditionLock()
+    private var topic: ErasedTopic
+    private var reader: (any LogReader)?
+    private let published = Mutex((list: ErasedList(), revision: 0))
+
+    package init(
+        topic: String, zone: ZoneTable, reader: @escaping @Sendable () throws(TransportFailure) -> any LogReader
+    ) {
+        self.topic = ErasedTopic(topic)
+        self.zone = zone
+        makeReader = reader
+    }
+
+    /// A number that rises with every change of the list. It is 0 until the topic has been read.
+    var revision: Int { published.withLock { $0.revision } }
+
+    package var isLoaded: Bool { revision > 0 }
+
+    var isEmpty: Bool { published.withLock { $0.list.isEmpty } }
+
+    package var lookup: ErasureLookup {
+        { [self] id in
+            guard let erasure = published.withLock({ $0.list[id] }) else { return nil }
+            return CustomerErasure(
+                through: erasure.coveredUntil, at: erasure.erasedAt,
+                day: zone.day(of: erasure.erasedAt))
+        }
+    }
+
+    /// Reads the topic to its end. A feed calls it before each write, because an erased id may just have returned.
+    func refresh() throws(TransportFailure) {
+        if let failure = lock.withLock({ read() }) { throw failure }
+    }
+
+    private func read() -> TransportFailure? {
+        do throws(TransportFailure) {
+            if reader == nil { reader = try makeReader() }
+            guard let reader, try topic.refresh(reader) || !isLoaded else { return nil }
+            let list = topic.list
+            published.withLock { $0 = (list, $0.revision + 1) }
+            return nil
+        } catch {
+            reader?.close()
+            reader = nil
+            return error
+        }
+    }
+}

@@ -1,0 +1,142 @@
+// Moves the rows of merged ids to their survivors, and replaces erased ids by random negative numbers. Each operation
+// reads a table once, and changes rows by their primary key.
+import Synchronization
+
+extension CampaignStore {
+    // MARK: Merges
+
+    /// From now on, an earlier entry into a playbook replaces a later one. A survivor's own entry can be read after that
+    /// of a former id has become theirs.
+    package func prepareForMerges() { expectsMerges.store(true, ordering: .relaxed) }
+
+    /// Returns every id in the store once.
+    package func customerIDs() throws(DatabaseFailure) -> [[UInt8]] {
+        var ids: [[UInt8]] = []
+        try read { database throws(DatabaseFailure) in
+            try database.run(
+                """
+                SELECT customer FROM (SELECT customer FROM members UNION SELECT customer FROM marks
+                    UNION SELECT customer FROM skips) WHERE typeof(customer) = 'blob'
+                """
+            ) { ids.append($0.bytes(0)) }
+        }
+        return ids
+    }
+
+    /// Gives the rows of each former id to its survivor. In each campaign, the person keeps their earliest entry. An
+    /// outcome counts as measured at `time`, so that it is corrected with the survivor's orders.
+    package func merge(_ survivors: [[UInt8]: [UInt8]], at time: Int64) throws(DatabaseFailure) {
+        prepareForMerges()
+        guard exists, !survivors.isEmpty else { return }
+        try write { database throws(DatabaseFailure) in
+            for table in CustomerTable.allCases {
+                for (key, customer, survivor) in try database.rows(of: table, matching: { survivors[$0] }) {
+                    let values: [Database.Value] = [key, .bytes(customer), .bytes(survivor)]
+                    try database.run(table.copyToSurvivor, all: values)
+                    try database.run(
+                        "DELETE FROM \(table.rawValue) WHERE \(table.key) = ? AND customer = ?", key, .bytes(customer))
+                    guard table == .members else { continue }
+                    try database.run(
+                        "UPDATE members SET measured_at = ? WHERE campaign = ? AND customer = ? AND measured_at IS NOT NULL",
+                        .number(time), key, .bytes(survivor))
+                }
+            }
+        }
+    }
+
+    // MARK: Erasure
+
+    /// A mutex that held the closure directly would wrap it in another thunk at each access.
+    struct Erasures: Sendable {
+        var lookup: ErasureLookup?
+    }
+
+    /// From now on, no write stores an erased id.
+    package func exclude(_ lookup: @escaping ErasureLookup) { erasures.withLock { $0.lookup = lookup } }
+
+    func isErased(_ customer: [UInt8], at time: Int64) -> Bool {
+        guard let lookup = erasures.withLock({ $0.lookup }) else { return false }
+        return lookup(customer)?.covers(time) == true
+    }
+
+    /// Anonymises the rows of erased customers. A measured member keeps their outcome. Any other member becomes
+    /// unmeasurable, and still counts towards the size of their group.
+    package func removeErased() throws(DatabaseFailure) {
+        guard exists, let lookup = erasures.withLock({ $0.lookup }) else { return }
+        try write { database throws(DatabaseFailure) in
+            try database.enableSecureDelete()
+            var numbers: [[UInt8]: Int64] = [:]
+            for table in CustomerTable.allCases {
+                let measured = table == .members ? ", measured_at = coalesce(measured_at, 0)" : ""
+                for (key, customer, erasure) in try database.rows(of: table, matching: lookup) {
+                    let number = numbers[customer] ?? Int64.random(in: Int64.min..<0)
+                    numbers[customer] = number
+                    try database.run(
+                        """
+                        UPDATE \(table.rawValue) SET customer = ?\(measured)
+                        WHERE \(table.key) = ? AND customer = ? AND \(table.time) <= ?
+                        """, .number(number), key, .bytes(customer), .number(erasure.through))
+                }
+            }
+        }
+    }
+
+    /// Removes the bytes of deleted rows from the file.
+    package func compact() throws(DatabaseFailure) {
+        try read { database throws(DatabaseFailure) in try database.compact() }
+    }
+}
+
+/// The tables that hold customer ids.
+private enum CustomerTable: String, CaseIterable {
+    case members, marks, skips
+
+    /// The column that precedes `customer` in the primary key.
+    var key: String { self == .members ? "campaign" : "name" }
+
+    /// The column with the earliest time that a row describes.
+    var time: String {
+        switch self {
+        case .members: "entered_at"
+        case .marks: "first_at"
+        case .skips: "triggered_at"
+        }
+    }
+
+    /// A statement that unites the rows with the key ?1 and the id ?2 with those of the id ?3.
+    var copyToSurvivor: String {
+        switch self {
+        case .members:
+            """
+            INSERT OR REPLACE INTO members
+            SELECT campaign, ?3, arm, rung, entered_at, measured_at, orders, spend, orders_before, spend_before
+            FROM members AS former WHERE campaign = ?1 AND customer = ?2 AND NOT EXISTS
+                (SELECT 1 FROM members WHERE campaign = ?1 AND customer = ?3 AND entered_at <= former.entered_at)
+            """
+        case .marks:
+            """
+            INSERT INTO marks SELECT name, ?3, mark, first_at, last_at FROM marks WHERE name = ?1 AND customer = ?2
+            ON CONFLICT DO UPDATE SET first_at = min(first_at, excluded.first_at), last_at = max(last_at, excluded.last_at)
+            """
+        case .skips:
+            "INSERT OR IGNORE INTO skips SELECT name, ?3, triggered_at, at, reason FROM skips WHERE name = ?1 AND customer = ?2"
+        }
+    }
+}
+
+extension Database {
+    /// Returns the keys and ids of the rows for whose id `match` returns something, together with that result.
+    fileprivate func rows<Match>(of table: CustomerTable, matching match: ([UInt8]) -> Match?) throws(DatabaseFailure)
+        -> [(Value, [UInt8], Match)]
+    {
+        var found: [(Value, [UInt8], Match)] = []
+        try run("SELECT DISTINCT \(table.key), customer FROM \(table.rawValue) WHERE typeof(customer) = 'blob'") {
+            row in
+            let customer = row.bytes(1)
+            guard let result = match(customer) else { return }
+            let key: Value = table == .members ? .number(row.number(0)) : .text(row.text(0))
+            found.append((key, customer, result))
+        }
+        return found
+    }
+}

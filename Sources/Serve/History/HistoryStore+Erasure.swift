@@ -1,0 +1,103 @@
+// Removes erased customers from the history. Their moves between rungs stay without an id, and end with a departure, so
+// that the counts of past periods still add up.
+import Glibc
+import Synchronization
+
+extension HistoryStore {
+    /// From now on, no query returns an erased id and no write stores one.
+    package func exclude(_ erasures: @escaping ErasureLookup) throws(DatabaseFailure) {
+        try state.withLock { state throws(DatabaseFailure) in
+            state.findErasure = erasures
+            try state.database.enableSecureDelete()
+        }
+    }
+
+    /// Removes the erased ids that are stored. It checks each id once, and lets queries run in between.
+    package func removeErased() throws(DatabaseFailure) {
+        var next: Int64? = .min
+        while let first = next {
+            try transaction { state throws(DatabaseFailure) in
+                var customers: [(id: Int64, name: [UInt8])] = []
+                try state.database.run(
+                    "SELECT id, name FROM customers WHERE id >= ? AND name IS NOT NULL ORDER BY id LIMIT 10000",
+                    .number(first)
+                ) { customers.append(($0.number(0), $0.bytes(1))) }
+                for (id, name) in customers {
+                    if let erasure = state.findErasure(name) { try state.anonymise(id, name, erasure) }
+                }
+                next = customers.last.map { $0.id + 1 }
+            }
+        }
+    }
+
+    /// Removes the bytes of deleted rows from the file, and deletes the copy of a damaged file.
+    package func compact() throws(DatabaseFailure) {
+        try state.withLock { state throws(DatabaseFailure) in try state.database.compact() }
+        if unlink("\(path).damaged") != 0 && errno != ENOENT {
+            throw DatabaseFailure(text: "cannot delete the damaged copy: \(String(cString: strerror(errno)))")
+        }
+    }
+}
+
+extension HistoryStore.State {
+    /// Returns the row without a name that stands for an erased customer.
+    mutating func anonymousID(of name: [UInt8], _ erasure: CustomerErasure) throws(DatabaseFailure) -> Int64 {
+        var hasher = Hasher()
+        hasher.combine(name)
+        hasher.combine(erasure.at)
+        let key = hasher.finalize()
+        if let known = anonymousIDs[key] { return known }
+        try database.run("INSERT INTO customers (name) VALUES (NULL)")
+        let id = try database.number("SELECT last_insert_rowid()") ?? 0
+        anonymousIDs[key] = id
+        return id
+    }
+
+    fileprivate mutating func anonymise(_ id: Int64, _ name: [UInt8], _ erasure: CustomerErasure)
+        throws(DatabaseFailure)
+    {
+        let covered = "customer = ?1 AND at <= ?2"
+        let (customer, through) = (Database.Value.number(id), Database.Value.number(erasure.through))
+        try database.run("DELETE FROM changes INDEXED BY trails WHERE \(covered) AND kind > 0", customer, through)
+        if try database.number("SELECT 1 FROM changes INDEXED BY trails WHERE \(covered)", customer, through) != nil {
+            let anonymous = try anonymousID(of: name, erasure)
+            try database.run(
+                "UPDATE changes INDEXED BY trails SET customer = ?3 WHERE \(covered)", customer, through,
+                .number(anonymous))
+            try recordDeparture(of: anonymous, erasure)
+        }
+        try database.run(
+            "DELETE FROM customers WHERE id = ?1 AND NOT EXISTS (SELECT 1 FROM changes WHERE customer = ?1)", customer)
+    }
+
+    /// Makes an erased customer leave their last known rungs. It replaces the departure that it recorded before, because
+    /// the feed can deliver their last moves after the erasure.
+    mutating func recordDeparture(of customer: Int64, _ erasure: CustomerErasure) throws(DatabaseFailure) {
+        var recorded: [(sequence: Int64, ladder: Int64, rung: Int64)] = []
+        var lastRungs: [Int64: Int64] = [:]
+        try database.run(
+            """
+            SELECT at, number, subject, "from", "to" FROM changes INDEXED BY trails WHERE customer = ? AND kind = 0
+            ORDER BY at, number
+            """, .number(customer)
+        ) { row in
+            if row.number(0) == erasure.at && row.number(4) == 0 {
+                recorded.append((row.number(1), row.number(2), row.number(3)))
+            } else {
+                lastRungs[row.number(2)] = row.number(4)
+            }
+        }
+        for (sequence, ladder, rung) in recorded {
+            try database.run("DELETE FROM changes WHERE at = ? AND number = ?", .number(erasure.at), .number(sequence))
+            try addFlow(day: erasure.day, ladder: ladder, from: rung, to: 0, count: -1)
+        }
+        for (ladder, rung) in lastRungs where rung != 0 {
+            try database.run(
+                "INSERT INTO changes VALUES (?, ?, 0, ?, ?, 0, ?, ?)", .number(erasure.at), .number(nextSequence),
+                .number(ladder), .number(rung), .number(Change.Cause.merge.rawValue), .number(customer))
+            nextSequence += 1
+            try addFlow(day: erasure.day, ladder: ladder, from: rung, to: 0, count: 1)
+        }
+        try database.run("INSERT OR REPLACE INTO facts VALUES ('next', ?)", .number(nextSequence))
+    }
+}
