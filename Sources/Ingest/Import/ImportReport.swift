@@ -241,17 +241,18 @@ extension Importer {
             sums[Int(entry.currency)].paid &+= order.amount
             sums[Int(entry.currency)].returned &+= order.returned
         }
+        let people = Set(customers.map { links.customer(ledger.customers[Int($0)]) })
         let (from, until) = (
             ledger.orders[Int(first.ledgerIndex)].day(of: first.time),
             ledger.orders[Int(last.ledgerIndex)].day(of: last.time)
         )
         var text =
-            "\(settlement.orders.count.counted("order")) of \(customers.count.counted("customer")), from \(from) to \(until)\n"
+            "\(settlement.orders.count.counted("order")) of \(people.count.counted("customer")), from \(from) to \(until)\n"
         for (currency, sum) in zip(ledger.currencies, sums) where sum.count > 0 {
             text += "  \(currency.code) \(money(sum.paid, currency.exponent))"
             text += sum.returned > 0 ? ", of which \(money(sum.returned, currency.exponent)) was refunded\n" : "\n"
         }
-        return text
+        return text + linksLine
     }
 
     func money(_ units: Int64, _ exponent: Int) -> String {

@@ -32,6 +32,10 @@ extension Importer {
 
     /// The number of events of each kind that `forEachEvent` yields.
     package var eventCounts: (orders: Int, refunds: Int, cancellations: Int) {
-        (settlement.orders.count, settlement.returns.count, cancellations.count)
+        func isKept(_ order: SettledOrder) -> Bool { !links.erasedOrders.contains(order.ledgerIndex) }
+        return (
+            settlement.orders.count(where: isKept),
+            settlement.returns.count { isKept(settlement.orders[Int($0.order)]) }, cancellations.count(where: isKept)
+        )
     }
 }

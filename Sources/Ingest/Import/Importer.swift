@@ -12,6 +12,8 @@ package struct ImportEnvironment {
     package var zone: ZoneTable?
     package var currency: String?
     package var prefixes = ShopPrefixes()
+    /// If set, the orders of guests go to the accounts with the same email address.
+    package var identity: IdentityPolicy?
     /// The attributes and dimensions to read.
     package var schema = PortraitSchema()
     /// Whether to read the usual names that the files have, in place of `schema`.
@@ -65,6 +67,7 @@ package final class Importer {
     let environment: ImportEnvironment
     let ledger = OrderLedger()
     let portraits = ImportedPortraits()
+    let links: CustomerLinks
     private(set) var tables: [ParsedTable] = []
     /// The tables that contain no orders.
     private(set) var skippedTables: [SkippedTable] = []
@@ -83,6 +86,7 @@ package final class Importer {
         _ environment: ImportEnvironment
     ) throws(Refusal) {
         (self.choices, self.environment) = (choices, environment)
+        links = CustomerLinks(environment.identity, environment.prefixes)
         settlement = Settlement(ledger, [], now: environment.now)
         if let name = choices.zone {
             guard let namedZone = environment.zones(ZoneNames.canonical(name)) else {
@@ -102,7 +106,7 @@ package final class Importer {
         var customerTables: [Table] = []
         if let customers {
             customerTables = try TableFinder.contents(of: customers, mayListCustomers: true).tables
-            knownCustomers = try KnownCustomers(file: customers.shortName, customerTables)
+            knownCustomers = try KnownCustomers(file: customers.shortName, customerTables, links)
         }
         let opened = try open(files)
         try chooseSchema(
@@ -115,7 +119,7 @@ package final class Importer {
                 tables.filter { $0.table.file == tables[index].table.file }.map(\.exportTime).max()
                 ?? tables[index].exportTime
         }
-        ledger.resolveAliases(tables.map { !$0.table.columns[$0.columns.customers[0]].has(.number) })
+        resolveAliases()
         ledger.resolveDuplicates(tables.map(\.exportTime), layouts)
         for (index, skipped) in skippedTables.enumerated() {
             if case .returns(let key) = skipped.kind {
@@ -150,6 +154,7 @@ package final class Importer {
         }
         ledger.add(environment.prefixes)
         knownCustomers.add(environment.prefixes)
+        linkGuests()
     }
 
     /// Explains why the customer export yields neither profiles nor the numbers of customers.
@@ -305,6 +310,7 @@ package final class Importer {
         let separator = columns.amounts.first.flatMap { decimalSeparators?[$0] }
         let usual = UsualColumns(table: table, roles: columns)
         reader.portraits = (portraits, portraitColumns(usual, dateOrder ?? evidence.dates.order, separator))
+        if links.identity != nil { reader.links = links }
         try reader.read { environment.progress(table.name, $0) }
         let fileZone = zone ?? ZoneTable(name: "", transitions: [], offsets: [reader.utcOffset])
         let exportTime = exportTime(

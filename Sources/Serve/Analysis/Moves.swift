@@ -42,7 +42,8 @@ package struct Moves: Sendable, Equatable {
     private init(_ reader: CustomerReader) {
         let rules = reader.query.rules
         customers = reader.customerCount
-        for ordinal in 0..<customers {
+        // Nothing is decided about a customer during a merge, and they may have no rung yet.
+        for ordinal in 0..<customers where !reader.isBeingMerged(ordinal) {
             let change = reader.change(of: ordinal)
             warningsRaisedWithoutEvent += change.mutedWarnings
             if change.warnings > 0 { customersWithWarningEvent += 1 }

@@ -26,6 +26,7 @@ extension Importer {
     ) throws(Failure) {
         try forEachOrderEvent(body)
         try forEachProfile(body)
+        try forEachPostponedLink(body)
     }
 
     /// Calls `body` for each order, refund and cancellation, in chronological order.
@@ -34,12 +35,13 @@ extension Importer {
     ) throws(Failure) {
         let json = ByteBuffer()
         func emit(_ index: Int32, _ time: Int64) throws(Failure) {
+            defer { json.removeAll() }
+            if links.erasedOrders.contains(index) { return }
             let order = ledger.orders[Int(index)]
             try body(
                 ImportedEvent(
-                    customer: ledger.customers[Int(order.customer)], time: time, isAlreadyKnown: order.isAlreadyKnown,
+                    customer: customer(of: order), time: time, isAlreadyKnown: order.isAlreadyKnown,
                     json: json.bytes))
-            json.removeAll()
         }
         var (returns, cancellations) = (settlement.returns[...], self.cancellations[...])
         /// Emits the refunds and cancellations that happened before `time`.
@@ -66,13 +68,13 @@ extension Importer {
         try emitRefundsAndCancellations(until: .max)
     }
 
-    /// Calls `body` with the id and the customer of each order that was placed after `since`.
+    /// Calls `body` with the id, the customer and the update time of each order that was placed after `since`.
     package func forEachOrder<Failure: Error>(
-        since: Int64, _ body: (_ order: String, _ customer: String) throws(Failure) -> Void
+        since: Int64, _ body: (_ order: String, _ customer: String, _ updatedAt: Int64) throws(Failure) -> Void
     ) throws(Failure) {
-        for order in settlement.orders where order.time > since {
+        for order in settlement.orders where order.time > since && !links.erasedOrders.contains(order.ledgerIndex) {
             let entry = ledger.orders[Int(order.ledgerIndex)]
-            try body(entry.id, ledger.customers[Int(entry.customer)])
+            try body(entry.id, customer(of: entry), order.updatedAt)
         }
     }
 
@@ -115,6 +117,10 @@ extension Importer {
         buffer.append(text: isCancelled ? "gone" : "counts")
         buffer.append(contentsOf: "\",\"updated_at\":")
         buffer.appendTimestamp(updatedAt)
+        if !hidesContacts {
+            links.appendAlso(
+                of: ledger.customers[Int(order.customer)], order: settled.ledgerIndex, at: settled.time, to: buffer)
+        }
         if !isCancelled {
             portraits.appendValues(ofOrder: settled.ledgerIndex, hidesContacts: hidesContacts, to: buffer)
         }
@@ -130,7 +136,7 @@ extension Importer {
         buffer.append(contentsOf: "\",\"event_id\":")
         buffer.appendJSON(id)
         buffer.append(contentsOf: ",\"customer_id\":")
-        buffer.appendJSON(ledger.customers[Int(order.customer)])
+        buffer.appendJSON(customer(of: order))
         buffer.append(contentsOf: ",\"order_id\":")
         // The decoder takes an id such as 0 for a missing one, but a table may number its orders from 0.
         var orderID = order.id

@@ -10,14 +10,14 @@ struct KnownCustomers {
 
     /// Reads the tables of the file that the user passed with `--customers`. If they link no address to a number, `file`
     /// stays empty.
-    init(file: String, _ tables: [Table]) throws(Refusal) {
-        for table in tables { try learn(from: table) }
+    init(file: String, _ tables: [Table], _ links: CustomerLinks) throws(Refusal) {
+        for table in tables { try learn(from: table, links) }
         if !numbers.isEmpty { self.file = file }
     }
 
-    init(_ table: Table) throws(Refusal) { try learn(from: table) }
+    init(_ table: Table) throws(Refusal) { try learn(from: table, nil) }
 
-    private mutating func learn(from table: Table) throws(Refusal) {
+    private mutating func learn(from table: Table, _ links: CustomerLinks?) throws(Refusal) {
         guard let numberColumn = KnownCustomers.numberColumn(in: table) else { return }
         let aliasColumns = table.columns.indices.filter { column in
             column != numberColumn && table.profiles[column].filledRows > 0
@@ -30,7 +30,7 @@ struct KnownCustomers {
             for column in aliasColumns {
                 // If two customers share an address, the first one wins.
                 let name = CustomerText.identifier(row[column], isPhone: table.columns[column].has(.phone))
-                if let name = name?.lowercased(), numbers[name] == nil {
+                if let name = name?.lowercased(), numbers[name] == nil, links?.addListed(name, of: id) != false {
                     numbers[name] = id
                 }
             }

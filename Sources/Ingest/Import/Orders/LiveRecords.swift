@@ -1,5 +1,6 @@
 // Compares the import files with the records in the live topics. It finds each order's existing customer, each
 // customer's id in those topics, and the orders that rfmd may already know.
+import Intake
 import Model
 
 /// Receives every record of the live topics and keeps only what concerns the files. Memory use therefore grows with the
@@ -22,6 +23,9 @@ package final class LiveRecords {
     /// numbering every day.
     private var orderIndexes: [String: Int32] = [:]
     private var owners: [Int32: Owner] = [:]
+    /// The other customers under whom an order has appeared. The partitions are read one after another, so the customer
+    /// who lost a moved order may come after the one who has it.
+    private var otherOwners: [Int32: [Owner]] = [:]
     /// Maps a customer's id in the files to their id in the live records. Both are indexes into the ledger's customers.
     private var liveIDs: [Int32: Int32] = [:]
     /// A sample of live customer ids, large enough to show which id formats are in use.
@@ -61,6 +65,8 @@ package final class LiveRecords {
     /// customers.
     @discardableResult
     package func add(customer: String, order: (id: String, time: Int64)?, isImported: Bool) -> Bool {
+        let customer = survivor(of: customer)
+        importer.links.addLiveCustomer(customer)
         // Profiles that come without orders must also fit the ids of an earlier import.
         if !isImported || importer.tables.isEmpty { recordCustomerID(customer) }
         guard let order else { return false }
@@ -79,9 +85,27 @@ package final class LiveRecords {
         }
         if isInSpan { liveOrdersInFiles += 1 }
         if !isImported || owners[index]?.isLive != true {
-            owners[index] = Owner(customer: ledger.customer(customer), isLive: !isImported)
+            let owner = Owner(customer: ledger.customer(customer), isLive: !isImported)
+            if let other = owners.updateValue(owner, forKey: index), other.customer != owner.customer {
+                otherOwners[index, default: []].append(other)
+            }
         }
         return true
+    }
+
+    /// Adds the record with which the intake took a moved order away from a customer.
+    package func addRemoval(of order: String, from customer: String) {
+        guard let index = orderIndexes[order], let former = ledger.index(ofCustomer: survivor(of: customer)) else {
+            return
+        }
+        otherOwners[index]?.removeAll { $0.customer == former }
+        if owners[index]?.customer == former, let other = otherOwners[index]?.popLast() { owners[index] = other }
+    }
+
+    /// Returns the id into which rfmd has merged this one, or else the id itself.
+    package func survivor(of id: String) -> String {
+        let aliases = importer.links.liveAliases
+        return aliases.isEmpty ? id : String(decoding: aliases.survivor(of: Array(id.utf8)), as: UTF8.self)
     }
 
     /// Adds a live refund of an order.
@@ -171,6 +195,8 @@ package final class LiveRecords {
             ledger.orders[Int(index)].id += "/\(CivilTime.text(time).prefix(10))"
         }
         importer.selectCancellations { self.owners[$0.ledgerIndex] != nil || assumesKnown }
+        importer.links.postponesAll = isTruncated
+        importer.markErasedOrders()
         return summary(renamed, keptFromEarlierImport)
     }
 
@@ -189,6 +215,9 @@ package final class LiveRecords {
             guard liveIDs[fileCustomer] == nil, let owner = owners[order.ledgerIndex], owner.isLive else { continue }
             matchedIDs[fileCustomer] = owner.customer
         }
+        for (index, id) in ledger.customers.enumerated() where survivor(of: id) != id {
+            matchedIDs[Int32(index)] = ledger.customer(survivor(of: id))
+        }
         return matchedIDs
     }
 
@@ -206,6 +235,13 @@ package final class LiveRecords {
             matched[ledger.customers[Int(fileCustomer)]] = ledger.customers[Int(liveID)]
         }
         var imported = Set(fileCustomers.map { ledger.customers[Int($0)] })
+        // A guest whom the files link to an account does not become a second customer.
+        for link in importer.links.accepted where imported.remove(link.address) != nil {
+            imported.insert(link.account)
+            if let liveID = matched.removeValue(forKey: link.address), matched[link.account] == nil {
+                matched[link.account] = liveID
+            }
+        }
         // A customer without an account id in the customer export is a guest.
         if !importer.knownCustomers.file.isEmpty && !importer.tables.isEmpty {
             for guest in importer.knownCustomers.unmatched(among: imported) where matched[guest] == nil {

@@ -104,7 +104,24 @@ extension OrderReader {
     }
 
     private func identifier(_ row: Row, _ column: Int) -> String? {
-        CustomerText.identifier(row[column], isPhone: table.columns[column].has(.phone))
+        let id = CustomerText.identifier(row[column], isPhone: table.columns[column].has(.phone))
+        guard let id, links?.ignores(id) != true else { return nil }
+        return id
+    }
+
+    /// Keeps the row's email address if `customer` is another id, so that the two can be linked.
+    func noteAddress(_ row: Row, ofOrder index: Int32, customer: String) {
+        guard let links, columns.customers.count > 1 || !knownCustomers.file.isEmpty else { return }
+        let ids = columns.customers.map { identifier(row, $0) }
+        (links.addresses[index], links.guestAddresses[index]) = (nil, nil)
+        guard let position = ids.firstIndex(where: { $0?.utf8.contains(0x40) == true }), let address = ids[position],
+            address != customer
+        else { return }
+        if ids[..<position].allSatisfy({ $0 == nil }) {
+            links.guestAddresses[index] = links.prefixes.customer(address)
+        } else if !table.columns[columns.customers[0]].has(.phone) {
+            links.addresses[index] = links.prefixes.customer(address)
+        }
     }
 
     /// Records every identifier in the row as an alias of the customer.

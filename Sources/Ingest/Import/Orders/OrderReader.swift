@@ -59,6 +59,8 @@ final class OrderReader {
     let knownCustomers: KnownCustomers
     /// Where the attributes and dimensions go, and the columns that have them.
     var portraits: (store: ImportedPortraits, columns: [PortraitColumn])?
+    /// It is nil without `identity`.
+    var links: CustomerLinks?
 
     /// The maximum number of a column's unknown statuses that a refusal lists.
     static let maxUnknownStatuses = 20
@@ -277,6 +279,7 @@ final class OrderReader {
         if let customer = values.customer, ledger.orders[index].customer < 0 {
             ledger.orders[index].customer = ledger.customer(customer)
             addAliases(row, of: ledger.orders[index].customer)
+            noteAddress(row, ofOrder: Int32(index), customer: customer)
         }
         if let time = values.time, ledger.orders[index].time == nil {
             ledger.orders[index].time = time.timestamp

@@ -84,12 +84,15 @@ extension Importer {
         let (json, time) = (ByteBuffer(), min(portraits.profileTime ?? environment.now, limit))
         func write(_ index: Int, at time: Int64, onlyRefusals: Bool) throws(Failure) {
             let profile = portraits.profiles[index]
-            let customer = ledger.customers[Int(profile.customer)]
+            let named = ledger.customers[Int(profile.customer)]
+            if links.isErased(named, at: time, isOrder: false) { return }
+            let customer = links.customer(named)
             json.removeAll()
             json.append(text: "{\"type\":\"profile\",\"event_id\":\"profile-\(index + 1)@\(time)\",\"customer_id\":")
             json.appendJSON(customer)
             json.append(contentsOf: ",\"occurred_at\":")
             json.appendTimestamp(time)
+            links.appendAlso(of: named, order: nil, at: time, to: json)
             portraits.appendAttributes(of: profile, onlyRefusals: onlyRefusals, to: json)
             json.append(UInt8(ascii: "}"))
             try body(ImportedEvent(customer: customer, time: time, isAlreadyKnown: false, json: json.bytes))

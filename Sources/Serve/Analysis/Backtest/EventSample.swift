@@ -31,13 +31,26 @@ package struct EventSample: Sendable {
         let customer = Digest(of: input.customer).high
         if input.kind == .purchase || input.kind == .order { lastOrderAt = max(lastOrderAt ?? .min, input.occurredAt) }
         if customer > maxHash { return }
-        let event = StoredEvent(input, customer: customer)
+        keep(StoredEvent(input, customer: customer))
+    }
+
+    /// Adds events whose merges have been applied, so that each person is selected as a whole.
+    package mutating func add(_ log: EventLog) {
+        log.forEachEvent { event, id in
+            var event = event
+            event.customer = Digest(of: id).high
+            if event.isOrder { lastOrderAt = max(lastOrderAt ?? .min, event.occurredAt) }
+            if event.customer <= maxHash { keep(event) }
+        }
+    }
+
+    private mutating func keep(_ event: StoredEvent) {
         // No result needs events this long after the cut.
         if event.knownAt > cut + Int64(Limits.orderRetentionDays) * CivilTime.millisecondsPerDay { return }
         events.append(event)
         if event.knownAt > cut { return }
         eventCount += 1
-        if event.isOrder { buyers.insert(customer) }
+        if event.isOrder { buyers.insert(event.customer) }
         while buyers.count > limits.customers || eventCount > limits.events { halve() }
     }
 

@@ -1,4 +1,5 @@
 // Keeps decoded events in memory with their customers' ids, so that they can be played through an engine several times.
+import Codec
 import Engine
 import Model
 
@@ -6,6 +7,7 @@ package struct EventLog: Sendable {
     /// Each event's `customer` holds the position of its id in `ids`, shifted left by 16 bits, and the id's length.
     private(set) var events: [StoredEvent] = []
     private var ids: [UInt8] = []
+    private var departures = Departures()
 
     package init() {}
 
@@ -14,7 +16,39 @@ package struct EventLog: Sendable {
     package var lastTime: Int64? { events.lazy.map(\.occurredAt).max() }
 
     package mutating func add(_ input: EngineInput) {
-        events.append(StoredEvent(input, customer: store(input.customer)))
+        switch departures.fate(of: input.customer) {
+        case .erased?: break
+        case .merged(let person)?: events.append(StoredEvent(input, customer: person.customer))
+        case nil: events.append(StoredEvent(input, customer: store(input.customer)))
+        }
+    }
+
+    /// Notes the erasure or the merge of an id. It takes effect in `applyDepartures`.
+    package mutating func add(_ record: ControlRecord, of id: UnsafeRawBufferPointer) {
+        if record.kind == .erase { departures.add(Array(id), into: nil, after: events.count) }
+        if record.kind == .leave { merge(Array(id), into: record.survivor) }
+    }
+
+    package mutating func merge(_ id: [UInt8], into survivor: [UInt8]) {
+        let customer = survivor.withUnsafeBytes { store($0) }
+        departures.add(id, into: Departures.Person(id: survivor, customer: customer), after: events.count)
+    }
+
+    /// Gives the earlier events of each merged id to its survivor, and removes those of each erased id. Call it once,
+    /// before the events are sorted. An event that is added afterwards counts as older than all merges and erasures.
+    package mutating func applyDepartures() {
+        let ids = self.ids
+        ids.withUnsafeBytes { ids in departures.apply(to: &events) { Digest(of: EventLog.id(of: $0, in: ids)) } }
+    }
+
+    /// Calls `body` with each event and the id of its customer.
+    func forEachEvent(_ body: (StoredEvent, UnsafeRawBufferPointer) -> Void) {
+        ids.withUnsafeBytes { ids in for event in events { body(event, EventLog.id(of: event, in: ids)) } }
+    }
+
+    private static func id(of event: StoredEvent, in ids: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer {
+        let start = Int(event.customer >> 16)
+        return UnsafeRawBufferPointer(rebasing: ids[start..<start + Int(event.customer & 0xFFFF)])
     }
 
     /// Adds the events that `make` returns for the customer with this id. It receives the value for their `customer`.
@@ -100,8 +134,7 @@ package struct EventLog: Sendable {
         var (refused, clock) = (0, Int64.min)
         ids.withUnsafeBytes { ids in
             for (index, event) in events.enumerated() {
-                let start = Int(event.customer >> 16)
-                let id = UnsafeRawBufferPointer(rebasing: ids[start..<start + Int(event.customer & 0xFFFF)])
+                let id = EventLog.id(of: event, in: ids)
                 clock = max(clock, event.occurredAt)
                 if parts == 1 || Digest(of: id).low % UInt64(parts) == part {
                     let outcome = event.apply(to: engine, customer: id, at: clock)
@@ -117,6 +150,9 @@ package struct EventLog: Sendable {
             engine.finishSlice(advancingTo: end)
             engine.takeEffects(onEffect)
         } while !engine.isSettled
+        for (survivor, former) in departures.formerIDs {
+            survivor.withUnsafeBytes { engine.setFormerIDs(former, of: $0) }
+        }
         return refused
     }
 }

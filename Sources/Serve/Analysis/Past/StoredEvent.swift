@@ -62,6 +62,11 @@ struct StoredEvent: Sendable {
     var isPendingOrder: Bool { kind == .pendingOrder }
     var isOrder: Bool { kind == .purchase || kind == .order }
 
+    var hasPortrait: Bool { extras?.portrait.isEmpty == false }
+
+    /// Makes a consent that this event grants an implied one, which does not overturn a refusal.
+    mutating func weakenConsent() { isLiveProfile = false }
+
     /// Applies the event when it became known, with `customer` as the customer's id.
     func apply(to engine: Engine) { withUnsafeBytes(of: customer) { _ = apply(to: engine, customer: $0, at: knownAt) } }
 

@@ -1,0 +1,99 @@
+// Gives the orders of guests to the accounts with the same email address, and leaves out erased people.
+import Codec
+import Intake
+import Model
+
+extension Importer {
+    /// The addresses that are linked to accounts.
+    package var aliases: AliasTable { links.aliases }
+
+    /// Calls `body` with each address that the files link, and with its account.
+    package func forEachLink(_ body: (_ address: String, _ account: String) -> Void) {
+        for link in links.accepted { body(link.address, link.account) }
+    }
+
+    /// Returns the id under which the events of an order are written.
+    func customer(of order: Order) -> String { links.customer(ledger.customers[Int(order.customer)]) }
+
+    /// Returns the id that the order's row names.
+    private func namedCustomer(ofOrder index: Int32) -> String {
+        links.guestAddresses[index] ?? ledger.customers[Int(ledger.orders[Int(index)].customer)]
+    }
+
+    /// Gives the orders of tables without customer numbers the numbers that other tables have for them.
+    func resolveAliases() {
+        let named = links.identity == nil ? [] : ledger.orders.map(\.customer)
+        ledger.resolveAliases(tables.map { !$0.table.columns[$0.columns.customers[0]].has(.number) })
+        for (index, customer) in named.enumerated() where customer != ledger.orders[index].customer {
+            links.guestAddresses[Int32(index)] = links.prefixes.customer(ledger.customers[Int(customer)])
+        }
+    }
+
+    /// Makes the links in the order in which the intake would see them. Call this after the prefixes are added.
+    func linkGuests() {
+        if links.addresses.isEmpty { return }
+        for order in (settlement.orders + settlement.cancellations).sorted(by: { $0.time < $1.time }) {
+            guard let address = links.addresses[order.ledgerIndex] else { continue }
+            let account = ledger.customers[Int(ledger.orders[Int(order.ledgerIndex)].customer)]
+            links.add(CustomerLinks.Claim(address: address, account: account, time: order.time))
+        }
+    }
+
+    /// The report's line about links. It is empty if the files link no address.
+    var linksLine: String {
+        if links.accepted.isEmpty { return "" }
+        let named = Set(settlement.orders.map { namedCustomer(ofOrder: $0.ledgerIndex) })
+        let guests = named.count { links.aliases[Array($0.utf8)] != nil }
+        return "  \(guests.counted("guest was", "guests were")) linked to the account with the same email address\n"
+    }
+
+    /// Calls `body` with a profile event for each link that must follow the orders.
+    package func forEachPostponedLink<Failure: Error>(_ body: (ImportedEvent) throws(Failure) -> Void) throws(Failure) {
+        let time = settlement.orders.last?.time ?? portraits.profileTime ?? environment.now
+        let json = ByteBuffer()
+        for (index, link) in links.accepted.enumerated() where links.isPostponed(Array(link.address.utf8)) {
+            json.removeAll()
+            json.append(text: "{\"type\":\"profile\",\"event_id\":\"link-\(index + 1)@\(time)\",\"customer_id\":")
+            json.appendJSON(link.account)
+            json.append(contentsOf: ",\"occurred_at\":")
+            json.appendTimestamp(time)
+            json.append(contentsOf: ",\"also\":[")
+            json.appendJSON(link.address)
+            json.append(contentsOf: "]}")
+            try body(ImportedEvent(customer: link.account, time: time, isAlreadyKnown: false, json: json.bytes))
+        }
+    }
+
+    // MARK: Sending
+
+    /// Takes into account whom rfmd has merged and erased. Call this before the files are compared with live records.
+    package func use(_ aliases: AliasTable, _ erased: ErasedList) {
+        links.use(erased)
+        // The links of the files still apply here, so an erased account's orders as a guest are left out too.
+        markErasedOrders()
+        links.decideAgain(after: aliases)
+    }
+
+    /// Marks the orders whose present customer is erased. An order stays marked if it gets another customer.
+    func markErasedOrders() {
+        guard links.hasErasures else { return }
+        for (orders, counts) in [(settlement.orders, true), (settlement.cancellations, false)] {
+            for order in orders {
+                let customer = ledger.customers[Int(ledger.orders[Int(order.ledgerIndex)].customer)]
+                let ids = [customer, namedCustomer(ofOrder: order.ledgerIndex)]
+                if ids.contains(where: { links.isErased($0, at: order.time, isOrder: counts) }) {
+                    links.erasedOrders.insert(order.ledgerIndex)
+                }
+            }
+        }
+    }
+
+    /// The number of orders and profiles that are left out because their customers have been erased.
+    package var erasedCounts: (orders: Int, profiles: Int) {
+        let time = portraits.profileTime ?? environment.now
+        return (
+            settlement.orders.count { links.erasedOrders.contains($0.ledgerIndex) },
+            portraits.profiles.count { links.isErased(ledger.customers[Int($0.customer)], at: time, isOrder: false) }
+        )
+    }
+}

@@ -1,0 +1,134 @@
+// Links the email addresses in the files to accounts, by the rules of the intake's router, and knows who has been erased.
+import Codec
+import Intake
+import Model
+
+/// Without `identity` and `erasure` it changes nothing. It stores ids with the shop's prefixes.
+final class CustomerLinks {
+    /// The statement of one row that an address belongs to an account.
+    struct Claim {
+        var address: String
+        var account: String
+        var time: Int64
+    }
+
+    let identity: IdentityPolicy?
+    let prefixes: ShopPrefixes
+    /// The address next to the account id, by ledger index of the order.
+    var addresses: [Int32: String] = [:]
+    /// The address that an order's row names, if the ledger has an account in its place.
+    var guestAddresses: [Int32: String] = [:]
+    /// The ledger indexes of the orders that belong to erased people.
+    var erasedOrders: Set<Int32> = []
+    /// Whether any address may be a customer in rfmd already, because the live records are incomplete.
+    var postponesAll = false
+    private(set) var liveAliases = AliasTable()
+    private var erased = ErasedList()
+    private var router: CustomerRouter
+    private var claims: [Claim] = []
+    /// The claims that made a link.
+    private(set) var accepted: [Claim] = []
+    /// The linked addresses of the customer export, by account.
+    private var listed: [String: [String]] = [:]
+    private var liveGuests: Set<[UInt8]> = []
+
+    init(_ identity: IdentityPolicy?, _ prefixes: ShopPrefixes) {
+        (self.identity, self.prefixes) = (identity, prefixes)
+        router = CustomerRouter(identity: identity, erasure: nil)
+    }
+
+    var aliases: AliasTable { router.aliases }
+
+    /// Returns true if `identity.ignore` matches an id as the files spell it.
+    func ignores(_ id: String) -> Bool {
+        guard let identity, !identity.ignored.isEmpty else { return false }
+        return identity.ignores(Array(prefixes.customer(id).utf8))
+    }
+
+    // MARK: Linking
+
+    /// Adds a row of the customer export. Returns false if `name` must not stand for the account.
+    func addListed(_ name: String, of account: String) -> Bool {
+        if ignores(name) || ignores(account) { return false }
+        guard identity != nil, name.utf8.contains(0x40) else { return true }
+        let claim = Claim(
+            address: prefixes.customer(name), account: prefixes.customer(account), time: Limits.earliestTime)
+        guard add(claim) else { return false }
+        listed[claim.account, default: []].append(claim.address)
+        return true
+    }
+
+    /// Returns true if the claim makes a link. The first claim to an address wins.
+    @discardableResult
+    func add(_ claim: Claim) -> Bool {
+        claims.append(claim)
+        guard router.link(Array(claim.address.utf8), to: Array(claim.account.utf8), at: claim.time) else {
+            return false
+        }
+        accepted.append(claim)
+        return true
+    }
+
+    /// Decides all claims again, after the merges and erasures that rfmd has already carried out.
+    func decideAgain(after aliases: AliasTable) {
+        liveAliases = aliases
+        router = CustomerRouter(identity: identity, erasure: nil, aliases: aliases, erased: erased)
+        accepted = []
+        for claim in exchange(&claims, with: []) { add(claim) }
+    }
+
+    /// Notes that the live records have a customer with this id.
+    func addLiveCustomer(_ id: String) {
+        if accepted.isEmpty { return }
+        let id = Array(id.utf8)
+        if router.aliases[id] != nil { liveGuests.insert(id) }
+    }
+
+    /// Returns true if this address is linked only after all orders. A guest whom rfmd knows may have rolled-up orders,
+    /// and those would count twice if they were sent to the account before the merge has ended.
+    func isPostponed(_ id: [UInt8]) -> Bool {
+        (postponesAll || liveGuests.contains(id)) && router.aliases[id] != nil && liveAliases[id] == nil
+    }
+
+    // MARK: Results
+
+    /// Returns the id under which a customer's events are written.
+    func customer(_ id: String) -> String {
+        if router.aliases.isEmpty { return id }
+        let live = liveAliases.survivor(of: Array(id.utf8))
+        return String(decoding: isPostponed(live) ? live : router.aliases.survivor(of: live), as: UTF8.self)
+    }
+
+    /// Appends the member `also` to an event of the customer whom the ledger calls `id`, if it has linked addresses.
+    func appendAlso(of id: String, order: Int32?, at time: Int64, to buffer: ByteBuffer) {
+        if accepted.isEmpty { return }
+        let (written, person) = (customer(id), router.aliases.survivor(of: Array(id.utf8)))
+        let ofOrder: String? = order.flatMap { addresses[$0] ?? guestAddresses[$0] }
+        var candidates = [ofOrder ?? id]
+        candidates += listed[written] ?? []
+        var seen: Set<String> = [written]
+        for address in candidates {
+            let bytes = Array(address.utf8)
+            guard router.aliases[bytes] != nil, router.aliases.survivor(of: bytes) == person, !isPostponed(bytes),
+                !isErased(address, at: time, isOrder: order != nil), seen.insert(address).inserted
+            else { continue }
+            buffer.append(text: seen.count == 2 ? ",\"also\":[" : ",")
+            buffer.appendJSON(address)
+        }
+        if seen.count > 1 { buffer.append(UInt8(ascii: "]")) }
+    }
+
+    // MARK: Erasure
+
+    var hasErasures: Bool { !erased.isEmpty }
+
+    func use(_ erased: ErasedList) { self.erased = erased }
+
+    /// Returns true if an event of this time is dropped for the id, or for the account to which it is linked.
+    func isErased(_ id: String, at time: Int64, isOrder: Bool) -> Bool {
+        if erased.isEmpty { return false }
+        let id = Array(id.utf8)
+        let person = liveAliases[id] == nil ? router.aliases.survivor(of: id) : id
+        return [id, person].contains { erased[$0]?.drops(at: time, isOrder: isOrder) == true }
+    }
+}
