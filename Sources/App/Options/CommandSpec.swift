@@ -76,6 +76,7 @@ package struct CommandSpec: Sendable {
         if operands == "[COMMAND]" { return OptionTable.commands.map(\.name) }
         if operands.hasPrefix("[") { return [] }
         let words = operands.replacing("| ", with: "|").prefix { $0 != " " && $0 != "." }
-        return takesFiles ? [] : words.split(separator: "|").map(String.init)
+        // A single word, such as ID, is a placeholder.
+        return takesFiles || !words.contains("|") ? [] : words.split(separator: "|").map(String.init)
     }
 }

@@ -213,6 +213,9 @@ package enum OptionTable {
                     help:
                         "with --send, first fit the rules to these orders, unless they need no fit or already have one"),
                 Option("dry-run", help: "print the report, and write nothing"),
+                Option(
+                    "link",
+                    help: "without a configuration, give a guest's orders to the account with the same email address"),
                 configOption(
                     defaultText: "\(defaultConfig), if it exists",
                     help:
@@ -398,7 +401,11 @@ package enum OptionTable {
                 Option("input", "TOPIC", help: "only dead letters from this input (for list and replay)"),
                 Option("all", help: "all dead letters (for replay)"),
                 Option("dry-run", help: "report what would be sent, and send nothing (for replay)"),
-                Option("force", help: "also send superseded dead letters, which may count twice (for replay)"),
+                Option(
+                    "force",
+                    help:
+                        "also send superseded dead letters, which may count twice, and those that name an erased id (for replay)"
+                ),
                 Option("value", help: "print only the record's value, byte for byte (for show)"),
                 Option("json", help: "print JSON, one object per line"),
             ], operands: "list|show|replay [PARTITION:OFFSET...]", operandCount: 1...10_000),
@@ -408,6 +415,9 @@ package enum OptionTable {
                 Use this after fixing a wrong mapping. Stop every rfmd instance in the group first. It deletes the \
                 group's committed offsets, the journal, the intake's topics and the snapshots. The next start reads \
                 all inputs from the beginning, and emits no events for past records.
+
+                Erased customers stay erased. Merges made by 'rfmd merge' are lost, and it prints the commands that \
+                repeat them.
                 """,
             options: [
                 config,
@@ -415,6 +425,7 @@ package enum OptionTable {
                     "accept-loss",
                     help: "continue even if the inputs' oldest records have been deleted and cannot be counted again"),
             ]),
+        erase, merge,
         CommandSpec(
             "bench", "run benchmarks on this machine", group: .operations,
             details: """

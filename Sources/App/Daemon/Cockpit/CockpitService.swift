@@ -29,6 +29,8 @@ final class CockpitService {
     /// It is nil if the cockpit's folder is not writable.
     private let trials: TrialFeedSetup?
     private var trialFeed: TrialFeed?
+    /// It is nil unless erasure is configured.
+    private let eraser: StoreEraser?
     /// When the trial feed first caught up, on the monotonic clock.
     private var trialsCaughtUpAt: Int64?
     private var nextMaintenanceAt: Int64 = 0
@@ -63,6 +65,8 @@ final class CockpitService {
         }
         cockpit = Cockpit(shards, options, followUpStore: stores.followUps, campaignRecorder: stores.campaigns)
         trials = stores.campaigns.map { TrialFeedSetup(configuration, logger, $0) }
+        eraser = StoreEraser.configured(configuration, stores, logger)
+        if configuration.identity != nil { stores.campaigns?.store.prepareForMerges() }
         ProcessMetrics.recordStart()
         if let page {
             page.serve(cockpit)
@@ -113,11 +117,16 @@ final class CockpitService {
             feed?.stop()
             (feed, cockpit.history) = (nil, nil)
             stores.replaceHistory(damage: damage)
+            if let store = stores.history { eraser?.attach(store) }
         }
-        if feed == nil, let store = stores.history, let partitions = starter.partitions {
-            (feed, cockpit.history) = history.start(store, partitions)
+        // Until it is known who was erased, the history could show them, and campaigns would measure them as zeros.
+        let knowsErasures = eraser?.erased.isLoaded ?? true
+        if feed == nil, knowsErasures, let store = stores.history, let partitions = starter.partitions {
+            (feed, cockpit.history) = history.start(store, partitions, eraser?.erased)
         }
-        if trialFeed == nil, starter.hasStarted, let trials, trials.isNeeded { trialFeed = trials.start() }
+        if trialFeed == nil, starter.hasStarted, let trials, trials.isNeeded {
+            trialFeed = trials.start(eraser?.erased)
+        }
         if trialsCaughtUpAt == nil, trialFeed?.isCaughtUp == true { trialsCaughtUpAt = TrustedClock.monotonic() }
         if TrustedClock.monotonic() < nextMaintenanceAt { return }
         nextMaintenanceAt = TrustedClock.monotonic() + 1_000
@@ -126,7 +135,8 @@ final class CockpitService {
         cockpit.refreshDisplayFitIfDue()
         cockpit.saveDailyAggregatesIfDue()
         cockpit.reconstructPastIfDue()
-        cockpit.updateCampaignsIfDue()
+        if knowsErasures { cockpit.updateCampaignsIfDue() }
+        eraser?.updateInBackground()
     }
 
     func stop() {

@@ -13,7 +13,9 @@ struct HistorySetup {
     let logger: Logger
 
     /// Starts the history feed. `partitions` has the partition count of every topic that the brokers know.
-    func start(_ store: HistoryStore, _ partitions: [String: Int32]) -> (feed: HistoryFeed, queries: HistoryQueries) {
+    func start(_ store: HistoryStore, _ partitions: [String: Int32], _ erased: ErasedIDs?) -> (
+        feed: HistoryFeed, queries: HistoryQueries
+    ) {
         let outputs = configuration.outputs
         func allPartitions(_ topic: String) -> [TopicPartition] {
             (0..<partitions[topic, default: 0]).map { TopicPartition(topic: topic, partition: $0) }
@@ -21,15 +23,22 @@ struct HistorySetup {
         // The topics of pending downgrades and of tags are left out, because their events do not change the customer's
         // segment.
         let topics = configuration.version.ladders.map { outputs.topic(ofLadder: $0.name) } + [outputs.warnings]
+        var events = topics.flatMap(allPartitions)
+        if configuration.identity != nil || configuration.erasure != nil {
+            // The topic has one partition for each shard. If the daemon has not created it yet, the feed waits for it.
+            events += allPartitions(outputs.journal).map {
+                TopicPartition(topic: outputs.identity, partition: $0.partition)
+            }
+        }
         let options = HistoryFeed.Options(
-            events: topics.flatMap(allPartitions), deadLetters: allPartitions(outputs.deadLetters),
+            events: events, deadLetters: allPartitions(outputs.deadLetters),
             zone: configuration.version.zone)
         var client = ClientOptions(configuration, instance: "\(configuration.instance)-history")
         client.onLog = FollowerLog(logger: logger).librdkafkaHandler
         let clock = TrustedClock()
         let count = options.events.count + options.deadLetters.count
         let name = client.instance
-        let ports = HistoryFeed.Ports(
+        var ports = HistoryFeed.Ports(
             source: { [client] () throws(TransportFailure) in
                 try GroupConsumer(
                     client, name: name, topics: nil, prefetch: PrefetchLimits(followedPartitions: count),
@@ -37,6 +46,7 @@ struct HistorySetup {
             },
             reader: { [client] () throws(TransportFailure) in try PartitionReader(client, name: "\(name)-reader") },
             clock: clock, reportProblem: logProblem)
+        ports.erased = erased
         let feed = HistoryFeed(options, ports, store)
         feed.start()
         return (feed, HistoryQueries(store, feed, reportProblem: logProblem))

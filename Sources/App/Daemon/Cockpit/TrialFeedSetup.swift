@@ -25,12 +25,12 @@ struct TrialFeedSetup {
     /// Whether the daemon writes, or has written, to the topic.
     var isNeeded: Bool { wasInUse || recorder.expectsEvents }
 
-    func start() -> TrialFeed {
+    func start(_ erased: ErasedIDs?) -> TrialFeed {
         let topic = configuration.outputs.trials
         var client = ClientOptions(configuration, instance: "\(configuration.instance)-trials")
         client.onLog = FollowerLog(logger: logger).librdkafkaHandler
         let (clock, name, counter) = (TrustedClock(), client.instance, TopicPartitionCounter(client))
-        let ports = TrialFeed.Ports(
+        var ports = TrialFeed.Ports(
             partitionCount: { () throws(TransportFailure) in try counter.fetch()[topic] ?? 0 },
             source: { [client] count throws(TransportFailure) in
                 try GroupConsumer(
@@ -44,6 +44,7 @@ struct TrialFeedSetup {
                     [("topic", topic), ("partition", String(partition.partition)), ("records", String(count))],
                     id: "trials \(partition.partition)")
             })
+        ports.erased = erased
         let feed = TrialFeed(topic: topic, ports, recorder)
         feed.start()
         return feed

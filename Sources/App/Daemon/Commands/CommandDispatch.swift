@@ -68,6 +68,8 @@ private func run(_ invocation: Invocation) -> Int32 {
     case "replay": return ReplayCommand.run(invocation)
     case "dlq": return DLQCommand.run(invocation)
     case "recount": return RecountCommand.run(invocation)
+    case "erase": return EraseCommand.run(invocation)
+    case "merge": return MergeCommand.run(invocation)
     case "cockpit": return CockpitCommand.run(invocation)
     case "deliver": return DeliverCommand.run(invocation)
     case "query": return QueryCommand.run(invocation)

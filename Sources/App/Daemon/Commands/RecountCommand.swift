@@ -19,7 +19,7 @@ struct RecountCommand {
     static func run(_ invocation: Invocation) -> Int32 {
         guard let configuration = invocation.loadedConfiguration() else { return ExitCode.configuration }
         do throws(CommandFailure) {
-            try RecountCommand(configuration, acceptsLoss: invocation.flags.contains("accept-loss")).run()
+            try RecountCommand(configuration, acceptsLoss: invocation.flags.contains("accept-loss")).run(invocation)
         } catch {
             printError("rfmd recount: \(error.message)\n")
             return ExitCode.failure
@@ -34,13 +34,15 @@ struct RecountCommand {
         outputs = configuration.outputs
     }
 
-    private func run() throws(CommandFailure) {
+    private func run(_ invocation: Invocation) throws(CommandFailure) {
         if configuration.emitFrom != nil {
             throw CommandFailure(
                 message:
                     "past events would be emitted again: set emit_from: first-start in the configuration, and keep that setting"
             )
         }
+        let losses = try RecountLosses(configuration)
+        try losses.check(acceptsLoss: acceptsLoss)
         try checkInputs()
         do throws(TransportFailure) {
             let admin = try KafkaAdmin(client)
@@ -48,7 +50,8 @@ struct RecountCommand {
             // Delete the groups first: Kafka refuses while they have members, which protects a running daemon. If a
             // later step fails, the command can safely be run again.
             try deleteConsumerGroups(admin)
-            try deleteTopics(admin)
+            printOut(losses.commands(invocation))
+            try deleteTopics(admin, includingRequests: losses.ownsTopics)
         } catch { throw LiveTopics.failure(error, client.bootstrap) }
         try deleteSnapshots()
         do throws(TransportFailure) { try supersedeDeadLetters() } catch {
@@ -110,7 +113,10 @@ struct RecountCommand {
                         "the group '\(client.group)' still has members: stop all rfmd instances first. If they are stopped, their sessions have not timed out yet: try again in a minute"
                     )
                 }
-                if !hasReportedWait { printError("waiting for the members to leave the consumer group\n") }
+                if !hasReportedWait {
+                    printError(
+                        "waiting for the members to leave the consumer group: all rfmd instances must be stopped\n")
+                }
                 hasReportedWait = true
                 usleep(500_000)
             }
@@ -118,9 +124,11 @@ struct RecountCommand {
         printOut("deleted: the committed offsets of the group '\(client.group)'\n")
     }
 
-    private func deleteTopics(_ admin: KafkaAdmin) throws(TransportFailure) {
+    /// The topic of erased ids is never deleted, because it keeps the inputs from bringing those people back.
+    private func deleteTopics(_ admin: KafkaAdmin, includingRequests: Bool) throws(TransportFailure) {
         let existing = try admin.topics()
-        let topics = [outputs.journal, outputs.events, outputs.intake].filter { name in
+        let requests = includingRequests ? [outputs.requests, outputs.relay] : []
+        let topics = ([outputs.journal, outputs.events, outputs.intake] + requests).filter { name in
             // Without an intake, topics with these names may belong to another application.
             existing[name] != nil && (name == outputs.journal || !configuration.sources.isEmpty)
         }

@@ -42,7 +42,7 @@ extension Configuration {
         let (chosen, outputs) = (ChosenEvents(written, settings), outputs)
         let others = [
             (chosen.hasWarnings, outputs.warnings), (chosen.hasDowngrades, outputs.downgrades),
-            (chosen.hasTags, outputs.tags), (chosen.hasAlerts, outputs.alerts),
+            (chosen.hasTags, outputs.tags), (chosen.hasAlerts, outputs.alerts), (chosen.hasIdentity, outputs.identity),
         ]
         return DestinationTopics(
             events: chosen.ladders.map(outputs.topic(ofLadder:)) + others.filter(\.0).map(\.1),

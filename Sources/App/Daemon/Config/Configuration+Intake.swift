@@ -15,8 +15,12 @@ extension Configuration {
         let readsFeedback = settings.campaigns.feedback != nil
         let direct = settings.inputs.filter { $0.intake == nil }.map {
             mapping($0).readingPortraits(settings.schema, of: $0).readingFeedback(of: $0, isEnabled: readsFeedback)
+                .rejectingErasures(of: $0)
         }
-        let events = Mapping.native(topic: eventsTopic(settings)).readingNativePortraits(settings.schema)
+        var events = Mapping.native(topic: eventsTopic(settings)).readingNativePortraits(settings.schema)
+        if settings.routesCustomers, let input = settings.inputs.first {
+            events.clickDeduplicationMilliseconds = input.clickDeduplicationMilliseconds
+        }
         return sources.isEmpty ? direct : direct + [readsFeedback ? events.readingNativeFeedback() : events]
     }
 
@@ -25,16 +29,18 @@ extension Configuration {
     /// the declared names of portraits, and skips feedback unless that is read.
     static func connectShops(_ sources: [SourceMapping], _ settings: Settings, _ problems: Problems) -> [SourceMapping]
     {
+        let sources = sources.map { $0.routingCustomers(settings) }
+        let shopsMovingOrders = Set(sources.filter(\.movesOrders).map(\.shop))
         let shopsTrackingOwners = Set(sources.filter(\.tracksOwners).map(\.shop))
         let shopsFindingCustomersByOrder = Set(sources.filter(\.findsCustomersByOrder).map(\.shop))
         var unnamedShops: Set<String> = []
-        // Several inputs may share a format that uses the index only so that an order stays with the customer it
-        // was first seen with. Each of them becomes a separate shop, because their order ids may overlap.
+        // Several inputs may share a format that uses the index only so that an order stays with its customer, or
+        // moves to another. Each of them becomes a separate shop, because their order ids may overlap.
         var standaloneTopics: Set<String> = []
         for (index, input) in settings.inputs.enumerated() {
             guard let intake = input.intake, (intake.inlineMapping.shop ?? intake.format?.shop) == nil,
                 let shop = sources.first(where: { $0.topic == input.topic.value })?.shop,
-                shopsTrackingOwners.contains(shop)
+                shopsTrackingOwners.contains(shop) || shopsMovingOrders.contains(shop)
             else { continue }
             if !shopsFindingCustomersByOrder.contains(shop) {
                 if settings.inputs.count(where: { other in

@@ -30,6 +30,9 @@ extension Configuration {
         compare("inputs (which topics are read, and which of them through the intake)") {
             [$0.directInputs.sorted(), $0.sources.map(\.topic).sorted()]
         }
+        compare("identity (whether it is set)") { $0.identity != nil }
+        // The settings of the topics depend on `within`.
+        compare("erasure (whether it is set, and its key within)") { $0.erasure?.within }
         let ladders = version.ladders + running.version.ladders
         // A version that removes the last tag or playbook still writes to their topics.
         let optional = version.optionalOutputs.union(running.version.optionalOutputs)

@@ -23,8 +23,11 @@ package struct Configuration {
     package private(set) var version: Version
     var rules: Ruleset
     /// The inputs that the intake (the mapping and repartition stage) converts to native events. The inputs in
-    /// `version` are read directly.
+    /// `version` are read directly. With `identity` or `erasure`, the last source is the requests topic.
     package let sources: [SourceMapping]
+    /// With either of these, every input goes through the intake.
+    package private(set) var identity: IdentityPolicy?
+    package private(set) var erasure: ErasurePolicy?
     /// The time from which events are emitted, in milliseconds. It is `.min` for "earliest" and nil for "first-start".
     var emitFrom: Int64?
 
@@ -88,6 +91,7 @@ package struct Configuration {
                 input, intake, "inputs[\(index)]", money, calendar: zone, problems)
             if let mapping { sources.append(mapping) }
         }
+        if let requests = Configuration.requestsSource(settings, money, zone, problems) { sources.append(requests) }
         sources = Configuration.connectShops(sources, settings, problems)
         if isForKafka {
             let environment = EnvironmentCheck(problems: problems)
@@ -111,6 +115,7 @@ package struct Configuration {
             mappings: Configuration.mappings(settings, sources))
         (version.scores, version.schema, version.tags) = (scores, settings.schema, settings.tags.map(TagSource.init))
         (version.playbooks, version.contact) = (settings.playbooks.map(PlaybookSource.init), ContactPolicy(settings))
+        (version.mergesCustomers, version.erasesCustomers) = (settings.identity != nil, settings.erasure != nil)
         do throws(RulesetProblem) { rules = try version.ruleset() } catch {
             problems.add(FileLocation(line: 1, column: 1), "ladders", "\(error)")
             return nil
@@ -119,6 +124,7 @@ package struct Configuration {
         guard Configuration.validateQueries(settings.cockpit, by: rules, problems) else { return nil }
         (self.settings, self.version, self.emitFrom) = (settings, version, emitFrom)
         self.sources = sources
+        (identity, erasure) = (settings.identityPolicy, settings.erasurePolicy)
         instance = settings.instance?.value ?? Configuration.hostName()
     }
 

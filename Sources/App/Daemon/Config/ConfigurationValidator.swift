@@ -105,16 +105,21 @@ struct ConfigurationValidator {
     }
 
     func topics(_ settings: Settings, _ ladders: [LadderSource]) {
-        // Without an intake, a grace period, tags, playbooks or alerts, these keys are free to be used as ladder names.
-        // They are harmless if no such ladder exists.
-        let optionalKeys = ["events", "intake", "downgrades", "tags", "actions", "trials", "alerts"]
+        // Without an intake, a grace period, tags, playbooks, alerts, identity or erasure, these keys are free to be used as
+        // ladder names. They are harmless if no such ladder exists.
+        let optionalKeys = [
+            "events", "intake", "downgrades", "tags", "actions", "trials", "alerts", "identity", "requests", "relay",
+            "erased",
+        ]
         let hasIntake = settings.inputs.contains { $0.intake != nil }
         let outputs = OutputTopics(settings.outputs.topics.mapValues(\.value), ladders: ladders.map(\.name))
         let alerts = settings.usesAlerts ? [(key: "alerts", topic: outputs.alerts)] : []
-        let own = (outputs.allOutputs(ladders: [], using: [], hasIntake: hasIntake) + alerts).map(\.key)
+        let own = (outputs.allOutputs(ladders: [], using: settings.identityOutputs, hasIntake: hasIntake) + alerts).map(
+            \.key)
         let optional = OptionalOutputs(
             hasTags: !settings.tags.isEmpty, hasPlaybooks: !settings.playbooks.isEmpty,
-            readsFeedback: settings.campaigns.feedback != nil)
+            readsFeedback: settings.campaigns.feedback != nil
+        ).union(settings.identityOutputs)
         let keys = Set(own + outputs.eventOutputs(ladders: ladders, using: optional).map(\.key))
         for (key, topic) in settings.outputs.topics where !keys.contains(key) && !optionalKeys.contains(key) {
             add(

@@ -11,6 +11,7 @@ struct ChosenEvents {
     var hasDowngrades = false
     var hasTags = false
     var hasAlerts = false
+    var hasIdentity = false
     /// The arms whose actions the destination receives.
     var routes: Set<ActionPolicy.Route>
 
@@ -27,6 +28,7 @@ struct ChosenEvents {
         hasDowngrades = words.contains("downgrades") && !names.contains("downgrades")
         hasTags = words.contains("tags") && !names.contains("tags")
         hasAlerts = words.contains("alerts")
+        hasIdentity = words.contains("identity") && !names.contains("identity")
     }
 }
 
@@ -45,6 +47,7 @@ struct DestinationCheck {
     private static let downgradeTypes = ["rfm.downgrade.pending.v1", "rfm.downgrade.withdrawn.v1"]
     private static let tagTypes = ["rfm.tag.entered.v1", "rfm.tag.left.v1"]
     private static let alertTypes = ["rfm.alert.raised.v1", "rfm.alert.resolved.v1"]
+    private static let identityTypes = ["rfm.customer.merged.v1", "rfm.customer.erased.v1"]
     private static func type(ofLadder name: String) -> String { "rfm.\(name).changed.v1" }
 
     private var ladderNames: [String] { settings.ladders.map(\.name.value) }
@@ -95,7 +98,9 @@ struct DestinationCheck {
 
     private func checkEvents(_ destination: DestinationSettings) -> Bool {
         let count = problems.list.count
-        _ = check(destination.events, are: "events", among: ladderNames + ["warnings", "downgrades", "tags", "alerts"])
+        _ = check(
+            destination.events, are: "events",
+            among: ladderNames + ["warnings", "downgrades", "tags", "alerts", "identity"])
         for text in destination.events where !ladderNames.contains(text.value) {
             if text.value == "alerts" && destination.kind.isMarketing {
                 add(
@@ -106,6 +111,12 @@ struct DestinationCheck {
                 add(text, "there are no pending downgrades, because no ladder has a grace period")
             } else if text.value == "tags" && tagNames.isEmpty {
                 add(text, "there are no tag events, because the configuration has no tags")
+            } else if text.value == "identity" && destination.kind != .webhook {
+                add(
+                    text,
+                    "\(destination.kind.rawValue) cannot merge or erase a customer: send these events to a webhook")
+            } else if text.value == "identity" && settings.identity == nil && settings.erasure == nil {
+                add(text, "there are no such events, because the configuration has neither 'identity' nor 'erasure'")
             }
         }
         return problems.list.count == count
@@ -114,7 +125,7 @@ struct DestinationCheck {
     private func checkNames(_ destination: DestinationSettings) -> Bool {
         let types =
             ladderNames.map(Self.type(ofLadder:)) + Self.warningTypes + Self.downgradeTypes + Self.tagTypes
-            + Self.alertTypes
+            + Self.alertTypes + Self.identityTypes
         let rungs = settings.ladders.flatMap { $0.rungs.map(\.name) }
         let results = DestinationSettings.Filter.allCases.map { filter in
             let values = destination.filters[filter]
@@ -124,7 +135,7 @@ struct DestinationCheck {
             case .rungs, .from, .to: check(values, are: "rung", among: rungs)
             case .warnings: check(values, are: "warning", among: settings.warnings.map(\.name.value))
             case .tags: check(values, are: "tag", among: tagNames)
-            case .causes: check(values, are: "cause", among: ["event", "deadline", "version"])
+            case .causes: check(values, are: "cause", among: ["event", "deadline", "version", "merge"])
             }
         }
         return !results.contains(false)
@@ -155,6 +166,7 @@ struct DestinationCheck {
         if chosen.hasDowngrades { types += Self.downgradeTypes }
         if chosen.hasTags { types += Self.tagTypes }
         if chosen.hasAlerts { types += Self.alertTypes }
+        if chosen.hasIdentity { types += Self.identityTypes }
         guard require(.types, because: "'events' does not include events of this type", types.contains) else { return }
         types = types.filter { allows(.types, [$0]) }
 
@@ -164,6 +176,9 @@ struct DestinationCheck {
         }
         _ = require(.tags, because: "\(selection) no tags") { _ in types.contains(where: Self.tagTypes.contains) }
         _ = require(.causes, because: "alerts have no cause") { _ in !types.allSatisfy(Self.alertTypes.contains) }
+        _ = require(.causes, because: "merged and erased events have no cause") { _ in
+            !types.allSatisfy(Self.identityTypes.contains)
+        }
         let hasDowngrades = types.contains(where: Self.downgradeTypes.contains)
         var ladders = settings.ladders.filter {
             types.contains(Self.type(ofLadder: $0.name.value)) || hasDowngrades && $0.grace ?? 0 > 0

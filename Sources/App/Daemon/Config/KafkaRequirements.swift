@@ -16,7 +16,8 @@ struct KafkaRequirements {
         self.configuration = configuration
         topics = OwnTopics(
             outputs: configuration.outputs, ladders: configuration.version.ladders,
-            optionalOutputs: configuration.optionalOutputs, hasIntake: !configuration.sources.isEmpty)
+            optionalOutputs: configuration.optionalOutputs, hasIntake: !configuration.sources.isEmpty,
+            retention: ErasureRetention(configuration))
     }
 
     var text: String {
@@ -57,7 +58,10 @@ struct KafkaRequirements {
         let principal = ShellText.word("User:\(user)")
         let outputs = topics.outputs
         let ownTopics = topics.specifications(partitions: 0, maxInputMessageBytes: 0, [:]).map(\.name)
-        let intakeTopics = topics.hasIntake ? [outputs.events, outputs.intake] : []
+        var intakeTopics = topics.hasIntake ? [outputs.events, outputs.intake] : []
+        if configuration.settings.routesCustomers { intakeTopics.append(outputs.requests) }
+        if configuration.identity != nil { intakeTopics.append(outputs.relay) }
+        let erased = configuration.erasure == nil ? [] : [outputs.erased]
         // This defines a shell function and not a variable, because the shell does not interpret quotes in a variable's
         // value.
         let program = "kafka-acls.sh --bootstrap-server \(server) --add --allow-principal \(principal)"
@@ -68,11 +72,15 @@ struct KafkaRequirements {
         }
         add(["Read", "DescribeConfigs"], "topic", configuration.inputTopics)
         add(["Create", "Write", "DescribeConfigs"], "topic", ownTopics)
-        add(["Read"], "topic", [outputs.journal, outputs.versions] + intakeTopics)
-        add(["Delete"], "topic", [outputs.journal])
+        add(["Read"], "topic", [outputs.journal, outputs.versions] + intakeTopics + erased)
+        add(["Delete"], "topic", [outputs.journal] + (configuration.erasure == nil ? [] : [outputs.events]))
         add(["Read"], "group", [kafka.group] + (topics.hasIntake ? [Service.intakeGroup(kafka.group)] : []))
         add(["Write"], "transactional-id", ["\(kafka.group)/"], "--resource-pattern-type prefixed")
         commands += KafkaRequirements.wrapped(["acls", "--operation DescribeConfigs", "--cluster", "  # optional"])
+        if configuration.settings.routesCustomers {
+            commands.append("# rfmd cockpit and rfmd deliver read who has been merged or erased")
+            add(["Read"], "topic", [outputs.identity] + erased)
+        }
         if configuration.settings.cockpit.publishesAlerts {
             commands.append("# rfmd cockpit creates the topic of alerts and publishes to it")
             add(["Create", "Write", "DescribeConfigs"], "topic", [outputs.alerts])

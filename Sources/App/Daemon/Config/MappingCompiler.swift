@@ -14,6 +14,8 @@ final class MappingCompiler {
     private let format: Written?
     private let problems: Problems
     private let key: String
+    /// Whether the format has rfmd's own field names.
+    private let isNative: Bool
     /// Zone tables cached by name, because building one takes a moment.
     private var zones: [String: ZoneTable] = [:]
     private var zone: ZoneTable? { (own.zone ?? format?.zone).flatMap(zone) }
@@ -27,7 +29,10 @@ final class MappingCompiler {
     ) -> SourceMapping? {
         let problemsBefore = problems.list.count
         let compiler = MappingCompiler(intake, key, problems)
-        let events = compiler.events()
+        var events = compiler.events()
+        for index in events.indices where input.addsToOrder && events[index].kind == .purchase {
+            events[index].addsToOrder = true
+        }
         if events.isEmpty && problems.list.count == problemsBefore {
             problems.add(
                 intake.inlineMapping.location, "\(key).events",
@@ -52,6 +57,7 @@ final class MappingCompiler {
 
     private init(_ intake: IntakeSettings, _ key: String, _ problems: Problems) {
         (own, format, self.key, self.problems) = (intake.inlineMapping, intake.format, key, problems)
+        isNative = [InputSettings.Format.native, .cloudevents].contains { $0.rawValue == intake.formatName }
     }
 
     /// Reports a problem unless it has already been reported, which happens if several events share a field.
@@ -157,7 +163,8 @@ final class MappingCompiler {
                 (layer[name] ?? []).compactMap { source(resolvingUnit($0, field, layer), field) }
             }
         }
-        for field in kind == .profile || kind == .feedback ? [.eventID, .customerID, .occurredAt] : Field.allCases {
+        let hasOnlyCustomer = [SourceMapping.Kind.profile, .feedback, .erase, .merge].contains(kind)
+        for field in hasOnlyCustomer ? [.eventID, .customerID, .occurredAt] : Field.allCases {
             let found = sources(named: field.name, like: field)
             if !found.isEmpty { event.fields[field] = found }
         }
@@ -172,6 +179,7 @@ final class MappingCompiler {
         case .purchase: required += [.amount]
         case .refund: required += [.orderID]
         case .order: required += [.orderID, .amount]
+        case .erase, .merge: required = [.customerID]
         case .click, .profile, .feedback, .skip: break
         }
         for field in required where !layers.contains(where: { $0[field.name]?.isEmpty == false }) {
@@ -179,10 +187,37 @@ final class MappingCompiler {
                 location, key,
                 "an event of type \(kind.rawValue) needs the field '\(field.name)': set its path under 'fields'")
         }
-        return event
+        return addingIDs(to: event, layers, location, key)
     }
 
     // MARK: Fields
+
+    /// Adds `also`, `into` and `person`. A shop's format spells further ids like its own customer ids, so they link and
+    /// merge nobody if the input identifies customers in another way.
+    private func addingIDs(
+        to event: SourceMapping.Event, _ layers: [[String: [Written.Source]]], _ location: FileLocation, _ key: String
+    ) -> SourceMapping.Event {
+        func written(_ name: String) -> [Written.Source] { layers.flatMap { $0[Written.identityPrefix + name] ?? [] } }
+        let ownID = layers.flatMap { $0[Field.customerID.name] ?? [] }.first(where: \.isInConfiguration)
+        let usesFormatIDs = isNative || ownID == nil || event.kind == .erase
+        func ids(_ name: String) -> [SourceMapping.Source] {
+            written(name).filter { usesFormatIDs || $0.isInConfiguration }.compactMap { written in
+                // Without the prefix of the input's own ids, this would be another shop's customer.
+                var written = written
+                if !written.isLowercased { written.prefix = written.prefix ?? ownID?.prefix }
+                return source(written, .customerID)
+            }
+        }
+        var result = event
+        result.also = ids("also")
+        if event.kind == .erase { result.person = written("person").compactMap { source($0, nil) } }
+        guard event.kind == .merge else { return result }
+        if written("into").isEmpty {
+            add(location, key, "an event of type merge needs the field 'into': set its path under 'fields'")
+        }
+        result.into = ids("into")
+        return result.into.isEmpty ? SourceMapping.Event(kind: .skip, when: event.when) : result
+    }
 
     private func feedbackSources(_ layers: [[String: [Written.Source]]], _ location: FileLocation, _ key: String)
         -> [FeedbackField: [SourceMapping.Source]]
@@ -204,6 +239,7 @@ final class MappingCompiler {
         let keys =
             layer.keys.filter {
                 !Written.fieldNames.contains($0) && !general.contains($0) && !$0.hasPrefix(Written.feedbackPrefix)
+                    && !$0.hasPrefix(Written.identityPrefix)
             }.sorted() + general
         return keys.flatMap { key -> [SourceMapping.PortraitSource] in
             let target: SourceMapping.PortraitSource.Target =

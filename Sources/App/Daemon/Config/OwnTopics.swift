@@ -1,6 +1,6 @@
 // The topics that rfmd creates for itself, and their settings. Besides the output and dead-letter topics, these are the
-// journal (a record of each committed batch), the topic of rules versions, and the two topics of the intake (the
-// mapping and repartition stage).
+// journal (a record of each committed batch), the topic of rules versions, the two topics of the intake (the
+// mapping and repartition stage), and those that `identity` and `erasure` need.
 import KafkaTransport
 import Model
 import Rules
@@ -12,6 +12,7 @@ struct OwnTopics {
     let optionalOutputs: OptionalOutputs
     /// Whether any input goes through the intake.
     let hasIntake: Bool
+    var retention: ErasureRetention?
 
     /// Returns the topics to create. The settings that `TopicPreparation.ownTopicProblem` checks are explicit, so they
     /// do not depend on the brokers' defaults.
@@ -20,7 +21,9 @@ struct OwnTopics {
     ) -> [TopicSpecification] {
         let baseSettings = [("message.timestamp.type", "LogAppendTime"), ("cleanup.policy", "delete")]
         let events = outputs.eventTopics(ladders: ladders, using: optionalOutputs).sorted()
-        return events.map { TopicSpecification(name: $0, partitions: partitions, configuration: baseSettings) } + [
+        var topics = events.map { TopicSpecification(name: $0, partitions: partitions, configuration: baseSettings) }
+        let compacted = [baseSettings[0], ("cleanup.policy", "compact")]
+        topics += [
             TopicSpecification(
                 name: outputs.deadLetters, partitions: partitions,
                 configuration: baseSettings + [
@@ -29,10 +32,19 @@ struct OwnTopics {
             TopicSpecification(
                 name: outputs.journal, partitions: partitions,
                 configuration: baseSettings + [("retention.ms", "-1"), ("retention.bytes", "-1")]),
-            TopicSpecification(
-                name: outputs.versions, partitions: 1,
-                configuration: [baseSettings[0], ("cleanup.policy", "compact")]),
-        ] + (hasIntake ? intakeTopics(partitions, brokers) : [])
+            TopicSpecification(name: outputs.versions, partitions: 1, configuration: compacted),
+        ]
+        if hasIntake { topics += intakeTopics(partitions, brokers) }
+        if !optionalOutputs.isDisjoint(with: [.identity, .erasure]) {
+            topics.append(TopicSpecification(name: outputs.requests, partitions: 1, configuration: baseSettings))
+        }
+        if optionalOutputs.contains(.identity) {
+            topics.append(TopicSpecification(name: outputs.relay, partitions: partitions, configuration: baseSettings))
+        }
+        if optionalOutputs.contains(.erasure) {
+            topics.append(TopicSpecification(name: outputs.erased, partitions: 1, configuration: compacted))
+        }
+        return topics.map { retention?.applied(to: $0) ?? $0 }
     }
 
     private func intakeTopics(_ partitions: Int32, _ brokers: [String: String]) -> [TopicSpecification] {

@@ -86,13 +86,30 @@ struct DeliverCommand {
             throw CommandExit(code: ExitCode.configuration)
         }
         guard let destination = found else { throw unknownDestination(name) }
+        let now = TrustedClock.systemClocks().real
+        try check(destination.sendSample(now: now), from: destination, type: OutputEvent.testType)
+        printOut("\(name) accepted a sample event about the customer \(Destination.sampleCustomer).\n")
+        if let route = configuration.actionRoutes.first(where: { $0.destination == name }) {
+            let arms = configuration.settings.playbooks.first { $0.name.value == route.playbook }?.arms ?? []
+            let parameters = arms.first { ($0.name ?? route.arm) == route.arm }?.action.parameters ?? [:]
+            // A chat robot takes one message a second at most.
+            if destination.kind.isChat { TrustedClock().sleep(1_100) }
+            let verdict = destination.sendSampleAction(
+                of: .init(playbook: route.playbook, arm: route.arm), parameters: parameters, now: now)
+            try check(verdict, from: destination, type: OutputEvent.actionType)
+            printOut("\(name) accepted a sample action of \(route.playbook) / \(route.arm).\n")
+        }
+        senderStep.show()
+    }
+
+    /// Explains the verdict and throws, unless the receiver has accepted the sample.
+    private func check(_ verdict: Verdict, from destination: Destination, type: String) throws(CommandExit) {
+        let name = destination.name
         let (reason, advice): (String, String)
-        switch destination.sendSample(now: TrustedClock.systemClocks().real) {
-        case .done(let refused) where refused.isEmpty:
-            printOut("\(name) accepted a sample event about the customer \(Destination.sampleCustomer).\n")
-            return senderStep.show()
+        switch verdict {
+        case .done(let refused) where refused.isEmpty: return
         case .done(let refused): (reason, advice) = (refused.values.first ?? "", "Check the receiver's settings")
-        case .refused(let text): (reason, advice) = (text, "Check that the receiver accepts the type rfm.test.v1")
+        case .refused(let text): (reason, advice) = (text, "Check that the receiver accepts the type \(type)")
         case .slowDown: (reason, advice) = ("the receiver asks for a pause", "Try again later")
         case .unavailable(let text): (reason, advice) = (text, "Check that the receiver is running and can be reached")
         case .unknown(let text): (reason, advice) = (text, "The sample may have arrived: look at the receiver")

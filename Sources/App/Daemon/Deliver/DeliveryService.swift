@@ -1,6 +1,7 @@
 // Runs every configured destination, and replaces those that a reload changes. It listens nowhere.
 import Delivery
 import History
+import Intake
 import KafkaTransport
 import Settings
 import Synchronization
@@ -34,6 +35,8 @@ final class DeliveryService: Sendable {
     private let lock: SenderLock
     /// The values of the keys that are read only at the start.
     private let startupKeys: [String: [String]]
+    /// It is nil without erasure.
+    private let watch: ErasureWatch?
     private let slots = Mutex<[Slot]>([])
 
     /// In ms.
@@ -51,13 +54,16 @@ final class DeliveryService: Sendable {
     init(_ configuration: Configuration, _ destinations: [ConfiguredDestination], _ logger: Logger)
         throws(CommandFailure)
     {
-        folder = configuration.settings.deliver.folder.value
+        let folder = configuration.settings.deliver.folder.value
+        self.folder = folder
         lock = try SenderLock(folder)
         var client = ClientOptions(configuration, instance: "\(configuration.instance)-deliver")
         client.onLog = FollowerLog(logger: logger).librdkafkaHandler
         (self.client, self.logger) = (client, logger)
         startupKeys = DeliveryService.startupKeys(configuration)
+        watch = configuration.erasure.map { ErasureWatch($0, folder: folder, logger) }
         apply(destinations)
+        watch?.start(client, topic: configuration.outputs.erased)
     }
 
     private static func startupKeys(_ configuration: Configuration) -> [String: [String]] {
@@ -66,6 +72,7 @@ final class DeliveryService: Sendable {
             "kafka.bootstrap": [kafka.bootstrap], "kafka.group": [kafka.group],
             "kafka.properties": kafka.properties.map { "\($0.name)=\($0.value.value)" }.sorted(),
             "deliver.folder": [deliver.folder.value], "deliver.listen": [deliver.listen.value],
+            "erasure": configuration.erasure.map { [String($0.within), configuration.outputs.erased] } ?? [],
         ]
     }
 
@@ -117,8 +124,10 @@ final class DeliveryService: Sendable {
 
     /// Starts the destinations that are not running, once their old threads have ended. Call it a few times a second.
     func poll() {
+        let current = slots.withLock { $0 }
+        if watch?.leaveAlone(Set(current.map(\.name))) == false { return }
         var next: [Slot] = []
-        for var slot in slots.withLock({ $0 }) {
+        for var slot in current {
             if slot.isStopping, slot.running?.hasStopped == true { (slot.running, slot.isStopping) = (nil, false) }
             if slot.running == nil {
                 if slot.isRemoved { continue }
@@ -132,10 +141,12 @@ final class DeliveryService: Sendable {
     private func start(_ slot: inout Slot) {
         let (destination, log) = (slot.configured.destination, slot.log)
         let path = DeliveryQueue.path(of: slot.name, in: folder)
+        var erasures: (@Sendable () -> KnownErasures)?
+        if let watch { erasures = { watch.known } }
         do throws(DatabaseFailure) {
             slot.running = RunningDestination(
-                destination, slot.configured.topics, try DeliveryQueue(path),
-                FeedPorts(client, name: "\(client.instance)-\(slot.name)")
+                destination, slot.configured.topics, try DeliveryQueue(path, overwritesDeleted: watch != nil),
+                FeedPorts(client, name: "\(client.instance)-\(slot.name)"), erasures: erasures
             ) { log.record($0) }
             slot.openingProblem = nil
             logger.notice(
@@ -157,10 +168,14 @@ final class DeliveryService: Sendable {
 
     var statuses: [DestinationStatus] {
         let now = TrustedClock.systemClocks().real
+        let erasureProblem = watch?.known.problem
         return slots.withLock { $0 }.filter { !$0.isRemoved }.map { slot in
             var running = slot.running?.status
-            let problem =
-                slot.openingProblem ?? running?.queueProblem ?? running?.readingProblem ?? running?.lookupProblem
+            let problems: [String?] = [
+                slot.openingProblem, running?.queueProblem, running?.readingProblem, erasureProblem,
+                running?.lookupProblem,
+            ]
+            let problem = problems.compactMap(\.self).first
             if running?.queueProblem != nil && running?.counts == QueueCounts() { running = nil }
             let destination = slot.configured.destination
             return DestinationStatus(
@@ -178,6 +193,7 @@ final class DeliveryService: Sendable {
 
     /// Waits until the outcomes of the requests in flight are stored. It does not wait for the brokers.
     func stop() {
+        watch?.stop()
         let running = slots.withLock { $0 }.compactMap(\.running)
         for destination in running { destination.requestStop() }
         let (clock, deadline) = (TrustedClock(), TrustedClock.monotonic() + DeliveryService.stopTimeout)

@@ -6,11 +6,13 @@ import Settings
 
 struct QueueFolder {
     let path: String
+    private let hasErasure: Bool
 
     /// If root runs the command, the process becomes the sender's user. SQLite creates files next to a queue, and the
     /// sender could not open them if they belonged to root. Secrets must therefore be read before this.
     init(_ configuration: Configuration) throws(CommandFailure) {
         path = configuration.settings.deliver.folder.value
+        hasErasure = configuration.erasure != nil
         var owner = stat()
         guard geteuid() == 0, stat(SenderLock.path(in: path), &owner) == 0 || stat(path, &owner) == 0, owner.st_uid != 0
         else { return }
@@ -43,7 +45,9 @@ struct QueueFolder {
     }
 
     private func open(_ file: String) throws(CommandFailure) -> DeliveryQueue {
-        do { return try DeliveryQueue(file) } catch { throw CommandFailure(message: error.advice(forQueueAt: file)) }
+        do { return try DeliveryQueue(file, overwritesDeleted: hasErasure) } catch {
+            throw CommandFailure(message: error.advice(forQueueAt: file))
+        }
     }
 }
 

@@ -39,7 +39,7 @@ extension DaemonMetrics {
         for worker in workers { topics.add(worker.topics) }
         var (received, rejected) = (Series("topic", "type"), Series("topic", "reason"))
         let isRead: [Mapping.Kind: Bool] = [
-            .profile: !settings.schema.attributes.isEmpty, .feedback: settings.readsFeedback,
+            .profile: !settings.schema.attributes.isEmpty, .feedback: settings.readsFeedback, .erase: false,
         ]
         for (topic, counts) in topics {
             for kind in Mapping.Kind.allCases where isRead[kind] != false || counts[kind] > 0 {
@@ -115,7 +115,9 @@ extension DaemonMetrics {
                 changes.add(count, to: change.from.isEmpty ? DaemonMetrics.none : change.from, change.to)
             case .warningRaised: warnings.add(count, to: change.to)
             case .warningResolved, .downgradePending, .downgradeWithdrawn, .tagEntered, .tagLeft: break
-            case .actionDue, .actionWithdrawn, .trialEntered, .trialSkipped, .feedback: break
+            case .actionDue, .actionWithdrawn, .trialEntered, .trialSkipped, .feedback, .customerMerged,
+                .customerErased:
+                break
             }
         }
         var errors = Series("sink", "reason")

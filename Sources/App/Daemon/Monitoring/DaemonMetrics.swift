@@ -21,6 +21,8 @@ struct DaemonMetrics {
         var schema = PortraitSchema()
         var playbooks: [PlaybookSource] = []
         var readsFeedback = false
+        var mergesCustomers = false
+        var erasesCustomers = false
         /// When the configuration was loaded, in milliseconds since the Unix epoch.
         var loadedAt = TrustedClock.systemClocks().real
         /// Whether a newer configuration was rejected.
@@ -57,6 +59,7 @@ struct DaemonMetrics {
         addSnapshots(to: &metrics)
         fits?.add(to: &metrics)
         if let intake { addIntake(intake, to: &metrics) }
+        addIdentity(to: &metrics)
         metrics.add("rfmd_memory_limit_bytes", .gauge, "Memory limit of this process.", Double(settings.memoryLimit))
         ProcessMetrics.now().add(to: &metrics)
         return metrics.text
@@ -231,6 +234,8 @@ extension DaemonMetrics.Settings {
             memoryLimit: MemoryLimit.bytes(), bytesPerShard: configuration.version.limits.bytes,
             snapshotIntervalMilliseconds: configuration.settings.snapshots.interval,
             schema: configuration.version.schema, playbooks: configuration.version.playbooks,
-            readsFeedback: configuration.version.contact.readsFeedback)
+            readsFeedback: configuration.version.contact.readsFeedback,
+            mergesCustomers: configuration.version.mergesCustomers,
+            erasesCustomers: configuration.version.erasesCustomers)
     }
 }

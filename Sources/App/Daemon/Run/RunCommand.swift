@@ -155,6 +155,10 @@ struct RunCommand {
                 UpgradeCheck.problem(shards: $0, version, outputs, client, storage, WorkerLog(logger: logger))
             }
         }
+        let identityCheck = IdentityCheck(
+            group: client.group, topics: configuration.outputs, configured: configuration.version,
+            directInputs: configuration.directInputs)
+        preparation.checkIdentity = { identityCheck.problem(existing: $0, client) }
         let lookup = TopicLookup(preparation)
         notifier.status("waiting for the brokers at \(client.bootstrap)")
         var nextNotifyAt: Int64 = 0

@@ -48,6 +48,10 @@ final class Service: Sendable {
             isCurrent: { identity, genesis in
                 identity.journalRecord.withUnsafeBytes { JournalRecord($0)?.genesis.id } == genesis
             },
+            inputOffsets: { [trimmed = configuration.erasure.map { _ in configuration.outputs.events }] identity in
+                guard let trimmed, let offset = identity.offset(in: trimmed) else { return [] }
+                return [(TopicPartition(topic: trimmed, partition: identity.shard), offset)]
+            },
             onFailure: { logger.warning(.journalTrimFailed, "the journal could not be trimmed", [("reason", $0)]) })
         let topics = configuration.version.mappings.map(\.topic)
         let partitionsPerWorker = (Int(environment.partitions) + settings.workers - 1) / settings.workers * topics.count
@@ -139,6 +143,7 @@ final class Service: Sendable {
             sources: configuration.sources, group: client.group, directInputs: configuration.directInputs,
             maxFuture: configuration.version.maxFuture, topics: environment.outputs, partitions: environment.partitions,
             allowsRebuild: environment.allowsRebuild)
+        (options.identity, options.erasure) = (configuration.identity, configuration.erasure)
         options.usesWallClock = configuration.version.clockMode == .wall
         options.commitMilliseconds = max(Limits.commitMilliseconds, 2 * client.transactionTimeoutMilliseconds)
         return options
@@ -232,6 +237,10 @@ extension OutputTopics {
         if let name = settings["tags"], !ladders.contains("tags") { tags = name }
         if let name = settings["actions"], !ladders.contains("actions") { actions = name }
         if let name = settings["trials"], !ladders.contains("trials") { trials = name }
+        if let name = settings["identity"], !ladders.contains("identity") { identity = name }
+        if let name = settings["requests"], !ladders.contains("requests") { requests = name }
+        if let name = settings["relay"], !ladders.contains("relay") { relay = name }
+        if let name = settings["erased"], !ladders.contains("erased") { erased = name }
         if let name = settings["events"] { events = name }
         if let name = settings["intake"] { intake = name }
         if let name = settings["alerts"], !ladders.contains("alerts") { alerts = name }

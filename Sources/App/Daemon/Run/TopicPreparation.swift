@@ -15,7 +15,7 @@ struct TopicPreparation: Sendable {
     /// A problem that prevents start-up.
     enum Problem: Error {
         case refused(String)
-        /// The state of another engine cannot be taken over. Trying again would only repeat a long replay.
+        /// The existing state cannot be taken over. Trying again would only repeat a long replay.
         case upgradeRefused(String, exitCode: Int32)
         /// A request to the brokers failed. The caller retries if the failure is retriable.
         case transport(TransportFailure)
@@ -49,7 +49,7 @@ struct TopicPreparation: Sendable {
 
     /// The topics that shards read directly, excluding the intake's event topic.
     let inputs: [String]
-    /// The topics that the intake reads.
+    /// The topics that the intake reads, excluding those that rfmd creates.
     let sources: [String]
     /// The partition count for the intake's event topic if no direct input determines it.
     let eventPartitions: Int32?
@@ -61,6 +61,9 @@ struct TopicPreparation: Sendable {
     let admin: KafkaAdmin
     /// Runs before any topic is created, if the group may have state. It receives the number of shards.
     var checkUpgrade: @Sendable (Int32) -> Problem? = { _ in nil }
+    /// Runs before any topic is created. It receives the partition counts of the existing topics.
+    var checkIdentity: @Sendable ([String: Int32]) -> Problem? = { _ in nil }
+    var retention: ErasureRetention?
 
     static let defaultPartitions: Int32 = 12
 
@@ -109,9 +112,15 @@ struct TopicPreparation: Sendable {
         if inputs.isEmpty {
             // Keep the partition count of existing topics. The journal exists if these inputs used to be read directly,
             // and the output topics remain even after the state is deleted.
-            result.partitions =
-                existing[outputs.events] ?? eventPartitions ?? existing[outputs.journal]
-                ?? existing[outputs.deadLetters] ?? TopicPreparation.defaultPartitions
+            // `identity` and `erasure` move direct inputs to the intake, and `partitions` has not applied to those.
+            let routesCustomers = !optionalOutputs.isDisjoint(with: [.identity, .erasure])
+            let counts: [Int32?] = [
+                existing[outputs.events], routesCustomers ? existing[outputs.journal] : nil, eventPartitions,
+                existing[outputs.journal], existing[outputs.deadLetters],
+            ]
+            result.partitions = counts.compactMap(\.self).first ?? TopicPreparation.defaultPartitions
+            if routesCustomers { result.sourcePartitions += 1 }
+            if optionalOutputs.contains(.identity) { result.sourcePartitions += Int(result.partitions) }
         } else if let events = existing[outputs.events], !sources.isEmpty, events != result.partitions {
             return .failure(
                 .refused(
@@ -150,6 +159,8 @@ struct TopicPreparation: Sendable {
                 result.warnings.append(Warning(code: .deadLetterTopicTooSmall, message: message))
             }
         }
+        if let problem = checkIdentity(existing) { return .failure(problem) }
+        if let problem = retention?.problem(configurations) { return .failure(.refused(problem)) }
         if let shards = existing[outputs.journal], existing[outputs.versions] != nil, let problem = checkUpgrade(shards)
         {
             return .failure(problem)
@@ -246,7 +257,9 @@ struct TopicPreparation: Sendable {
                 + "retention.bytes=-1, message.timestamp.type=CreateTime (now \(value("retention.ms")), \(value("retention.bytes")), "
                 + "\(value("message.timestamp.type")))"
         }
-        let isCompacted = name == outputs.versions || name == outputs.intake
+        let isCompacted =
+            name == outputs.versions || name == outputs.intake
+            || name == outputs.erased && optionalOutputs.contains(.erasure)
         if isCompacted, value("cleanup.policy") != "compact" {
             return
                 "the topic '\(name)' must be compacted, or rfmd loses the data that it stores there: set cleanup.policy=compact (now "
@@ -261,18 +274,22 @@ struct TopicPreparation: Sendable {
     }
 
     func specifications(_ result: Result, _ brokers: [String: String]) -> [TopicSpecification] {
-        OwnTopics(outputs: outputs, ladders: ladders, optionalOutputs: optionalOutputs, hasIntake: !sources.isEmpty)
-            .specifications(
-                partitions: result.partitions, maxInputMessageBytes: result.maxInputMessageBytes, brokers)
+        OwnTopics(
+            outputs: outputs, ladders: ladders, optionalOutputs: optionalOutputs, hasIntake: !sources.isEmpty,
+            retention: retention
+        )
+        .specifications(
+            partitions: result.partitions, maxInputMessageBytes: result.maxInputMessageBytes, brokers)
     }
 }
 
 extension TopicPreparation {
     init(_ configuration: Configuration, _ admin: KafkaAdmin) {
         self.init(
-            inputs: configuration.directInputs, sources: configuration.sources.map(\.topic),
+            inputs: configuration.directInputs, sources: configuration.inputSources.map(\.topic),
             eventPartitions: configuration.eventPartitions, outputs: configuration.outputs,
             ladders: configuration.version.ladders, optionalOutputs: configuration.optionalOutputs,
             snapshotIntervalMilliseconds: configuration.settings.snapshots.interval, admin: admin)
+        retention = ErasureRetention(configuration)
     }
 }

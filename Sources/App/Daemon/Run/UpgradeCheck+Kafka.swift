@@ -1,4 +1,4 @@
-// Runs the check that precedes an upgrade from another engine against the real brokers.
+// Runs the checks of the existing state, which precede a start, against the real brokers.
 import Codec
 import KafkaTransport
 import SnapshotStore
@@ -25,15 +25,36 @@ extension UpgradeCheck {
             makeSource: { () throws(TransportFailure) in
                 try GroupConsumer(client, name: name, topics: nil, prefetch: prefetch, now: { clock.now() })
             }, observe: { log.observe($0, worker: 0) })
-        do throws(WorkerFailure) { try check.run(shards: shards) } catch {
-            switch error {
-            case .refused(let text), .defect(let text), .transport(.denied(let text)):
-                return .upgradeRefused(text, exitCode: ExitCode.failure)
-            case .misconfigured(let text): return .upgradeRefused(text, exitCode: ExitCode.configuration)
-            // The next attempt has new clients, like a worker's next session.
-            case .transport(let failure): return .transport(.retriable(failure.text))
-            }
+        do throws(WorkerFailure) { try check.run(shards: shards) } catch { return TopicPreparation.Problem(error) }
+        return nil
+    }
+}
+
+extension IdentityCheck {
+    /// Returns the reason why the process must not start, or must try again.
+    func problem(existing: [String: Int32], _ client: ClientOptions) -> TopicPreparation.Problem? {
+        guard isNeeded(existing: existing) else { return nil }
+        let reader: PartitionReader
+        do throws(TransportFailure) {
+            reader = try PartitionReader(
+                client, name: "\(client.instance)-identity-reader", endsAtLastStableOffset: true)
+        } catch { return .transport(error) }
+        defer { reader.close() }
+        do throws(WorkerFailure) { try run(existing: existing, reader) } catch {
+            return TopicPreparation.Problem(error)
         }
         return nil
+    }
+}
+
+extension TopicPreparation.Problem {
+    fileprivate init(_ failure: WorkerFailure) {
+        switch failure {
+        case .refused(let text), .defect(let text), .transport(.denied(let text)):
+            self = .upgradeRefused(text, exitCode: ExitCode.failure)
+        case .misconfigured(let text): self = .upgradeRefused(text, exitCode: ExitCode.configuration)
+        // The next attempt has new clients, like a worker's next session.
+        case .transport(let cause): self = .transport(.retriable(cause.text))
+        }
     }
 }

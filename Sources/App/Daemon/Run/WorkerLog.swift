@@ -155,6 +155,15 @@ struct WorkerLog: WorkerObserver {
             logger.log(
                 .error, .intakeBlocked, "the intake is blocked: a record cannot be read yet",
                 [("partition", "\(partition)"), ("offset", String(offset)), ("reason", reason)], id: "intake waits")
+        case .mergesStalled(let count, let milliseconds):
+            logger.log(
+                .warning, .mergesStalled, "merges are waiting for a shard, and their customers get no events meanwhile",
+                [("merges", String(count)), ("seconds", String(milliseconds / 1_000))], id: "merges")
+        case .mergeOverflowed(let shard):
+            logger.log(
+                .warning, .mergeOverflowed,
+                "a merged customer has too many orders: the oldest count only in the totals. Check for a shared id",
+                [("shard", String(shard))], id: "overfull merge")
         case .sourceLost(let partition, let from, let to):
             logger.log(
                 .warning, .intakeRecordsLost, "source records were lost: the intake continues with the remaining ones",

@@ -7,6 +7,7 @@ import HTTPServer
 import Model
 import Options
 import Rules
+import Settings
 import Worker
 
 struct BacktestCommand {
@@ -54,11 +55,18 @@ struct BacktestCommand {
         let configuration = try invocation.configurationForFiles()
         let replayer = Replayer(configuration, try invocation.replayPlan(configuration))
         var sample = EventSample(cut: cutoffDay.map(configuration.version.zone.end(of:)))
-        replayer.collector = EventCollector(backdatesImportedOrders: true) { sample.add($0) }
+        // Any id may still be merged into a sampled customer, so with merges the sample is drawn at the end.
+        var log = EventLog()
+        let samplesAtEnd = configuration.settings.routesCustomers
+        replayer.collector = EventCollector(
+            backdatesImportedOrders: true, receive: { if samplesAtEnd { log.add($0) } else { sample.add($0) } },
+            receiveControl: { log.add($0, of: $1) })
         return try CommandExit.reporting(invocation) { () throws(CommandFailure) in
             try replayer.run(until: nil)
             try replayer.requireUsableRecords()
             if let summary = replayer.rejectionSummary { printError("rfmd \(invocation.command): \(summary)\n") }
+            log.applyDepartures()
+            sample.add(exchange(&log, with: EventLog()))
             let history = ShopHistory(sample, version: configuration.version, now: TrustedClock().now())
             // The history has its own copy of the events.
             sample = EventSample()

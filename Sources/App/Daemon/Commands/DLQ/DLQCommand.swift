@@ -140,6 +140,15 @@ struct DLQCommand {
         }
     }
 
+    private func erasedDeadLetters() throws(Failure) -> ErasedDeadLetters {
+        if configuration.erasure == nil { return ErasedDeadLetters(ErasedList(), configuration.outputs) }
+        do throws(CommandFailure) {
+            let topics = try IdentityTopics(configuration)
+            defer { topics.close() }
+            return ErasedDeadLetters(try topics.erased(), configuration.outputs, sources: configuration.sources)
+        } catch { throw Failure(message: error.message) }
+    }
+
     /// Calls `body` with each selected dead letter, in order.
     private func forEachSelected(_ queue: DeadLetterQueue, _ body: (StoredDeadLetter) throws(TransportFailure) -> Void)
         throws(TransportFailure)
@@ -164,9 +173,14 @@ struct DLQCommand {
     private func list() throws(Failure) -> NextStep {
         var latest: DeadLetterID?
         var counts: [String: Int] = [:]
-        var replayed = 0
+        var (replayed, hidden) = (0, 0)
+        let erased = try erasedDeadLetters()
         try withQueue { (queue, _) throws(TransportFailure) in
             try forEachSelected(queue) { (deadLetter) throws(TransportFailure) in
+                if erased.contains(deadLetter) {
+                    hidden += 1
+                    return
+                }
                 counts[deadLetter.reason, default: 0] += 1
                 latest = deadLetter.id
                 if deadLetter.isReplayed { replayed += 1 }
@@ -178,6 +192,7 @@ struct DLQCommand {
                 output.flushIfNeeded()
             }
         }
+        if hidden > 0 { printError("rfmd dlq: not shown: \(DeadLetterText.countText(hidden)) of erased customers\n") }
         if counts.isEmpty, let input = invocation.value("input"), !isInput(input) {
             printError("rfmd dlq: '\(input)' is not a configured input, and has no dead letters\n")
         }
@@ -188,8 +203,12 @@ struct DLQCommand {
 
     private func show() throws(Failure) -> NextStep {
         let wantsValue = invocation.flags.contains("value")
+        let erased = try erasedDeadLetters()
         try withQueue { (queue, _) throws(TransportFailure) in
             try forEachSelected(queue) { (deadLetter) throws(TransportFailure) in
+                if erased.contains(deadLetter) {
+                    throw .fatal("the dead letter at \(deadLetter.id) names an erased customer, and is not shown")
+                }
                 if wantsValue {
                     output.buffer.append(contentsOf: deadLetter.record.value ?? [])
                 } else if isJSON {
@@ -208,6 +227,7 @@ struct DLQCommand {
     private func replay() throws(Failure) -> NextStep {
         let isDryRun = invocation.flags.contains("dry-run")
         let known = configuration.topicsRead
+        let erased = try erasedDeadLetters()
         let producer: TransactionalProducer?
         do throws(TransportFailure) { producer = isDryRun ? nil : try DeadLetterReplay.makeProducer(client) } catch {
             throw failure(error)
@@ -220,7 +240,9 @@ struct DLQCommand {
             try withQueue { (queue, topics) throws(TransportFailure) in
                 let replay = DeadLetterReplay(
                     producer, queue, inputs: topics.filter { known.contains($0.key) },
-                    sources: configuration.sources.map(\.topic), replaysSuperseded: invocation.flags.contains("force")
+                    sources: configuration.sources.map(\.topic),
+                    events: (configuration.outputs.events, configuration.topicForEvents), erased: erased,
+                    isForced: invocation.flags.contains("force")
                 ) {
                     // Do not list dead letters that need no action. There may be very many of them.
                     if ![.replayedBefore, .recounted, .otherDeadLetter].contains($1) {

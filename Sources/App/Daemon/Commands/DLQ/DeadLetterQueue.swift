@@ -119,7 +119,7 @@ final class DeadLetterQueue {
         self.onWait = onWait
         reader = try PartitionReader(client, name: client.instance)
         lookupReader = try PartitionReader(client, name: client.instance)
-        supersession = Supersession(intakeOutput: outputs.events)
+        supersession = Supersession(intakeOutput: outputs.events, requests: outputs.requests)
         let partitions = topics[outputs.deadLetters] ?? 0
         for partition in 0..<partitions {
             endOffsets.append(try reader.range(of: TopicPartition(topic: topic, partition: partition)).end)

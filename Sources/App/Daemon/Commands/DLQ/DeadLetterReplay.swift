@@ -3,6 +3,7 @@
 // One transaction writes the record to its input and a replay marker to the dead-letter topic. A replay first fences
 // the previous one, and only then reads the markers. So neither a killed replay nor two concurrent replays can send a
 // dead letter twice (docs/development/decisions/0014).
+import Codec
 import Intake
 import KafkaTransport
 import Model
@@ -17,6 +18,8 @@ final class DeadLetterReplay {
         case notAnInput = "its topic is no longer a configured input"
         case noSuchPartition = "its partition no longer exists in the input"
         case gone = "it was truncated, and the original record is no longer in the input"
+        case controlRecord = "it is a control record, which only the intake may write"
+        case erased = "it names an erased customer; use --force if it belongs to someone else"
         case tooLarge = "it is too large for the input topic"
     }
 
@@ -32,7 +35,10 @@ final class DeadLetterReplay {
     private let inputs: [String: Int32]
     /// The inputs that the intake reads.
     private let sources: [String]
-    private let replaysSuperseded: Bool
+    /// The intake's events topic, and the topic that commands write to in its place.
+    private let events: (topic: String, replacement: String)
+    private let erased: ErasedDeadLetters
+    private let isForced: Bool
     private var pending: [(letter: StoredDeadLetter, record: CopiedRecord)] = []
     private var pendingBytes = 0
     private(set) var replayed = 0
@@ -43,13 +49,16 @@ final class DeadLetterReplay {
     /// committed. Without a producer this is a dry run, which counts dead letters as if they were sent.
     init(
         _ producer: TransactionalProducer?, _ queue: DeadLetterQueue, inputs: [String: Int32], sources: [String],
-        replaysSuperseded: Bool, onSkip: @escaping (StoredDeadLetter, Skipped) -> Void
+        events: (topic: String, replacement: String), erased: ErasedDeadLetters, isForced: Bool,
+        onSkip: @escaping (StoredDeadLetter, Skipped) -> Void
     ) {
         self.producer = producer
         self.queue = queue
         self.inputs = inputs
         self.sources = sources
-        self.replaysSuperseded = replaysSuperseded
+        self.events = events
+        self.erased = erased
+        self.isForced = isForced
         self.onSkip = onSkip
     }
 
@@ -76,17 +85,27 @@ final class DeadLetterReplay {
         case skip(Skipped)
     }
 
+    /// With `identity` or `erasure`, an event must pass the intake again, which knows who has been merged or erased since.
+    private func destination(of deadLetter: StoredDeadLetter) -> TopicPartition {
+        guard deadLetter.source.topic == events.topic, events.replacement != events.topic else {
+            return deadLetter.source
+        }
+        return TopicPartition(topic: events.replacement, partition: 0)
+    }
+
     private func plan(_ deadLetter: StoredDeadLetter) throws(TransportFailure) -> Plan {
         if deadLetter.isReplayed { return .skip(.replayedBefore) }
-        if let cause = deadLetter.supersededBy, !replaysSuperseded {
+        if let cause = deadLetter.supersededBy, !isForced {
             switch cause {
             case .recount: return .skip(.recounted)
             case .rebuild: return .skip(.rebuilt)
             case .otherDeadLetter: return .skip(.otherDeadLetter)
             }
         }
-        guard let partitions = inputs[deadLetter.source.topic] else { return .skip(.notAnInput) }
-        guard (0..<partitions).contains(deadLetter.source.partition) else { return .skip(.noSuchPartition) }
+        if !isForced && erased.contains(deadLetter) { return .skip(.erased) }
+        let target = destination(of: deadLetter)
+        guard let partitions = inputs[target.topic] else { return .skip(.notAnInput) }
+        guard (0..<partitions).contains(target.partition) else { return .skip(.noSuchPartition) }
         var record = deadLetter.record
         if deadLetter.isTruncated {
             let note = String(decoding: deadLetter.record.value ?? [], as: UTF8.self)
@@ -97,6 +116,9 @@ final class DeadLetterReplay {
             record = original
         } else {
             record.timestamp = deadLetter.timestamp
+        }
+        if deadLetter.source.topic == events.topic, (record.value ?? []).withUnsafeBytes({ ControlRecord($0) != nil }) {
+            return .skip(.controlRecord)
         }
         record.headers = StoredDeadLetter.originalHeaders(record.headers).filter {
             $0.name != DeadLetterReplay.sourceHeader
@@ -168,8 +190,9 @@ final class DeadLetterReplay {
     ) throws(TransportFailure) -> CommitOutcome {
         let run = MessageWriter(producer)
         for (letter, record) in deadLetters {
+            let target = destination(of: letter)
             try run.add(
-                topic: run.topicIndex(letter.source.topic), partition: letter.source.partition, key: record.key,
+                topic: run.topicIndex(target.topic), partition: target.partition, key: record.key,
                 value: record.value, headers: run.addHeaders(record.headers), timestamp: record.timestamp)
             let marker = RecordHeader(
                 name: DeadLetterQueue.replayedHeader, value: Array(String(letter.id.offset).utf8))

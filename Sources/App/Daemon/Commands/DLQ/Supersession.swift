@@ -47,18 +47,18 @@ struct Supersession {
         var source: TopicPartition
         var offset: Int64
         var timestamp: Int64?
-        /// For the intake's output, which each recount deletes, the offset of the recount marker that it follows.
+        /// For a topic that each recount deletes, the offset of the recount marker that it follows.
         var recount: Int64?
     }
 
-    private let intakeOutput: String
+    private let recreatedTopics: [String?]
     /// The offsets that `--rebuild` read again.
     var rebuilt: [TopicPartition: Range<Int64>] = [:]
     /// The recount markers in each partition of the dead-letter topic, oldest first.
     private var recounts: [Int32: [(offset: Int64, marker: RecountMarker)]] = [:]
     private var deadLetters: [Original: [DeadLetterID]] = [:]
 
-    init(intakeOutput: String) { self.intakeOutput = intakeOutput }
+    init(intakeOutput: String, requests: String? = nil) { recreatedTopics = [intakeOutput, requests] }
 
     /// Takes note of a record of the dead-letter topic. Call it for all records of each partition, in order.
     mutating func add(_ record: CopiedRecord, at id: DeadLetterID) {
@@ -74,7 +74,7 @@ struct Supersession {
         let recount = recounts[deadLetter.id.partition]?.last { $0.offset < deadLetter.id.offset }
         return Original(
             source: deadLetter.source, offset: deadLetter.offset, timestamp: deadLetter.timestamp,
-            recount: deadLetter.source.topic == intakeOutput ? recount?.offset : nil)
+            recount: recreatedTopics.contains(deadLetter.source.topic) ? recount?.offset : nil)
     }
 
     /// Returns why a dead letter is superseded, or nil if it is the only way to count its record.

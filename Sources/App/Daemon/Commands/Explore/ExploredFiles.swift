@@ -3,6 +3,7 @@ import Analysis
 import Codec
 import Engine
 import Import
+import Intake
 import Model
 import Options
 import Rules
@@ -37,7 +38,11 @@ struct ExploredFiles {
             exports.isEmpty && customers.isEmpty
             ? nil : try ImportedFiles.read(exports, unread: unread, invocation, given, asking: terminal)
         locale = try ShopLocale(invocation, given.settings, imported, eventFiles, asking: terminal)
-        configuration = try ExploredFiles.configuration(invocation) { [locale] settings in
+        // Events that name no second id need not take the slower way through the intake's mapper.
+        let links =
+            invocation.value("config") == nil
+            && (imported?.importer.aliases.isEmpty == false || eventFiles.contains(where: \.mentionsLinks))
+        configuration = try ExploredFiles.configuration(invocation, links: links) { [locale] settings in
             var settings = locale.applied(to: settings)
             if invocation.value("config") == nil {
                 let exported = imported?.importer.schema ?? PortraitSchema()
@@ -55,11 +60,16 @@ struct ExploredFiles {
             if !imported.importer.schema.isEmpty {
                 portraitExports = (paths + customers).filter { $0 != "-" }
             }
+            var log = takeEvents()
+            imported.importer.forEachLink { log.merge(Array($0.utf8), into: Array($1.utf8)) }
+            events = log
             add(areProfiles: false) { imported.importer.forEachOrderEvent($0) }
         }
         if !eventFiles.isEmpty || invocation.all("input").contains(where: { $0.contains("=") }) {
-            try add(eventFiles, invocation)
+            try add(eventFiles, invocation, aliases: imported?.importer.aliases ?? AliasTable())
         }
+        events.applyDepartures()
+        if links { report += "The ids of one person count as one customer, as with 'identity' in a configuration\n" }
         try settleEnd(
             invocation, imported?.importer,
             sources: min(1, exports.count) + eventFiles.count + invocation.all("input").count { $0.contains("=") })
@@ -74,14 +84,15 @@ struct ExploredFiles {
     /// Loads the file that --config names, or else the preset `adaptive`. The default configuration is not used, so that
     /// the same command shows the same on every machine.
     private static func configuration(
-        _ invocation: Invocation, adjusting adjust: (Settings) -> Settings = { $0 }
+        _ invocation: Invocation, links: Bool = false, adjusting adjust: (Settings) -> Settings = { $0 }
     ) throws(CommandExit) -> Configuration {
         do throws(SettingsProblems) {
             if let path = invocation.value("config") {
                 return try Configuration.load(path, isForKafka: false, adjusting: adjust)
             }
+            let text = "preset: adaptive\n" + (links ? "identity: {}\n" : "")
             return try Configuration.load(
-                text: Array("preset: adaptive\n".utf8), file: "the built-in configuration", isForKafka: false,
+                text: Array(text.utf8), file: "the built-in configuration", isForKafka: false,
                 adjusting: adjust)
         } catch {
             printProblems(error)
@@ -123,16 +134,19 @@ struct ExploredFiles {
         reportRejections(counts)
     }
 
-    private mutating func add(_ files: [DiskFile], _ invocation: Invocation) throws(CommandExit) {
+    private mutating func add(_ files: [DiskFile], _ invocation: Invocation, aliases: AliasTable) throws(CommandExit) {
         var reading = invocation
         reading.operands = files.map(\.reopeningPath)
         let replayer = Replayer(configuration, try reading.replayPlan(configuration))
         var log = takeEvents()
         let progress = ImportProgress()
-        replayer.collector = EventCollector(backdatesImportedOrders: false) {
-            log.add($0)
-            if log.count % 10_000 == 0 { progress.show("Reading: \(log.count) events") }
-        }
+        replayer.aliases = aliases
+        replayer.collector = EventCollector(
+            backdatesImportedOrders: false,
+            receive: {
+                log.add($0)
+                if log.count % 10_000 == 0 { progress.show("Reading: \(log.count) events") }
+            }, receiveControl: { log.add($0, of: $1) })
         try CommandExit.reporting(invocation) { () throws(CommandFailure) in
             defer { progress.end() }
             try withExtendedLifetime(files) { () throws(CommandFailure) in try replayer.run(until: nil) }
@@ -154,6 +168,7 @@ struct ExploredFiles {
                 switch reason {
                 case .unknownCurrency:
                     "Their currency is not \(configuration.version.money.currency): give its rate in money.rates of a --config file"
+                case .erasureOff: "They ask to erase customers, who are still shown: add 'erasure' to a --config file"
                 case .tooFarInFuture: "They are dated in the future: check --zone and --dates"
                 default: "To list them, give the events to 'rfmd replay'"
                 }

@@ -22,6 +22,9 @@ enum ImportCommand {
             if invocation.value("config") != nil || access(path, R_OK) == 0 {
                 configuration = try Configuration.required(path, isForKafka: invocation.flags.contains("send"))
             }
+            if invocation.flags.contains("link"), let configuration, configuration.identity == nil {
+                throw .usage(invocation, "--link: rfmd would not keep the links. Add 'identity: {}' to \(path) instead")
+            }
             let (files, unread, output) = try CommandExit.reporting(invocation) { () throws(CommandFailure) in
                 try openFiles(invocation)
             }
@@ -111,7 +114,7 @@ enum ImportCommand {
 extension Configuration {
     /// The shops for which an import needs --shop, because otherwise its orders would not be attributed to them.
     fileprivate var shopsThatMustBeNamed: [String] {
-        let shops = Dictionary(grouping: sources, by: \.shop)
+        let shops = Dictionary(grouping: inputSources, by: \.shop)
         return shops.filter {
             ShopPrefixes($1) != ShopPrefixes() || shops.count > 1 && $1.contains(where: \.tracksOwners)
         }.keys.sorted()

@@ -21,7 +21,7 @@ struct ImportFitter {
     }
 
     /// Publishes a fit on the imported events if one is missing, and waits until the group has it in force. `input` is
-    /// the topic that will receive the events. It passes what it has done to `report`.
+    /// the topic from which the shards will read the events. It passes what it has done to `report`.
     func putFitInForce(
         _ importer: Importer, input: String, configOption: String, report: (String) -> Void
     ) throws(CommandFailure) {

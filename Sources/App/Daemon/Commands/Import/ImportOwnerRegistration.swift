@@ -11,18 +11,22 @@ import Worker
 struct ImportOwnerRegistration {
     private let topic: String
     private let client: ClientOptions
-    /// The shop that the orders belong to. It is nil if no input looks up the customer of an order, or if there are
+    /// The shop that the orders belong to. It is nil if no input looks up or changes the customer of an order, or if there are
     /// several shops and none was named.
     private let shop: String?
     private static let timeoutMilliseconds: Int64 = 30_000
     private static let messageBytes = 1 << 20
 
+    /// If so, an order is registered with its update time, so that an older update cannot move it.
+    private let movesOrders: Bool
+
     init(_ configuration: Configuration, shop named: String?, _ client: ClientOptions) {
         self.client = client
         topic = configuration.outputs.intake
-        let sources = configuration.sources.filter { named == nil || $0.shop == named }
+        let sources = configuration.inputSources.filter { named == nil || $0.shop == named }
+        movesOrders = sources.contains(where: \.movesOrders)
         let shops = Set(sources.map(\.shop))
-        shop = shops.count == 1 && sources.contains(where: \.tracksOwners) ? shops.first : nil
+        shop = shops.count == 1 && sources.contains(where: { $0.tracksOwners || $0.movesOrders }) ? shops.first : nil
     }
 
     /// Writes the customer of each recent order to the intake's topic. Returns false if the user lacks the ACLs, in
@@ -36,8 +40,9 @@ struct ImportOwnerRegistration {
             let partition = TopicPartition(topic: topic, partition: 0)
             let value = ByteBuffer()
             var count = 0
-            try importer.forEachOrder(since: since) { (order, customer) throws(TransportFailure) in
-                let ownerRecord = OrderOwnerEncoder.record(shop: shop, order: order, customer: customer)
+            try importer.forEachOrder(since: since) { (order, customer, updatedAt) throws(TransportFailure) in
+                let ownerRecord = OrderOwnerEncoder.record(
+                    shop: shop, order: order, customer: customer, updatedAt: movesOrders ? updatedAt : nil)
                 count += 1
                 value.removeAll()
                 value.append(contentsOf: ownerRecord.value)

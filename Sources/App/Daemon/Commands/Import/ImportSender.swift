@@ -1,6 +1,7 @@
 // Produces imported orders to a topic that a running rfmd reads in its native event format. The records are keyed by
 // customer id and marked as backfill, so they update state without emitting events. If the configuration has an intake
-// (the mapping and repartition stage), they go to the intake's output topic.
+// (the mapping and repartition stage), they go to the intake's output topic. With `identity` or `erasure` they go to
+// the topic of requests, so that the intake can link and drop them.
 import Codec
 import Import
 import KafkaTransport
@@ -26,10 +27,7 @@ struct ImportSender {
     func send(_ importer: Importer, report: (String) -> Void) throws(CommandFailure) {
         let mappings = configuration.version.mappings
         // Prefer the intake's events topic, because its retention is unlimited.
-        let native = mappings.first {
-            $0 == Mapping.native(topic: $0.topic).readingNativePortraits(configuration.version.schema)
-        }?.topic
-        guard let topic = hasIntake ? configuration.outputs.events : native else {
+        guard let topic = hasIntake ? configuration.topicForEvents : configuration.directNativeInput else {
             throw CommandFailure(
                 message:
                     "nothing was sent: no configured input accepts rfmd's native events. Add one: - { topic: shop.history }"
@@ -47,13 +45,20 @@ struct ImportSender {
                     "nothing was sent: the intake has not yet read \(count.counted("record, which is", "records, some of them")) in '\(source)', so the live customer ids are not known. "
                     + "Start rfmd, and send again when `rfmd status` shows no lag")
         }
-        let scan = LiveTopicScan(importer, configuration.version.money)
+        if configuration.settings.routesCustomers {
+            importer.use(try live.aliases(configuration), try live.erasedList(configuration))
+        }
+        let scan = LiveTopicScan(importer, configuration.version.money, movesOrders: configuration.identity != nil)
+        if configuration.settings.routesCustomers { try scan.readRequests(topic, of: live) }
         for mapping in mappings where live.partitions(of: mapping.topic) != nil {
             try scan.read(mapping.topic, of: live, by: mapping) { progress.update("'\(mapping.topic)'", $0) }
         }
         progress.end()
         let joinReport = try scan.reconcile()
-        guard let partitioner = scan.partitioner(among: partitions) else {
+        // The intake partitions the requests by itself, so any partitioner will do for them.
+        let found =
+            configuration.settings.routesCustomers ? KeyPartitioner.allCases.first : scan.partitioner(among: partitions)
+        guard let partitioner = found else {
             throw CommandFailure(
                 message:
                     "nothing was sent: the producers of the inputs use a partitioner that rfmd does not know. Write the "
@@ -61,9 +66,16 @@ struct ImportSender {
             )
         }
         report(joinReport)
+        let erased = importer.erasedCounts
+        if erased.orders + erased.profiles > 0 {
+            report(
+                "Left out: \(erased.orders.counted("order")) and \(erased.profiles.counted("profile")) of erased customers\n"
+            )
+        }
         if invocation.flags.contains("fit") {
             try ImportFitter(configuration).putFitInForce(
-                importer, input: topic, configOption: invocation.configOption, report: report)
+                importer, input: hasIntake ? configuration.outputs.events : topic,
+                configOption: invocation.configOption, report: report)
         }
         do throws(TransportFailure) {
             // Register the customers before sending the orders. Otherwise an order that the shop updates in between
@@ -77,10 +89,14 @@ struct ImportSender {
                 : "The customers of these orders could not be registered with the intake: this user needs Write on '\(configuration.outputs.intake)' and on the transactional ids "
                     + "'\(client.group)/'. Until then, a refund that carries only the id of one of these orders becomes a dead letter\n"
             let (orders, refunds, cancellations) = importer.eventCounts
+            let profiles = importer.profileCount - erased.profiles
+            var links = 0
+            importer.forEachPostponedLink { _ in links += 1 }
             let kinds =
                 "\(orders.counted("order")), \(refunds.counted("refund"))"
                 + (cancellations > 0 ? ", \(cancellations.counted("cancellation"))" : "")
-                + (importer.profileCount > 0 ? ", \(importer.profileCount.counted("profile"))" : "")
+                + (profiles > 0 ? ", \(profiles.counted("profile"))" : "")
+                + (links > 0 ? ", \(links.counted("link"))" : "")
             report("\(count.counted("event was", "events were")) sent to '\(topic)': \(kinds)\n\(hint)")
         } catch {
             throw CommandFailure(
@@ -111,10 +127,10 @@ struct ImportSender {
         try importer.forEachEvent { (event) throws(TransportFailure) in
             let key = Array(event.customer.utf8)
             let index = key.withUnsafeBytes { partitioner.partition(of: $0, among: partitions) }
-            // With an intake, use the event time as the Kafka timestamp. If backfill looked current, timers would fire
+            // In the intake's output topic, use the event time as the Kafka timestamp. If backfill looked current, timers would fire
             // before the live sources were read. Other topics get the current time, because their retention may delete
             // old records.
-            let timestamp = hasIntake ? event.time : nil
+            let timestamp = topic == configuration.outputs.events ? event.time : nil
             try producer.send(
                 to: TopicPartition(topic: topic, partition: index), key: key, value: event.json,
                 header: ("rfm-backfill", event.isAlreadyKnown ? "told" : "true"), timestamp: timestamp)

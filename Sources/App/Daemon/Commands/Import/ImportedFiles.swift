@@ -23,6 +23,8 @@ struct ImportedFiles {
             now: TrustedClock().now(), zones: { ZoneLoader.load($0) }, progress: { progress.update($0, $1) })
         configuration?.applyDefaults(&environment)
         environment.declaresUsualNames = invocation.command == "explore" && invocation.value("config") == nil
+        let linksByDefault = invocation.flags.contains("link") || environment.declaresUsualNames
+        environment.identity = configuration?.identity ?? (linksByDefault ? IdentityPolicy() : nil)
         let customers = try CommandExit.reporting(invocation) { () throws(CommandFailure) -> DiskFile? in
             if let shop = invocation.value("shop") { environment.prefixes = try prefixes(of: shop, configuration) }
             return try invocation.value("customers").map { path throws(CommandFailure) in try DiskFile(path) }
@@ -96,7 +98,7 @@ struct ImportedFiles {
     private static func prefixes(of shop: String, _ configuration: Configuration?) throws(CommandFailure)
         -> ShopPrefixes
     {
-        guard let sources = configuration?.sources else {
+        guard let sources = configuration?.inputSources else {
             throw CommandFailure(message: "--shop needs your rfmd configuration: add --config FILE")
         }
         let shops = Set(sources.map(\.shop)).sorted()

@@ -23,7 +23,7 @@ struct IntakeLag {
     }
 
     private func waitForIntake(_ live: LiveTopics) throws(TransportFailure) -> (topic: String, count: Int64)? {
-        let partitions = configuration.sources.flatMap { source in
+        let partitions = configuration.inputSources.flatMap { source in
             (0..<(live.partitions(of: source.topic) ?? 0)).map { TopicPartition(topic: source.topic, partition: $0) }
         }
         if partitions.isEmpty { return nil }

@@ -17,6 +17,7 @@ final class LiveTopicScan {
     private let importer: Importer
     private let money: MoneyRules
     private let records: LiveRecords
+    private let movesOrders: Bool
     private var keys: [(id: [UInt8], partition: Int32)] = []
     /// The live orders that are not in the files, with one order id for each.
     private var liveOnlyOrders: [Purchase: String] = [:]
@@ -25,7 +26,8 @@ final class LiveTopicScan {
     private static let maxKeysPerPartition = 1_000
     private static let maxLiveOnlyOrders = 100_000
 
-    init(_ importer: Importer, _ money: MoneyRules) {
+    init(_ importer: Importer, _ money: MoneyRules, movesOrders: Bool) {
+        self.movesOrders = movesOrders
         (self.importer, self.money, records) = (importer, money, LiveRecords(importer))
     }
 
@@ -39,7 +41,7 @@ final class LiveTopicScan {
         let isTruncated = try live.forEachRecord(of: topic) { record, index, headers in
             count += 1
             if count % 10_000 == 0 { progress(count) }
-            guard let key = record.key else { return }
+            guard let key = record.key, ControlRecord(record.value) == nil else { return }
             if index != partition { (partition, sampled) = (index, 0) }
             if sampled < LiveTopicScan.maxKeysPerPartition {
                 sampled += 1
@@ -50,17 +52,32 @@ final class LiveTopicScan {
         if isTruncated { records.isTruncated = true }
     }
 
+    /// Scans the topic of requests for events of an earlier import, which the intake may not have passed on yet.
+    func readRequests(_ topic: String, of live: LiveTopics) throws(CommandFailure) {
+        let decoder = RecordDecoder(.native(topic: topic), money: money)
+        _ = try live.forEachRecord(of: topic) { record, _, headers in
+            guard headers.contains(where: { $0.name == "rfm-backfill" }), case .event = decoder.decode(record.value)
+            else { return }
+            process(record.value, String(decoding: decoder.event.pointee.customer, as: UTF8.self), headers, decoder)
+        }
+    }
+
     private func process(
         _ value: UnsafeRawBufferPointer?, _ customer: String, _ headers: [RecordHeader], _ decoder: RecordDecoder
     ) {
         let isImported = headers.contains { $0.name == "rfm-backfill" }
-        guard case .event = decoder.decode(value), let (purchase, id) = LiveTopicScan.purchase(decoder) else {
+        guard case .event = decoder.decode(value), let (purchase, id) = self.purchase(decoder) else {
             records.add(customer: customer, order: nil, isImported: isImported)
             let event = decoder.event.pointee
             if !isImported, event.kind == .refund {
                 records.addRefund(of: String(decoding: event.order, as: UTF8.self), at: event.occurredAt)
             }
             return
+        }
+        // The intake takes a moved order away with an update that has no amount and no event id of its own.
+        let update = decoder.event.pointee
+        if movesOrders && update.kind == .order && purchase.amount == 0 && update.event.elementsEqual(update.order) {
+            return records.addRemoval(of: id, from: customer)
         }
         let order = (id, decoder.event.pointee.occurredAt)
         if !isImported, decoder.event.pointee.kind == .order, let updatedAt = decoder.orderState.pointee.updatedAt {
@@ -72,12 +89,12 @@ final class LiveTopicScan {
         }
     }
 
-    private static func purchase(_ decoder: RecordDecoder) -> (key: Purchase, id: String)? {
+    private func purchase(_ decoder: RecordDecoder) -> (key: Purchase, id: String)? {
         let event = decoder.event.pointee
         guard event.kind == .purchase || event.kind == .order, !event.order.isEmpty, let amount = event.amount else {
             return nil
         }
-        let customer = String(decoding: event.customer, as: UTF8.self)
+        let customer = records.survivor(of: String(decoding: event.customer, as: UTF8.self))
         let day = event.occurredAt / CivilTime.millisecondsPerDay
         return (Purchase(customer: customer, day: day, amount: amount), String(decoding: event.order, as: UTF8.self))
     }
@@ -102,7 +119,7 @@ final class LiveTopicScan {
         var example = ("", "")
         importer.forEachEvent { event in
             guard !event.isAlreadyKnown, case .event = decoder.decode(event.json),
-                let (purchase, id) = LiveTopicScan.purchase(decoder), let known = liveOnlyOrders[purchase]
+                let (purchase, id) = self.purchase(decoder), let known = liveOnlyOrders[purchase]
             else { return }
             count += 1
             example = (id, known)

@@ -53,6 +53,17 @@ struct ConfigurationDraft {
             ]
         }
         lines += ["", "inputs:", "  - topic: \(YAMLText.quoted(topic))"] + inputLines.map { "    \($0)" }
+        lines += [
+            "", "# A guest who registers stays one customer, and an order follows its owner (docs/identity.md).",
+            #"# List placeholder addresses before the first start, as in identity: { ignore: ["noemail@*"] }."#,
+            "identity: {}",
+        ]
+        if match?.input.format == "shopify" {
+            lines += [
+                "", "# Turn this on to carry out Shopify's customers/redact, but import first (docs/erasure.md).",
+                "# erasure: { within: 30d }",
+            ]
+        }
         lines += ["", "# The time zone defines calendar days.", "time: { zone: \(YAMLText.quoted(zone)) }", ""]
         lines += moneyLines
         if !schema.isEmpty {
@@ -84,7 +95,7 @@ struct ConfigurationDraft {
         let intakeNote =
             input.usesIntake
             ? "# The intake maps the records and repartitions them by customer."
-            : "# The Kafka key must be the customer id. If it is not, add: intake: true"
+            : "# With identity, the records go through the intake, so they can have any Kafka key."
         let scaleNote = "# The scale is the number of decimal places of the column. Check it against your database."
         return ["# 'rfmd formats' lists the built-in formats.", intakeNote] + input.lines
             + (input.binaryAmountPath == nil ? [] : [scaleNote])

@@ -89,6 +89,11 @@ struct FormatTrial {
     private mutating func count(_ rejection: Rejection) {
         // A refund may refer to an order that precedes the sample. That says nothing about the format.
         if rejection.expected?.hasPrefix(RecordMapper.unknownOrderPrefix) == true { return }
+        // The format has understood an erase request.
+        if rejection.reason == .erasureOff {
+            uncounted += 1
+            return
+        }
         rejections.append(rejection)
         if binaryAmountPaths.isEmpty, rejection.field == Field.amount.name, rejection.message.contains("base64") {
             binaryAmountPaths = rejection.message.split(whereSeparator: { " ()".contains($0) })

@@ -38,6 +38,8 @@ extension Configuration {
 /// Converts the records of one source to native events, as the intake does.
 final class OfflineMapper {
     let mapper: RecordMapper
+    /// The caller rejects events that are later than this, in ms.
+    var latestEventTime = Int64.max
     private let bytes = ByteBuffer(capacity: 1_024)
     /// How long to wait for a schema registry, in milliseconds.
     private static let timeoutMilliseconds: Int64 = 10_000
@@ -49,7 +51,8 @@ final class OfflineMapper {
 
     /// Maps one record. `now` is used as the timestamp if the record has none.
     func read(_ record: OfflineRecord, now: Int64) throws(CommandFailure) -> RecordMapper.Outcome {
-        let source = source(record, now)
+        var source = source(record, now)
+        source.latestEventTime = latestEventTime
         let until = TrustedClock.monotonic() + OfflineMapper.timeoutMilliseconds
         while true {
             let outcome = mapper.read(source)
@@ -90,6 +93,16 @@ final class InMemoryOrderOwners: OrderOwners {
     }
 
     private var owners: [Order: [UInt8]] = [:]
+    private var updateTimes: [Order: Int64] = [:]
+
+    func update(owner: UnsafeRawBufferPointer, of order: UnsafeRawBufferPointer, source: String, at time: Int64) {
+        replace(owner: owner, of: order, source: source)
+        updateTimes[Order(source: source, id: Array(order))] = time
+    }
+
+    func updateTime(of order: UnsafeRawBufferPointer, source: String) -> Int64? {
+        updateTimes[Order(source: source, id: Array(order))]
+    }
 
     func owner(of order: UnsafeRawBufferPointer, source: String) -> [UInt8]? {
         owners[Order(source: source, id: Array(order))]

@@ -1,4 +1,5 @@
 // Reads the current contents of live topics. It joins no group, commits no offsets and creates no topics.
+import Intake
 import KafkaTransport
 import Model
 import Settings
@@ -30,6 +31,26 @@ final class LiveTopics {
     }
 
     func partitions(of topic: String) -> Int32? { partitions[topic] }
+
+    /// Returns the erased ids. There are none without `erasure`, or before the daemon has created their topic.
+    func erasedList(_ configuration: Configuration) throws(CommandFailure) -> ErasedList {
+        var topic = ErasedTopic(configuration.outputs.erased)
+        guard configuration.erasure != nil, partitions[configuration.outputs.erased] != nil else { return topic.list }
+        do throws(TransportFailure) { try topic.refresh(reader) } catch { throw LiveTopics.failure(error, bootstrap) }
+        return topic.list
+    }
+
+    /// Returns the ids that the intake has merged.
+    func aliases(_ configuration: Configuration) throws(CommandFailure) -> AliasTable {
+        guard configuration.identity != nil, partitions[configuration.outputs.intake] != nil else {
+            return AliasTable()
+        }
+        do throws(TransportFailure) {
+            return AliasTable(try IntakeStateSearch.aliases(in: configuration.outputs.intake, reader))
+        } catch {
+            throw LiveTopics.failure(error, bootstrap)
+        }
+    }
 
     /// Returns one reader per partition. `limit` is divided evenly among the partitions. Each reader returns the first
     /// records of its partition, or the last ones if `last` is set.

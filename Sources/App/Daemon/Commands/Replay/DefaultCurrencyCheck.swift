@@ -12,7 +12,8 @@ struct DefaultCurrencyCheck {
     /// Returns nil unless the configuration is one for files alone, and leaves `money` at its default.
     init?(_ configuration: Configuration, path: String?) {
         let money = configuration.settings.money
-        guard configuration.settings.kafka.bootstrap.isEmpty, configuration.sources.isEmpty, money.rates.isEmpty,
+        guard configuration.settings.kafka.bootstrap.isEmpty,
+            configuration.settings.inputs.allSatisfy({ $0.intake?.isImplied ?? true }), money.rates.isEmpty,
             money.currency.location == FileLocation(line: 1, column: 1)
         else { return nil }
         (currency, self.path) = (money.currency.value, path)

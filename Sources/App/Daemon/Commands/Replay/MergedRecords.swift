@@ -71,6 +71,7 @@ final class MergedRecords {
         }
         guard case .events = try mapper.read(record, now: now), let event = mapper.mapper.events.first
         else { return nil }
+        if event.kind == .erase || event.kind == .merge { return event.time }
         return MergedRecords.time(decoder.decode(event.json), decoder)
     }
 

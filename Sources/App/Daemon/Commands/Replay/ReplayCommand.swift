@@ -176,7 +176,7 @@ final class ReplayCommand {
         let line = StateLine(configuration.rules)
         let reader = CustomerReader(replayer.engine)
         for ordinal in reader.sortedByID() {
-            reader.withCustomer(ordinal) { line.append($0, to: file.buffer) }
+            reader.withCustomer(ordinal) { line.append($0, formerIDs: reader.formerIDs(of: ordinal), to: file.buffer) }
             file.flushIfNeeded()
         }
     }

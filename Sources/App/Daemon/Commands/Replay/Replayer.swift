@@ -20,6 +20,8 @@ final class Replayer {
     var isCancelled: () -> Bool = { false }
     /// If true, backfill causes no effects, as in the daemon.
     var mutesBackfill = false
+    /// The ids that are merged before the first record.
+    var aliases = AliasTable()
     private(set) var counts = RecordCounts()
     /// The number of records in files whose key is not the customer id. They would be rejected if they came from a
     /// topic.
@@ -28,6 +30,7 @@ final class Replayer {
     private let configuration: Configuration
     private let plan: ReplayPlan
     private let applier: RecordApplier
+    private var router: OfflineRouter?
     private let cutoff: Int64?
     /// The schema registry. A replay of files alone contacts none.
     private let registry: RegistryOptions?
@@ -45,12 +48,13 @@ final class Replayer {
         engine = Engine(rules: configuration.rules, limits: configuration.version.limits, hashKey: Genesis.fixedHashKey)
         var version = configuration.version
         version.clockMode = .event
+        applier = RecordApplier(engine: engine, version: version, controlTopic: configuration.outputs.events)
         let owners = InMemoryOrderOwners()
         for input in plan.inputs {
             guard let source = input.source else { continue }
             input.mapper = OfflineMapper(source, owners: owners, registry)
+            input.mapper?.latestEventTime = now + version.maxFuture
         }
-        applier = RecordApplier(engine: engine, version: version)
     }
 
     /// The configuration's rules version, on the event clock.
@@ -60,6 +64,10 @@ final class Replayer {
     func run(until: Int64?) throws(CommandFailure) {
         let live = plan.topics.isEmpty ? nil : try LiveTopics(configuration)
         defer { live?.close() }
+        // The shop's own topics still hold the records of erased people.
+        let erased = try live?.erasedList(configuration) ?? ErasedList()
+        router = OfflineRouter(configuration, applier, aliases: aliases, erased: erased)
+        for input in plan.inputs { input.mapper?.mapper.router = router?.router }
         let records = MergedRecords(try plan.sources(live), configuration, registry)
         while !isCancelled(), let (record, input) = try records.next() { try process(record, input) }
         finishSlice(advancingTo: until)
@@ -86,13 +94,21 @@ final class Replayer {
         }
         switch try mapper.read(record, now: now) {
         case .events:
-            for event in mapper.mapper.events {
+            func apply(_ event: RecordMapper.Event, _ json: UnsafeRawBufferPointer) {
+                var context = context
                 (context.addsToOrder, context.isBackfill) = (event.addsToOrder, event.isBackfill)
                 let disposition = applier.applyStandalone(
-                    event.json, context, isKeyed: false, cutoff: cutoff, mutesBackfill: mutesBackfill,
-                    collector: collector)
+                    json, context, isKeyed: false, cutoff: cutoff, mutesBackfill: mutesBackfill, collector: collector)
                 process(disposition, record)
             }
+            guard let router else {
+                for event in mapper.mapper.events { apply(event, event.json) }
+                return
+            }
+            let disposition = router.route(
+                mapper.mapper.events, context, cutoff: cutoff, mutesBackfill: mutesBackfill, collector: collector,
+                apply: apply)
+            if let disposition { process(disposition, record) }
         case .skipped(let reason):
             if reason == .noMatchingRule { recordUnmappedKind(mapper.mapper) }
             process(.skipped, record)
@@ -103,7 +119,7 @@ final class Replayer {
 
     private func compareKey(of record: OfflineRecord, _ disposition: Disposition, _ decoder: RecordDecoder) {
         switch disposition {
-        case .rejected, .skipped: return
+        case .rejected, .skipped, .control: return
         case .accepted, .duplicate, .unmatchedRefund: break
         }
         let customer = decoder.event.pointee.customer

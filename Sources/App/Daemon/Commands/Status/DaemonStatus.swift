@@ -103,6 +103,12 @@ struct DaemonStatus {
                     : failedChecks.isEmpty ? "in another process of the group" : "not running in this process",
             ])
         }
+        if let open = scraped["identity_open_merges"] {
+            let age = DaemonStatus.formatDuration(scraped["identity_oldest_open_merge_seconds"] ?? 0)
+            let merges = open > 0 ? "\(number("identity_open_merges")) open, the oldest for \(age)" : "none open"
+            rows.append(["merges", "\(number("identity_aliases")) merged ids; \(merges)"])
+        }
+        if scraped["erased_ids"] != nil { rows.append(["erasure", "\(number("erased_ids")) erased ids"]) }
         return rows
     }
 

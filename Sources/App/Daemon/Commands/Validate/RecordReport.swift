@@ -120,7 +120,13 @@ final class RecordInspector {
         case .waiting(let reason): throw CommandFailure(message: "cannot read \(record.location) yet: \(reason)")
         case .events:
             let (findings, probes) = (mapper.mapper.explanations, mapper.mapper.probes)
-            return mapper.mapper.events.map { noting(mappedReport($0, findings[$0.index], record), probes[$0.index]) }
+            return mapper.mapper.events.map { event -> RecordReport in
+                let finding = findings[event.index]
+                if event.kind == .erase || event.kind == .merge || event.isOnlyLink {
+                    return identityReport(event, finding)
+                }
+                return noting(mappedReport(event, finding, record), probes[event.index])
+            }
         }
     }
 
@@ -159,9 +165,30 @@ final class RecordInspector {
         var report = fields { finding.paths[$0] ?? "" }
         let evidence = finding.decidingValues.map(RecordInspector.text).joined(separator: ", ")
         report.lines.insert(.init(name: "event", value: decoder.event.pointee.kind.name, path: evidence), at: 0)
+        report.lines += idLines("also", event.also)
         report.lines += feedbackLines { finding.feedbackPaths[$0] ?? "" }
         report.lines += portraitLines(event.portraitPaths ?? PortraitPaths())
         return report
+    }
+
+    /// Reports an erase request, a merge request or a link. None of them becomes a native event.
+    private func identityReport(_ event: RecordMapper.Event, _ finding: RecordMapper.Explanation) -> RecordReport {
+        if event.isOnlyLink && event.also.isEmpty {
+            return RecordReport(outcome: .skipped("a customer record without a further id"))
+        }
+        let kind = event.isOnlyLink ? "link" : event.kind.rawValue
+        let evidence = finding.decidingValues.map(RecordInspector.text).joined(separator: ", ")
+        var report = RecordReport(outcome: .event(kind))
+        report.lines.append(.init(name: "event", value: kind, path: evidence))
+        let customer = String(decoding: event.customer, as: UTF8.self)
+        report.lines.append(.init(name: "customer", value: customer, path: finding.paths[.customerID] ?? ""))
+        report.lines += event.kind == .merge ? idLines("into", [event.into]) : idLines("also", event.also)
+        if event.isWholePerson { report.lines.append(.init(name: "person", value: "true", path: "")) }
+        return report
+    }
+
+    private func idLines(_ name: String, _ ids: [[UInt8]]) -> [RecordReport.Line] {
+        ids.map { RecordReport.Line(name: name, value: String(decoding: $0, as: UTF8.self), path: "") }
     }
 
     private func missingFields(_ finding: RecordMapper.Explanation) -> ([Field], [String])? {
@@ -192,6 +219,7 @@ final class RecordInspector {
             case .free: "its amount is zero"
             case .excluded: "its whole amount is excluded"
             case .unusableProfile: "a customer record without a usable customer id or time"
+            case .erased: "the customer has been erased"
             }
         return RecordReport(outcome: .skipped(explanation))
     }

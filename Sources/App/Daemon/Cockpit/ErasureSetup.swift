@@ -1,0 +1,40 @@
+// Connects the cockpit's stores to the topic of erased ids.
+import Cockpit
+import Codec
+import Glibc
+import History
+import Intake
+import KafkaTransport
+import Settings
+import Telemetry
+import Worker
+
+extension StoreEraser {
+    /// Returns nil unless erasure is configured.
+    static func configured(_ configuration: Configuration, _ stores: CockpitStores, _ logger: Logger) -> StoreEraser? {
+        guard let policy = configuration.erasure else { return nil }
+        let report: @Sendable (String) -> Void = { reason in
+            logger.log(
+                .warning, .cockpitErasureStalled, "erased customers are not being removed from the cockpit's files",
+                [("reason", reason)], id: "erasure \(reason)")
+        }
+        var client = ClientOptions(configuration, instance: "\(configuration.instance)-erased")
+        client.onLog = FollowerLog(logger: logger).librdkafkaHandler
+        let erased = ErasedIDs(
+            topic: configuration.outputs.erased, zone: configuration.version.zone,
+            reader: { [client] () throws(TransportFailure) in try PartitionReader(client, name: client.instance) })
+        // Marks and notes remain in their file after `cockpit.ticks` has been turned off.
+        var followUps = stores.followUps
+        let path = "\(configuration.settings.cockpit.folder.value)/ticks.db"
+        if followUps == nil, access(path, F_OK) == 0 {
+            do throws(DatabaseFailure) { followUps = try FollowUpStore(path) } catch {
+                report("\(path): \(error.text)")
+            }
+        }
+        let eraser = StoreEraser(
+            erased, followUps: followUps, campaigns: stores.campaigns?.store, period: policy.period,
+            reportProblem: report)
+        if let history = stores.history { eraser.attach(history) }
+        return eraser
+    }
+}

@@ -1,0 +1,48 @@
+// Recognises the dead letters of erased customers, which stay in the topic until its retention deletes them.
+import Intake
+import Worker
+
+struct ErasedDeadLetters {
+    private let erased: ErasedList
+    /// The topics whose keys are customer ids.
+    private let keyedTopics: [String]
+    /// The prefixes that each source puts before its customer ids.
+    private let prefixes: [String: Set<String>]
+    private let document = Document()
+
+    /// A member names a customer if its name contains one of these, or if it is the `id` of such a member.
+    private static let customerWords = ["customer", "user", "mail", "anonymous"]
+    /// Such a dead letter is an erase request that still has to be carried out, perhaps for a further id.
+    private static let erasureReasons = ["erasure_off", "erases_alias", "limit_erasures"]
+
+    init(_ erased: ErasedList, _ outputs: OutputTopics, sources: [SourceMapping] = []) {
+        prefixes = Dictionary(sources.map { ($0.topic, $0.customerPrefixes) }) { $0.union($1) }
+        (self.erased, keyedTopics) = (erased, [outputs.events, outputs.requests])
+    }
+
+    func contains(_ deadLetter: StoredDeadLetter) -> Bool {
+        if erased.isEmpty { return false }
+        if ErasedDeadLetters.erasureReasons.contains(deadLetter.reason) && !deadLetter.isReplayed { return false }
+        var ids = (deadLetter.record.value ?? []).withUnsafeBytes { bytes in
+            document.read(bytes).map { customerIDs(in: $0, parent: "") } ?? []
+        }
+        ids = (prefixes[deadLetter.source.topic] ?? [""]).flatMap { prefix in ids.map { Array(prefix.utf8) + $0 } }
+        if keyedTopics.contains(deadLetter.source.topic), let key = deadLetter.record.key { ids.append(key) }
+        return ids.contains { erased[$0]?.covers(deadLetter.timestamp ?? Int64.min) == true }
+    }
+
+    private func customerIDs(in node: Node, parent: String) -> [[UInt8]] {
+        guard node.isContainer else { return [] }
+        return node.children.flatMap { child -> [[UInt8]] in
+            let name = node.isObject ? child.memberName.lowercased() : parent
+            if child.isContainer { return customerIDs(in: child, parent: name) }
+            let subject = name == "id" ? parent : name
+            guard child.isString || child.isNumber, name.hasSuffix("id") || name.hasSuffix("mail"),
+                ErasedDeadLetters.customerWords.contains(where: { subject.contains($0) })
+            else { return [] }
+            // Mappings put addresses in lower case, and take the last part of an id such as gid://shopify/Customer/17.
+            let text = child.asText
+            return [text, text.lowercased(), String(text.split(separator: "/").last ?? "")].map { Array($0.utf8) }
+        }
+    }
+}

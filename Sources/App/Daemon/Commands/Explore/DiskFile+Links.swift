@@ -1,0 +1,21 @@
+// Finds out whether an event file needs `identity`, without parsing it.
+import Import
+
+extension DiskFile {
+    /// Whether the file contains the JSON string `also` or `merge`.
+    var mentionsLinks: Bool {
+        let words = [Array("\"also\"".utf8), Array("\"merge\"".utf8)]
+        let (step, overlap) = (1 << 20, 6)
+        let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: step + overlap, alignment: 1)
+        defer { buffer.deallocate() }
+        for offset in stride(from: 0, to: size, by: step) {
+            // The replay reports a file that cannot be read.
+            let bytes = buffer[..<((try? read(at: offset, into: buffer)) ?? 0)]
+            for index in bytes.indices.dropLast() where bytes[index] == UInt8(ascii: "\"") {
+                guard bytes[index + 1] == UInt8(ascii: "a") || bytes[index + 1] == UInt8(ascii: "m") else { continue }
+                if words.contains(where: { bytes[index...].starts(with: $0) }) { return true }
+            }
+        }
+        return false
+    }
+}

@@ -1,0 +1,90 @@
+// Searches an SQLite file for a customer id: every table, and also the raw bytes, which may still hold deleted rows.
+import Glibc
+import History
+import Model
+
+struct DatabaseSearch {
+    private let matcher: IDMatcher
+    /// The bytes around the id in longer ids that the tables hold, such as joann@example.com for ann@example.com. A match
+    /// in the raw bytes with the same surroundings is no copy of the id.
+    private var longerIDs: Set<Surroundings> = []
+
+    private struct Surroundings: Hashable {
+        var before: [UInt8]
+        var after: [UInt8]
+    }
+
+    private static let surroundingBytes = 4
+
+    init(_ matcher: IDMatcher) { self.matcher = matcher }
+
+    private static func identifier(_ name: String) -> String { "\"\(name.replacing("\"", with: "\"\""))\"" }
+
+    /// Returns the number of rows that name the id. Numbers are never compared, because ids are stored as bytes or text.
+    mutating func rows(in path: String) throws(DatabaseFailure) -> Int {
+        let database = try Database(path)
+        var tables: [String] = []
+        try database.run("SELECT name FROM sqlite_master WHERE type = 'table'") { tables.append($0.text(0)) }
+        var (count, values) = (0, Set<Surroundings>())
+        for table in tables {
+            var columns: [String] = []
+            try database.run("SELECT name FROM pragma_table_info(?)", .text(table)) { row in
+                let name = DatabaseSearch.identifier(row.text(0))
+                columns.append("CASE WHEN typeof(\(name)) IN ('text', 'blob') THEN CAST(\(name) AS BLOB) END")
+            }
+            let condition = columns.map { "instr(\($0), ?1) OR instr(\($0), ?2)" }.joined(separator: " OR ")
+            let query =
+                "SELECT \(columns.joined(separator: ", ")) FROM \(DatabaseSearch.identifier(table)) WHERE \(condition)"
+            try database.run(query, .bytes(matcher.id), .bytes(matcher.quoted)) { row in
+                var isMatch = false
+                for column in columns.indices {
+                    row.bytes(Int32(column)).withUnsafeBytes { value in
+                        if matcher.isInValue(value) { isMatch = true }
+                        values.formUnion(surroundings(in: value))
+                    }
+                }
+                if isMatch { count += 1 }
+            }
+        }
+        longerIDs.formUnion(values)
+        return count
+    }
+
+    private func surroundings(in value: UnsafeRawBufferPointer) -> [Surroundings] {
+        guard matcher.isDistinctive else { return [] }
+        return IDMatcher.ranges(of: matcher.id, in: value).filter { IDMatcher.isPartOfLongerID($0, in: value) }.map {
+            Surroundings(
+                before: Array(value[..<$0.lowerBound].suffix(DatabaseSearch.surroundingBytes)),
+                after: Array(value[$0.upperBound...].prefix(DatabaseSearch.surroundingBytes)))
+        }
+    }
+
+    /// Returns how often the id's bytes occur in a file. Call `rows` for the database first.
+    func occurrences(in path: String) throws(CommandFailure) -> Int {
+        let file = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
+        if file < 0 && errno == ENOENT { return 0 }
+        if file < 0 { throw CommandFailure(message: String(cString: strerror(errno))) }
+        defer { close(file) }
+        let (piece, margin, buffer) = (1 << 20, DatabaseSearch.surroundingBytes, ByteBuffer())
+        var (start, count) = (0, 0)
+        while true {
+            // Each piece is read with the bytes around it, so that no match is cut in two.
+            let lead = min(start, margin)
+            let length = lead + piece + matcher.id.count + margin
+            buffer.removeAll()
+            let read = buffer.appendBytes(atMost: length) { pread(file, $0, length, start - lead) }
+            if read < 0 { throw CommandFailure(message: String(cString: strerror(errno))) }
+            if read <= lead { return count }
+            let bytes = buffer.bytes
+            for range in IDMatcher.ranges(of: matcher.id, in: bytes)
+            where (lead..<lead + piece).contains(range.lowerBound) {
+                let isLongerID = longerIDs.contains {
+                    bytes[..<range.lowerBound].suffix($0.before.count).elementsEqual($0.before)
+                        && bytes[range.upperBound...].starts(with: $0.after)
+                }
+                if !isLongerID { count += 1 }
+            }
+            start += piece
+        }
+    }
+}

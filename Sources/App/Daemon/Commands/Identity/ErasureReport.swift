@@ -1,0 +1,68 @@
+// The result of `rfmd erase --verify`: what each store still holds of an id, and what could not be searched.
+import Model
+
+struct ErasureReport {
+    struct Place {
+        enum Kind: String {
+            case state, snapshot, topic, database, segment
+        }
+
+        var kind: Kind
+        var name: String
+        /// The number of customers, records, rows or other copies that name the id.
+        var hits = 0
+        /// Why the place could not be searched to its end.
+        var failure: String?
+    }
+
+    var id: String
+    /// All times are in ms.
+    var erasedAt: Int64?
+    var deadline: Int64?
+    var returnedAt: Int64?
+    var places: [Place] = []
+    var notSearched: [String] = []
+
+    private var remains: Bool { places.contains { $0.hits > 0 } }
+    /// True if nothing was found, and no search failed.
+    var isClean: Bool { !remains && places.allSatisfy { $0.failure == nil } }
+
+    func text(now: Int64) -> String {
+        let until =
+            deadline.map { "\(now > $0 ? "overdue since" : "until") \(CivilTime.text($0))" }
+            ?? "no erasure is under way"
+        let rows = places.map { place -> [String] in
+            var results = place.hits > 0 ? ["\(place.hits.counted("copy", "copies")), \(until)"] : []
+            if let failure = place.failure { results.append("cannot be searched: \(failure)") }
+            return [place.kind.rawValue, results.isEmpty ? "nothing" : results.joined(separator: "; "), place.name]
+        }
+        let word = IDText.word(id.utf8)
+        var lines = [
+            erasedAt.map { "\(word) was erased at \(CivilTime.text($0))." } ?? "No erasure of \(word) is on record."
+        ]
+        if let returnedAt {
+            lines.append(
+                "An order at \(CivilTime.text(returnedAt)) began a new customer with this id, whose copies stay.")
+        }
+        lines += [""] + TextTable.lines(rows)
+        lines += ["", "Not searched:"] + notSearched.map { "- \($0)" }
+        let verdict = isClean ? "Nothing remains in the places that were searched." : "The search is incomplete."
+        lines += ["", remains ? "The id remains in \(places.count { $0.hits > 0 }.counted("place"))." : verdict]
+        return lines.map { "\($0)\n" }.joined()
+    }
+
+    var json: String {
+        func time(_ time: Int64?) -> String { time.map { CivilTime.text($0).asJSON } ?? "null" }
+        let places = self.places.map { place in
+            "{\"kind\":\"\(place.kind.rawValue)\",\"name\":\(place.name.asJSON),\"copies\":\(place.hits),"
+                + "\"error\":\(place.failure?.asJSON ?? "null")}"
+        }
+        let members = [
+            "\"customer_id\":\(id.asJSON)", "\"clean\":\(isClean)", "\"erased_at\":\(time(erasedAt))",
+            "\"deadline\":\(time(deadline))", "\"returned_at\":\(time(returnedAt))",
+            "\"places\":[\(places.joined(separator: ","))]",
+            "\"not_searched\":[\(notSearched.map(\.asJSON).joined(separator: ","))]",
+        ]
+        return "{\(members.joined(separator: ","))}\n"
+    }
+}

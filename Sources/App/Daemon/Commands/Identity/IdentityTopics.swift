@@ -1,0 +1,182 @@
+// Reads who is merged or erased, and sends requests to the intake, for the commands that run beside the daemon.
+import Codec
+import Glibc
+import Intake
+import KafkaTransport
+import Model
+import Worker
+
+final class IdentityTopics {
+    let outputs: OutputTopics
+    /// The partition count of every visible topic.
+    let partitions: [String: Int32]
+    /// It belongs to the intake's consumer group, whose offsets tell which requests have been read.
+    private let reader: PartitionReader
+    private let client: ClientOptions
+
+    /// How long to wait for the daemon, in ms.
+    static let timeoutMilliseconds: Int64 = 30_000
+    /// The header by which a request is recognised in its dead letter.
+    private static let tokenHeader = "rfmd-request"
+
+    init(_ configuration: Configuration) throws(CommandFailure) {
+        let client = ClientOptions(configuration, instance: "identity")
+        var intake = client
+        intake.group = Service.intakeGroup(client.group)
+        (self.client, outputs) = (client, configuration.outputs)
+        do throws(TransportFailure) {
+            let admin = try KafkaAdmin(client)
+            defer { admin.close() }
+            partitions = try admin.topics()
+            reader = try PartitionReader(intake, name: client.instance)
+        } catch { throw LiveTopics.failure(error, client.bootstrap) }
+    }
+
+    func close() { reader.close() }
+
+    private var requests: TopicPartition { TopicPartition(topic: outputs.requests, partition: 0) }
+
+    private func explaining<Result>(_ body: () throws(TransportFailure) -> Result) throws(CommandFailure) -> Result {
+        do { return try body() } catch { throw LiveTopics.failure(error, client.bootstrap) }
+    }
+
+    // MARK: Reading
+
+    func erased() throws(CommandFailure) -> ErasedList {
+        if partitions[outputs.erased] == nil { return ErasedList() }
+        return try explaining { () throws(TransportFailure) -> ErasedList in
+            var topic = ErasedTopic(outputs.erased)
+            try topic.refresh(reader)
+            return topic.list
+        }
+    }
+
+    func aliases() throws(CommandFailure) -> AliasTable { AliasTable(try aliasList()) }
+
+    /// Returns true if a dead letter with this reason has not been replayed.
+    func hasDeadLetter(_ reason: RejectionReason) throws(CommandFailure) -> Bool {
+        if partitions[outputs.deadLetters] == nil { return false }
+        return try explaining { () throws(TransportFailure) -> Bool in
+            let queue = try DeadLetterQueue(client, outputs, topics: partitions) { printError("\($0)\n") }
+            defer { queue.close() }
+            var isFound = false
+            try queue.forEachDeadLetter { (letter) throws(TransportFailure) in
+                isFound = letter.reason == reason.name && !letter.isReplayed
+                return !isFound
+            }
+            return isFound
+        }
+    }
+
+    func aliasList() throws(CommandFailure) -> [AliasTable.Alias] {
+        if partitions[outputs.intake] == nil { return [] }
+        return try explaining { () throws(TransportFailure) -> [AliasTable.Alias] in
+            try IntakeStateSearch.aliases(in: outputs.intake, reader)
+        }
+    }
+
+    /// Returns the offset of the first request that the intake has not read.
+    func firstUnreadRequest() throws(CommandFailure) -> Int64 {
+        try explaining { () throws(TransportFailure) -> Int64 in try reader.committed([requests])[requests] ?? 0 }
+    }
+
+    /// Calls `body` with each committed record of a topic, and its partition.
+    func forEachRecord(of topic: String, from starts: [Int64] = [], _ body: (RawRecord, Int32) -> Void)
+        throws(CommandFailure)
+    {
+        do throws(TransportFailure) {
+            for index in 0..<(partitions[topic] ?? 0) {
+                let partition = TopicPartition(topic: topic, partition: index)
+                var (range, next) = (
+                    try reader.range(of: partition), Int(index) < starts.count ? starts[Int(index)] : 0
+                )
+                while true {
+                    do throws(TransportFailure) {
+                        try reader.read(partition, from: next, end: range.end, onWait: { printError("\($0)\n") }) {
+                            (record: RawRecord) throws(TransportFailure) in
+                            next = record.offset + 1
+                            body(record, index)
+                        }
+                        break
+                    } catch {
+                        // The daemon may have trimmed the partition in the meantime.
+                        let first = try reader.range(of: partition).first
+                        guard first > max(next, range.first) else { throw error }
+                        (range.first, next) = (first, first)
+                    }
+                }
+            }
+        } catch { throw LiveTopics.failure(error, client.bootstrap) }
+    }
+
+    private func endOffsets(of topic: String) throws(CommandFailure) -> [Int64] {
+        try explaining { () throws(TransportFailure) -> [Int64] in
+            var ends: [Int64] = []
+            for index in 0..<(partitions[topic] ?? 0) {
+                ends.append(try reader.range(of: TopicPartition(topic: topic, partition: index)).end)
+            }
+            return ends
+        }
+    }
+
+    // MARK: Sending
+
+    /// Sends a native event about `id` with further JSON `members`, and returns once the intake has accepted it.
+    func request(_ type: String, about id: String, members: String) throws(CommandFailure) {
+        guard partitions[outputs.requests] != nil else {
+            throw CommandFailure(
+                message:
+                    "there is no topic '\(outputs.requests)': restart the daemon with this configuration, which creates it"
+            )
+        }
+        let token = "rfmd-\(type)-\(String(UInt64.random(in: 0 ... .max), radix: 16))"
+        let event = ByteBuffer()
+        event.append(text: "{\"type\":\"\(type)\",\"event_id\":\"\(token)\",\"customer_id\":\(id.asJSON),\(members)}")
+        let deadLetterEnds = try endOffsets(of: outputs.deadLetters)
+        try explaining { () throws(TransportFailure) -> Void in
+            let producer = try PlainProducer(client, name: client.instance)
+            defer { producer.close() }
+            try producer.send(
+                to: requests, key: Array(id.utf8), value: event.bytes, header: (IdentityTopics.tokenHeader, token),
+                timestamp: nil)
+            try producer.flush()
+        }
+        try awaitIntake(until: try endOffsets(of: outputs.requests).first ?? 0)
+        var rejected: StoredDeadLetter?
+        try forEachRecord(of: outputs.deadLetters, from: deadLetterEnds) { raw, partition in
+            let record = CopiedRecord(raw, headers: reader.headers(of: raw))
+            guard record.header(IdentityTopics.tokenHeader) == token else { return }
+            rejected = StoredDeadLetter(
+                record, at: DeadLetterID(partition: partition, offset: raw.offset), isReplayed: false)
+        }
+        guard let rejected else { return }
+        throw CommandFailure(
+            message: "the daemon rejected the request (\(rejected.reason)): \(rejected.message)\n"
+                + "Fix the cause, and then run 'rfmd dlq replay \(rejected.id)'.")
+    }
+
+    private func awaitIntake(until end: Int64) throws(CommandFailure) {
+        let queued =
+            "The request stays queued in '\(outputs.requests)', and the daemon carries it out when it reads it."
+        // A user who may not describe the group gets the timeout instead.
+        if (try? GroupActivity.hasMembers(client)) == false {
+            throw CommandFailure(message: "the daemon is not running. \(queued)")
+        }
+        let deadline = TrustedClock.monotonic() + IdentityTopics.timeoutMilliseconds
+        while try firstUnreadRequest() < end {
+            if TrustedClock.monotonic() > deadline {
+                throw CommandFailure(message: "the daemon is not running, or is behind (see 'rfmd status'). \(queued)")
+            }
+            usleep(200_000)
+        }
+    }
+}
+
+extension String {
+    /// This text as a JSON string, with its quotes.
+    var asJSON: String {
+        let buffer = ByteBuffer()
+        buffer.appendJSON(self)
+        return String(decoding: buffer.bytes, as: UTF8.self)
+    }
+}

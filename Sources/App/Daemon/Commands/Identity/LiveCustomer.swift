@@ -1,0 +1,58 @@
+// Looks a customer up in the daemon's current state, through the cockpit on this machine.
+import HTTPServer
+import Intake
+import Model
+
+struct LiveCustomer: Equatable {
+    enum Lookup: Equatable {
+        case found(LiveCustomer)
+        /// `similar` is the id of a customer that is only spelled differently.
+        case absent(similar: String?)
+        case unknown(reason: String)
+    }
+
+    /// The orders, the spend, the rungs and the consents as text, by their name.
+    var facts: [String: String] = [:]
+    /// The answer to each consent that has one.
+    var consents: [String: Bool] = [:]
+
+    /// Finds the customer who has this id, now or as a former id.
+    static func find(_ id: String, _ cockpit: CockpitClient) -> Lookup {
+        guard cockpit.isReachable else { return .unknown(reason: cockpit.unreachableReason) }
+        do throws(CockpitFailure) {
+            let response = try cockpit.send(HTTPRequest("/v1/customer", ["id": id]))
+            if response.status == 200 { return lookup(of: id, in: response.body) }
+            if response.status == 404 && !response.text.contains("shards are unavailable") {
+                return .absent(similar: nil)
+            }
+            return .unknown(reason: "the cockpit cannot read all shards at the moment")
+        } catch { return .unknown(reason: error.text) }
+    }
+
+    static func lookup(of id: String, in details: [UInt8]) -> Lookup {
+        let document = Document()
+        defer { withExtendedLifetime(document) {} }
+        return details.withUnsafeBytes { bytes -> Lookup in
+            guard let root = document.read(bytes), root.isObject, let own = root.member("customer_id") else {
+                return .unknown(reason: "the cockpit's response is not a customer")
+            }
+            let ids = [own] + (root.member("former_ids").map { Array($0.children) } ?? [])
+            guard ids.contains(where: { $0.bytes.elementsEqual(id.utf8) }) else { return .absent(similar: own.asText) }
+            var customer = LiveCustomer()
+            for member in root.children where !member.isContainer && !member.isNull {
+                customer.facts[member.memberName] = member.asText
+            }
+            if let consents = root.member("consents"), consents.isObject {
+                for consent in consents.children where !consent.isNull {
+                    customer.consents[consent.memberName] = consent.asText == "true"
+                }
+            }
+            return .found(customer)
+        }
+    }
+}
+
+extension Node {
+    var asText: String { String(decoding: bytes, as: UTF8.self) }
+    var memberName: String { String(decoding: key, as: UTF8.self) }
+}

@@ -1,0 +1,101 @@
+// `rfmd merge OLD NEW` shows what a merge of two customers would do, and then asks the daemon to merge them.
+import Codec
+import Glibc
+import Intake
+import Model
+import Options
+import Rules
+import Worker
+
+struct MergeCommand {
+    private let invocation: Invocation
+    private let configuration: Configuration
+    private let topics: IdentityTopics
+    private var old: [UInt8] { Array(invocation.operands[0].utf8) }
+    private var new: [UInt8] { Array(invocation.operands[1].utf8) }
+
+    static func run(_ invocation: Invocation) -> Int32 {
+        do throws(CommandExit) {
+            try invocation.checkCustomerIDs()
+            guard let configuration = invocation.loadedConfiguration() else { return ExitCode.configuration }
+            guard let policy = configuration.identity else { throw invocation.missingFeature("identity: {}") }
+            let topics = try CommandExit.reporting(invocation) { () throws(CommandFailure) in
+                try IdentityTopics(configuration)
+            }
+            defer { topics.close() }
+            let command = MergeCommand(invocation: invocation, configuration: configuration, topics: topics)
+            let isNeeded = try CommandExit.reporting(invocation) { () throws(CommandFailure) in
+                try command.preview(policy)
+            }
+            guard isNeeded else { return ExitCode.success }
+            if invocation.flags.contains("dry-run") {
+                NextStep("merge them", invocation.suggestedCommand(["merge"], operands: invocation.operands)).show()
+                return ExitCode.success
+            }
+            try invocation.confirm("Merge them?")
+            try CommandExit.reporting(invocation) { () throws(CommandFailure) in try command.merge() }
+            return ExitCode.success
+        } catch { return error.code }
+    }
+
+    /// Returns false if the two ids are one customer already.
+    private func preview(_ policy: IdentityPolicy) throws(CommandFailure) -> Bool {
+        let (aliases, erased) = (try topics.aliases(), try topics.erased())
+        for id in [old, new] {
+            if id.withUnsafeBytes({ id in policy.ignored.contains { $0.matches(id) } }) {
+                throw CommandFailure(message: "\(IDText.word(id)) matches identity.ignore, so it names nobody")
+            }
+            if let erasure = erased[id], erasure.returnedAt == nil {
+                throw CommandFailure(message: "\(IDText.word(id)) has been erased, and cannot be merged")
+            }
+        }
+        let survivors = [aliases.survivor(of: old), aliases.survivor(of: new)]
+        if survivors[0] == survivors[1] {
+            printOut("Both ids already belong to the customer \(IDText.word(survivors[1])).\n")
+            return false
+        }
+        let idCounts = survivors.map { aliases.aliases(of: $0).count + 1 }
+        let total = idCounts[0] + idCounts[1]
+        guard total <= policy.maxIDs else {
+            throw CommandFailure(
+                message: "the customer would have \(total) ids, and identity.max_ids is \(policy.maxIDs)")
+        }
+        for (named, survivor) in zip([old, new], survivors) where named != survivor {
+            printOut("\(IDText.word(named)) is a former id of \(IDText.word(survivor)).\n")
+        }
+        let cockpit = CockpitClient(configuration)
+        let sides = zip(survivors, idCounts).map { id, count in
+            MergePreview.Side(
+                id: id, idCount: count, lookup: LiveCustomer.find(String(decoding: id, as: UTF8.self), cockpit))
+        }
+        printOut(MergePreview(old: sides[0], new: sides[1], ladders: configuration.version.ladders.map(\.name)).text)
+        return true
+    }
+
+    private func merge() throws(CommandFailure) {
+        try topics.request("merge", about: invocation.operands[0], members: "\"into\":\(invocation.operands[1].asJSON)")
+        let deadline = TrustedClock.monotonic() + IdentityTopics.timeoutMilliseconds
+        while true {
+            let aliases = try topics.aliases()
+            let survivor = aliases.survivor(of: new)
+            guard aliases.survivor(of: old) == survivor else {
+                throw CommandFailure(
+                    message: "the daemon read the request, but did not merge the ids. Check that neither is erased, "
+                        + "and that the daemon runs with this configuration")
+            }
+            if !aliases.aliases(of: survivor).contains(where: { aliases.openMerges[$0] != nil }) {
+                printOut("merged: \(IDText.word(old)) into \(IDText.word(survivor))\n")
+                let operands = [String(decoding: survivor, as: UTF8.self)]
+                return NextStep("look at the customer", invocation.suggestedCommand(["explain"], operands: operands))
+                    .show()
+            }
+            if TrustedClock.monotonic() > deadline {
+                throw CommandFailure(
+                    message:
+                        "the merge has begun, and ends by itself once the old id's shard has caught up (see 'rfmd status')"
+                )
+            }
+            usleep(500_000)
+        }
+    }
+}

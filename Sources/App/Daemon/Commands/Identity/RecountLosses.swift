@@ -1,0 +1,78 @@
+// Finds the erase requests and the merges that `rfmd recount` would lose by deleting the requests and the aliases.
+import Codec
+import Intake
+import Options
+import Worker
+
+struct RecountLosses {
+    /// The requests that are not in the topic of erased ids.
+    private var erasures: [(id: String, offset: Int64)] = []
+    private var merges: [[String]] = []
+    /// True if a request was refused because it names an alias, and a recount may read it without that alias.
+    private var mayEraseAlias = false
+    /// Whether the requests and relay topics are this group's.
+    private(set) var ownsTopics: Bool
+
+    init(_ configuration: Configuration) throws(CommandFailure) {
+        ownsTopics = configuration.identity != nil || configuration.erasure != nil
+        if configuration.sources.isEmpty { return }
+        let topics = try IdentityTopics(configuration)
+        defer { topics.close() }
+        if topics.partitions[topics.outputs.requests] == nil && !ownsTopics { return }
+        let aliases = try topics.aliasList()
+        // `identity` may have been removed in order to undo all merges.
+        ownsTopics = ownsTopics || !aliases.isEmpty
+        guard ownsTopics else { return }
+        let (erased, table, document) = (try topics.erased(), AliasTable(aliases), Document())
+        var pairs = aliases.filter(\.isExplicit).map { [$0.id, $0.into] }
+        var pending: [(id: String, offset: Int64)] = []
+        try topics.forEachRecord(of: topics.outputs.requests) { record, _ in
+            guard let root = record.value.flatMap({ document.read($0) }), root.isObject,
+                let type = root.member("type"), type.isString, let customer = root.member("customer_id"),
+                !customer.isContainer
+            else { return }
+            let id = Array(customer.bytes)
+            if type.asText == "erase" {
+                let isDone = erased[id].map { $0.cutoff >= record.timestamp ?? Int64.min } ?? false
+                if !isDone { pending.append((customer.asText, record.offset)) }
+            } else if type.asText == "merge", let into = root.member("into"), !into.isContainer {
+                let other = Array(into.bytes)
+                let namesErased = [id, other].contains { erased[$0]?.covers(record.timestamp ?? Int64.min) == true }
+                if !namesErased && table.survivor(of: id) != table.survivor(of: other) { pairs.append([id, other]) }
+            }
+        }
+        erasures = pending
+        merges = pairs.map { pair in pair.map { String(decoding: $0, as: UTF8.self) } }
+        if !merges.isEmpty { mayEraseAlias = try topics.hasDeadLetter(.erasesAlias) }
+    }
+
+    func check(acceptsLoss: Bool) throws(CommandFailure) {
+        if acceptsLoss { return }
+        if mayEraseAlias {
+            throw CommandFailure(
+                message:
+                    "an erase request was refused because it names a merged id (rfmd dlq list --reason erases_alias). The recount "
+                    + "may forget that merge, and then erase the id's orders for good. Use --accept-loss to continue anyway"
+            )
+        }
+        if erasures.isEmpty { return }
+        let offsets = erasures.prefix(10).map { String($0.offset) }.joined(separator: ", ")
+        throw CommandFailure(
+            message:
+                "an erase request has not been carried out, and would be lost (requests topic, offset \(offsets)). "
+                + "Start the daemon with 'erasure', and replay the request if it is a dead letter (rfmd dlq list), or use --accept-loss"
+        )
+    }
+
+    /// Returns the commands that restore what is lost.
+    func commands(_ invocation: Invocation) -> String {
+        var lines: [String] = []
+        if !erasures.isEmpty { lines.append("These erasures are lost. Repeat them after the next start:") }
+        lines += erasures.map { "  " + invocation.suggestedCommand(["erase", "--yes"], operands: [$0.id]) }
+        if !merges.isEmpty {
+            lines.append("These merges are lost, unless an input still holds them. Repeat them after the next start:")
+        }
+        lines += merges.map { "  " + invocation.suggestedCommand(["merge", "--yes"], operands: $0) }
+        return lines.map { "\($0)\n" }.joined()
+    }
+}

@@ -1,0 +1,76 @@
+// Applies links, merges and erasures outside the daemon. There is only one engine, so a merge ends at once.
+import Codec
+import Engine
+import Intake
+import Model
+import Settings
+import Worker
+
+final class OfflineRouter {
+    let router: CustomerRouter
+    private let applier: RecordApplier
+    private let json = ByteBuffer()
+    /// The latest event time so far, in ms. It stands in for the timestamp of a record in a file.
+    private var latestTime = Int64.min
+
+    /// Returns nil if neither `identity` nor `erasure` is configured.
+    init?(_ configuration: Configuration, _ applier: RecordApplier, aliases: AliasTable, erased: ErasedList) {
+        var erasure = configuration.erasure
+        if !configuration.settings.routesCustomers { return nil }
+        // The limit guards against a runaway producer, and a replay reads years in seconds.
+        erasure?.maxPerHour = .max
+        router = CustomerRouter(identity: configuration.identity, erasure: erasure, aliases: aliases, erased: erased)
+        self.applier = applier
+    }
+
+    /// Routes the events of one record. It passes those that remain to `apply`, with the JSON that names their customer.
+    /// Returns the record's disposition if `apply` was not called or the record is rejected.
+    func route(
+        _ events: [RecordMapper.Event], _ context: RecordContext, cutoff: Int64?, mutesBackfill: Bool,
+        collector: EventCollector?, apply: (RecordMapper.Event, UnsafeRawBufferPointer) -> Void
+    ) -> Disposition? {
+        // As in the intake, a record that is too far ahead makes no link and moves no order.
+        if events.contains(where: { $0.kind != .erase && $0.occurredAt > context.wallTime + applier.version.maxFuture })
+        {
+            return .rejected(Rejection(.tooFarInFuture, field: Field.occurredAt.name))
+        }
+        let events = events.filter { $0.kind == .erase || $0.time ?? .min <= cutoff ?? .max }
+        for case let time? in events.map(\.time) { latestTime = max(latestTime, min(time, context.wallTime)) }
+        var disposition: Disposition? = .skipped
+        var states: [Handover] = []
+        func handle(_ output: CustomerRouter.Output) {
+            switch output {
+            case .event(let event, let survivor):
+                json.removeAll()
+                if let survivor { event.appendJSON(for: survivor, to: json) }
+                apply(event, survivor == nil ? event.json : json.bytes)
+                disposition = nil
+            case .control(var record, let customer, let isBackfill):
+                if disposition != nil { disposition = .control }
+                if let time = record.time { record.time = min(time, cutoff ?? .max, context.wallTime) }
+                states += self.apply(record, customer, context, isMuted: mutesBackfill && isBackfill, collector)
+            }
+        }
+        let receivedAt = context.timestamp ?? max(latestTime, Limits.earliestTime)
+        let rejection = router.route(events, receivedAt: receivedAt, now: context.wallTime, handle)
+        // As in the daemon, the survivor is decided once, after the event that has caused the link.
+        for state in states { router.receive(state.record, of: state.customer, handle) }
+        _ = router.takeChanges()
+        return rejection.map { .rejected($0) } ?? disposition
+    }
+
+    private func apply(
+        _ record: ControlRecord, _ customer: [UInt8], _ context: RecordContext, isMuted: Bool,
+        _ collector: EventCollector?
+    ) -> [Handover] {
+        var context = context
+        context.timestamp = context.timestamp ?? max(latestTime, Limits.earliestTime)
+        customer.withUnsafeBytes { id in
+            context.key = id
+            // With a collector the engine is empty, but its reply still ends the merge.
+            _ = applier.apply(record, context, mute: isMuted ? .backfill : .none)
+            collector?.receiveControl(record, id)
+        }
+        return exchange(&applier.handovers, with: [])
+    }
+}

@@ -1,0 +1,72 @@
+// The topic settings with which Kafka deletes an erased id within `erasure.within`.
+import Intake
+import KafkaTransport
+import Model
+import Settings
+import Worker
+
+struct ErasureRetention: Sendable {
+    private let policy: ErasurePolicy
+    private let outputs: OutputTopics
+    private let bootstrap: String
+    /// How long a record stays in the events topic before rfmd trims it and a filler follows, in ms.
+    private let trimDelay: Int64
+
+    /// Returns nil without `erasure`.
+    init?(_ configuration: Configuration) {
+        guard let policy = configuration.erasure else { return nil }
+        let snapshots = configuration.settings.snapshots
+        self.policy = policy
+        outputs = configuration.outputs
+        bootstrap = configuration.settings.kafka.bootstrap
+        trimDelay = Int64(snapshots.keep + 3) * max(policy.period, snapshots.interval)
+    }
+
+    /// Returns the settings for one of rfmd's own topics. There are none for a topic that holds no ids.
+    private func settings(of topic: String) -> [(String, String)] {
+        if [outputs.journal, outputs.versions, outputs.erased].contains(topic) { return [] }
+        let (period, day) = (policy.period, CivilTime.millisecondsPerDay)
+        var values: [(String, Int64)] = [("segment.ms", topic == outputs.intake ? min(period, 3_600_000) : period)]
+        if topic == outputs.intake {
+            values.append(("max.compaction.lag.ms", period))
+            values.append(("delete.retention.ms", min(period, day)))
+        } else if topic != outputs.events {
+            values.append(("retention.ms", min(14 * day, policy.within / 2)))
+        }
+        values.append(("file.delete.delay.ms", min(period, 60_000)))
+        return values.map { ($0.0, String($0.1)) }
+    }
+
+    func applied(to topic: TopicSpecification) -> TopicSpecification {
+        let added = settings(of: topic.name)
+        var result = topic
+        result.configuration = topic.configuration.filter { old in !added.contains { $0.0 == old.0 } } + added
+        return result
+    }
+
+    /// Returns why existing topics keep an erased id for too long, or nil if none does. It takes their configurations by
+    /// name.
+    func problem(_ configurations: [String: [String: String]]) -> String? {
+        let topics = configurations.filter { keepsTooLong($0.key, $0.value) }.keys.sorted()
+        if topics.isEmpty { return nil }
+        let commands = topics.map { topic -> String in
+            let values = settings(of: topic).map { "\($0.0)=\($0.1)" }.joined(separator: ",")
+            return "kafka-configs.sh --bootstrap-server \(ShellText.word(bootstrap)) --alter --entity-type topics "
+                + "--entity-name \(topic) --add-config \(values)"
+        }
+        let names = topics.map { "'\($0)'" }.joined(separator: ", ")
+        return "\(names) would keep an erased id for longer than erasure.within. Raise that, or run: "
+            + commands.joined(separator: " && ")
+    }
+
+    private func keepsTooLong(_ topic: String, _ configuration: [String: String]) -> Bool {
+        if settings(of: topic).isEmpty { return false }
+        func limit(_ key: String) -> Int64 {
+            guard let value = Int64(configuration[key] ?? ""), value >= 0 else { return .max }
+            return value
+        }
+        if topic == outputs.intake { return limit("max.compaction.lag.ms") > policy.within / 2 }
+        let kept = topic == outputs.events ? trimDelay : limit("retention.ms")
+        return limit("segment.ms") > policy.within - kept
+    }
+}

@@ -1,0 +1,99 @@
+// Follows the topic of erased ids for all destinations, and sweeps the queues that no running destination has open.
+import Delivery
+import History
+import Intake
+import KafkaTransport
+import Synchronization
+import Telemetry
+import Worker
+
+final class ErasureWatch: Sendable {
+    private let folder: String
+    private let logger: Logger
+    private let clock = TrustedClock()
+    private let state: Mutex<KnownErasures>
+    /// The destinations that sweep their own queues. The lock is held while another queue is swept.
+    private let running = Mutex<Set<String>>([])
+    private let isStopping = Atomic(false)
+
+    /// In ms.
+    private static let pollInterval: Int64 = 500
+
+    init(_ policy: ErasurePolicy, folder: String, _ logger: Logger) {
+        (self.folder, self.logger) = (folder, logger)
+        state = Mutex(KnownErasures(policy))
+    }
+
+    var known: KnownErasures { state.withLock { $0 } }
+
+    /// Starts two threads, so that a large sweep does not delay the list.
+    func start(_ client: ClientOptions, topic: String) {
+        SystemThread.detached("erased") { [self] in follow(client, topic: topic) }
+        SystemThread.detached("sweeper") { [self] in
+            var (revision, sweptAt) = (0, Int64(0))
+            while shouldRun {
+                let (known, elapsed) = (self.known, clock.elapsed())
+                if elapsed - sweptAt >= min(known.sweepInterval, known.revision == revision ? .max : 5_000) {
+                    sweepIdleQueues(known, now: clock.now())
+                    (revision, sweptAt) = (known.revision, clock.elapsed())
+                }
+                clock.sleep(ErasureWatch.pollInterval)
+            }
+        }
+    }
+
+    func stop() { isStopping.store(true, ordering: .relaxed) }
+
+    /// Notes which destinations are running or about to start. Returns false, and notes nothing, during a sweep.
+    func leaveAlone(_ names: Set<String>) -> Bool { running.withLockIfAvailable { $0 = names } != nil }
+
+    private var shouldRun: Bool { !isStopping.load(ordering: .relaxed) }
+
+    private func follow(_ client: ClientOptions, topic: String) {
+        var erased = ErasedTopic(topic)
+        while shouldRun {
+            do throws(TransportFailure) {
+                let reader = try PartitionReader(client, name: "\(client.instance)-erased")
+                defer { reader.close() }
+                while shouldRun {
+                    let start = clock.now()
+                    let hasChanged = try erased.refresh(reader)
+                    let list = erased.list
+                    state.withLock {
+                        ($0.list, $0.readAt, $0.problem) = (list, start, nil)
+                        if hasChanged { $0.revision += 1 }
+                    }
+                    reader.serveCallbacks()
+                    clock.sleep(ErasureWatch.pollInterval)
+                }
+            } catch {
+                let problem = "nothing is sent while \(topic) cannot be read: \(error.text)"
+                state.withLock { $0.problem = problem }
+                logger.log(
+                    .error, .destinationStalled, "all destinations are stalled", [("reason", problem)], id: "erased")
+                clock.sleep(2 * ErasureWatch.pollInterval)
+            }
+        }
+    }
+
+    /// A queue is recognised by its lock file, because the folder may also hold other databases.
+    func sweepIdleQueues(_ known: KnownErasures, now: Int64) {
+        let files = Set(DiskFile.names(inFolder: folder) ?? [])
+        for file in files where file.hasSuffix(".db") && files.contains("\(file).lock") {
+            let name = String(file.dropLast(".db".count))
+            let path = DeliveryQueue.path(of: name, in: folder)
+            do throws(DatabaseFailure) {
+                try running.withLock { names throws(DatabaseFailure) in
+                    if names.contains(name) { return }
+                    let queue = try DeliveryQueue(path, overwritesDeleted: true)
+                    try queue.sweep(known, now: now)
+                    try queue.scrub(known, now: now)
+                }
+            } catch {
+                logger.log(
+                    .error, .destinationStalled, "erased customers cannot be removed from a queue",
+                    [("destination", name), ("reason", error.advice(forQueueAt: path))], id: "sweep \(name)")
+            }
+        }
+    }
+}

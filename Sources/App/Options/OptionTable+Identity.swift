@@ -1,0 +1,36 @@
+// The commands that erase and merge customers.
+
+extension OptionTable {
+    private static let yes = Option("yes", help: "do not ask for confirmation; this is required without a terminal")
+
+    static let erase = CommandSpec(
+        "erase", "erase a person for good, or search for what remains of them", group: .operations,
+        details: """
+            Asks the running daemon to erase the customer with this id and all their former ids, and waits until it \
+            has. It prints the ids, and until when copies remain. The configuration needs 'erasure'.
+
+            With --verify, it erases nothing. It searches the current state, the snapshots, rfmd's topics, the \
+            cockpit's databases and the sender's queues for the id. It exits with 0 only if it finds nothing, and \
+            no search fails.
+            """,
+        options: [
+            configOption(defaultText: defaultConfig), yes,
+            Option("verify", help: "search for the id, and print what remains and until when"),
+            Option(
+                "log-dir", "DIR",
+                help: "with --verify, also search the segment files in this data folder of a broker; may be repeated"),
+            Option("json", help: "print JSON"),
+        ], operands: "ID", operandCount: 1...1)
+
+    static let merge = CommandSpec(
+        "merge", "merge one customer into another", group: .operations,
+        details: """
+            First shows both customers, and what the merged customer will have. It then asks the running daemon to \
+            merge OLD into NEW, and waits until it has. Later events for OLD count for NEW. There is no unmerge. \
+            The configuration needs 'identity'.
+            """,
+        options: [
+            configOption(defaultText: defaultConfig), yes,
+            Option("dry-run", help: "show what would happen, and change nothing"),
+        ], operands: "OLD NEW", operandCount: 2...2)
+}
