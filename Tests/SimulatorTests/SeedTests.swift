@@ -49,6 +49,7 @@ import Testing
             (all.intakeWaits, "times the intake was blocked"),
             (all.followerQueries, "follower queries"), (all.droppedShards, "shards dropped by followers"),
         ] { #expect(count > 5, "\(counterName): \(count)") }
+        for situation in IdentitySituation.allCases { #expect(all[situation] > 0, "\(situation) never occurred") }
     }
 
     @Test func aSeedIsTheSameRunEveryTime() {
@@ -75,11 +76,39 @@ import Testing
             + "rfmd-simulate"
     }
 
-    @Test(arguments: Mutation.allCases) func everyMutationIsDetected(mutation: Mutation) {
+    private static let mutationsWithoutIdentity = Mutation.allCases.filter { !$0.needsIdentity }
+
+    @Test(arguments: mutationsWithoutIdentity) func everyMutationIsDetected(mutation: Mutation) {
         let seeds = 1...UInt64(mutation.seedBudget)
         #expect(
             seeds.contains { !Simulation.run($0, mutation: mutation).passed },
             "\(mutation.rawValue) was not detected in \(mutation.seedBudget) seeds")
+    }
+
+    /// The violation that shows that the intended check has detected a mutation.
+    private static let identityViolations: [Mutation: String] = [
+        .everyJoinLast: "instead of the join",
+        .stateAfterErasure: "the erased id",
+        .stateRelayedAgain: "was relayed again",
+        .stateLostInRebuild: "merges are still open",
+        .eventsHeldBack: "instead of the event",
+        .eventsDropped: "ends with the orders",
+        .sendersRateIndex: "from the state",
+        .suspendDropped: "was decided while suspended",
+        .joinDropped: "ends with a suspended customer",
+        .suspensionTimedOut: "wrote the last join",
+        .removalNotPreserved: "customers are missing",
+        .aliasNotErased: "instead of the erase",
+        .erasedListNotStored: "the list of erased ids",
+    ]
+
+    @Test(arguments: Mutation.allCases.filter { $0.needsIdentity })
+    func everyMutationOfMergesAndErasuresIsDetected(mutation: Mutation) throws {
+        let violation = try #require(Self.identityViolations[mutation])
+        let isDetected = (1...UInt64(mutation.seedBudget)).contains { seed in
+            Simulation.run(seed, mutation: mutation).violations.contains { $0.contains(violation) }
+        }
+        #expect(isDetected, "\(mutation.rawValue) caused no '\(violation)' in \(mutation.seedBudget) seeds")
     }
 
     /// Each of the two checks of fits detects a bug by itself.

@@ -32,7 +32,10 @@ public enum Simulation {
         -> Outcome
     {
         var options = Options(seed: seed)
-        if mutation?.needsIntake ?? SourceOptions.isEnabled(seed) {
+        options.hasIdentity = mutation?.needsIdentity ?? IdentityWorkload.isEnabled(seed)
+        if options.hasIdentity { (options.topics, options.variesInputs) = ([World.outputs.events], false) }
+        let hasIntake = mutation?.needsIntake ?? SourceOptions.isEnabled(seed)
+        if hasIntake || options.hasIdentity {
             options.topics[options.topics.count - 1] = World.outputs.events
             if SeededRandom(seed, 17).one(in: 3) { options.faults.append(.registryAway) }
             if SeededRandom(seed, 18).one(in: 3) { options.faults.append(.replayKilled) }
@@ -190,7 +193,7 @@ public enum Simulation {
             return (!faults.inputs.contains(World.outputs.events) || world.hasReadSources)
                 && inputs.allSatisfy { log in
                     log.nextCommittedOffset(from: max(log.start, committedOffset(log.partition) ?? 0)) == nil
-                }
+                } && world.openMergeCount == 0
         }
 
         /// Returns the group's committed offset, or the offset in the journal if the committed one has expired.
@@ -204,7 +207,7 @@ public enum Simulation {
         }
 
         private var progressSummary: String {
-            let sources = world.sourcePartitions.map {
+            let sources = (world.sourcePartitions + world.relayPartitions).map {
                 "\($0) \(world.committedOffset(ofSource: $0)) of \(world.cluster.log($0).lastStableOffset)"
             }
             let read = inputs.map {
@@ -213,7 +216,8 @@ public enum Simulation {
             let phases = faults.processes.map {
                 "\($0.name) \($0.isDead ? "dead" : $0.workers.map { $0.status.phase.rawValue }.description)"
             }
-            return [sources + read, phases].map { $0.joined(separator: ", ") }.joined(separator: "; ")
+            let merges = world.openMergeCount > 0 ? "; \(world.openMergeCount) merges are still open" : ""
+            return [sources + read, phases].map { $0.joined(separator: ", ") }.joined(separator: "; ") + merges
         }
 
         /// Unwinds all fibers and breaks the reference cycles.

@@ -36,6 +36,8 @@ struct Expected {
     var clockAdvances: [ClockAdvance] = []
     var events: [TopicPartition: [Message]] = [:]
     var deadLetters: [Int32: [DeadLetter]] = [:]
+    /// The states that each shard must have written to the relay topic.
+    var handovers: [Int32: [Message]] = [:]
     /// The state digest after each batch that has a snapshot or was queried on a follower (a read-only replica). The
     /// key is the batch's chain digest, a hash of the journal up to that batch.
     var states: [Digest: Digest] = [:]
@@ -77,6 +79,7 @@ struct Auditor {
         let chainsToCheck = snapshotChains().union(observations.map(\.chain))
         var expected = Expected()
         var shards: [ShardAudit] = []
+        let model = world.options.hasIdentity ? IdentityModel(world) : nil
         for index in 0..<world.options.shards {
             let journal = world.cluster.log(TopicPartition(topic: World.outputs.journal, partition: index))
             var shardAudit: ShardAudit?
@@ -93,7 +96,8 @@ struct Auditor {
                         throw Violation("shard \(index) has a second genesis")
                     }
                     try checkRebuildEmitsNoTimerTwice(record, versions, expected)
-                    shardAudit = try ShardAudit(record, versions, world)
+                    if let violation = shardAudit?.suspensions.violation { throw Violation(violation) }
+                    shardAudit = try ShardAudit(record, versions, model, world)
                 } else {
                     guard shardAudit != nil else {
                         throw Violation("shard \(index): its journal does not begin with a genesis")
@@ -118,13 +122,18 @@ struct Auditor {
             if isComplete { try fitAudit.checkFinal(shardAudit) }
             shards.append(shardAudit)
         }
+        if let model {
+            if !observations.isEmpty { world.statistics[.followedRun] += 1 }
+            IdentityAudit(world: world, model: model).run(shards, expected, isComplete: isComplete)
+        }
         try compareEvents(expected)
+        try compareHandovers(expected)
         try compareDeadLetters(expected)
         try compareOffsets(expected)
         try checkSnapshots(expected)
         try checkObservations(expected)
         if world.options.hasIntake {
-            try IntakeAudit(world).run(
+            try IntakeAudit(world, model).run(
                 isComplete: isComplete && inputs.contains(World.outputs.events), clockAdvances: expected.clockAdvances)
         }
         if isComplete {
@@ -229,6 +238,19 @@ struct Auditor {
                         "\(partition): \(expectedEvents.count - actual.count) events are missing, the first is \(String(decoding: expectedEvents[actual.count].value ?? [], as: UTF8.self))"
                     )
                 }
+            }
+        }
+    }
+
+    private func compareHandovers(_ expected: Expected) throws(Violation) {
+        for partition in world.relayPartitions {
+            let actual = world.cluster.log(partition).committed().map { _, entry in
+                Expected.Message(key: entry.key.map { [UInt8]($0) }, value: entry.value.map { [UInt8]($0) })
+            }
+            let handovers = expected.handovers[partition.partition] ?? []
+            if actual != handovers {
+                throw Violation(
+                    "\(partition): its \(actual.count) states differ from the \(handovers.count) of the replay")
             }
         }
     }
@@ -352,8 +374,10 @@ struct Auditor {
                 guard let nextOffset = expected.offsets[partition] else {
                     throw Violation("\(partition) does not appear in any journal record")
                 }
-                if let unapplied = log.nextCommittedOffset(from: nextOffset) {
-                    throw Violation("\(partition): the record at \(unapplied) was never applied")
+                // The intake may write a filler while the workers stop.
+                let unapplied = log.committed(from: nextOffset).first { ControlRecord($0.entry.value)?.kind != .filler }
+                if let unapplied {
+                    throw Violation("\(partition): the record at \(unapplied.offset) was never applied")
                 }
             }
         }

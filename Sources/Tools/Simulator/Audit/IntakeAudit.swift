@@ -28,10 +28,13 @@ struct IntakeAudit {
     private static let discoveryMilliseconds: Int64 = 10_600
 
     private let world: World
+    /// With a model, `IdentityAudit` checks the events, and the model says which records are rejected.
+    private let model: IdentityModel?
     /// The source records by Kafka timestamp. Each has a unique timestamp, and its event keeps that timestamp.
     private var sourceRecords: [Int64: AuditedRecord] = [:]
 
-    init(_ world: World) {
+    init(_ world: World, _ model: IdentityModel?) {
+        self.model = model
         self.world = world
         for partition in world.sourcePartitions {
             let samples = world.endOffsetSamples[partition] ?? []
@@ -51,7 +54,8 @@ struct IntakeAudit {
     /// Runs all checks. `isComplete` is true if all input was consumed. `clockAdvances` holds, for each advance of a
     /// shard's clock, how far the shard had read the intake's events.
     func run(isComplete: Bool, clockAdvances: [Expected.ClockAdvance]) throws(Violation) {
-        let events = try checkEvents()
+        var events: Set<Int64> = []
+        if model == nil { events = try checkEvents() }
         let deadLetters = try checkDeadLetters()
         if isComplete {
             for (timestamp, source) in sourceRecords.sorted(by: { $0.key < $1.key }) where !source.mayBeLost {
@@ -68,6 +72,10 @@ struct IntakeAudit {
     }
 
     private func expectedOutput(of entry: LogEntry) -> ExpectedOutput {
+        if let model {
+            guard let reason = model.rejections[entry.timestamp] else { return .nothing }
+            return .deadLetter(reason: reason)
+        }
         guard let value = entry.value else { return .nothing }
         let text = String(decoding: value, as: UTF8.self)
         if text.contains("newsletter") { return .nothing }
@@ -224,7 +232,10 @@ struct IntakeAudit {
     private func checkClockAdvances(_ clockAdvances: [Expected.ClockAdvance]) throws(Violation) {
         for index in 0..<world.options.shards {
             let log = world.cluster.log(TopicPartition(topic: World.outputs.events, partition: index))
-            let events = log.committed().compactMap { offset, entry in
+            // These control records may have the intake's own time, and not that of a source record.
+            let ownKinds: [ControlRecord.Kind?] = [.join, .filler, .leave]
+            let fromSources = log.committed().filter { !ownKinds.contains(ControlRecord($0.entry.value)?.kind) }
+            let events = fromSources.compactMap { offset, entry in
                 sourceRecords[entry.timestamp].map { (offset, $0) }
             }
             for advance in clockAdvances where advance.partition == log.partition {

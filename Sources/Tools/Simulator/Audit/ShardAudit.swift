@@ -16,15 +16,19 @@ struct ShardAudit {
     private var version: Digest
     private var encoder: EventEncoder
     private var offsets: [String: Int64]
+    private(set) var suspensions: SuspensionAudit
 
-    init(_ genesis: JournalRecord, _ versions: [Digest: Version], _ world: World) throws(Violation) {
+    init(_ genesis: JournalRecord, _ versions: [Digest: Version], _ model: IdentityModel?, _ world: World)
+        throws(Violation)
+    {
+        suspensions = SuspensionAudit(genesis, model, world)
         self.world = world
         self.versions = versions
         let (version, rules) = try ShardAudit.resolveVersion(genesis.version, versions)
         engine = Engine(
             rules: rules, limits: version.limits, hashKey: genesis.genesis.hashKey, emitFrom: genesis.genesis.emitFrom,
             rebuiltUpTo: genesis.genesis.rebuiltUpTo)
-        applier = RecordApplier(engine: engine, version: version)
+        applier = RecordApplier(engine: engine, version: version, controlTopic: World.outputs.events)
         encoder = EventEncoder(source: World.source, rules: rules, version: genesis.version)
         self.version = genesis.version
         offsets = genesis.offsets
@@ -70,7 +74,14 @@ struct ShardAudit {
                 throw Violation("\(location), slice \(number): unexpected rules version \(slice.version.short)")
             }
             let counts = try apply(slice, record, dispositions, &expected, location)
+            let recordEffects = engine.effects.count
             engine.finishSlice(advancingTo: slice.caughtUpAt)
+            suspensions.checkEffects(engine, from: recordEffects)
+            for handover in exchange(&applier.handovers, with: []) {
+                let value = handover.record.encoded
+                dispositions.append(Digest(of: value))
+                expected.handovers[record.shard, default: []].append(.init(key: handover.customer, value: value))
+            }
             try collectEvents(record, &position, &expected)
             effects.append(contentsOf: engine.effects.bytes)
             engine.effects.removeAll()
@@ -99,7 +110,7 @@ struct ShardAudit {
     private mutating func install(_ slice: Slice, next: Slice?, _ record: JournalRecord) throws(Violation) {
         let (new, rules) = try ShardAudit.resolveVersion(slice.version, versions)
         engine.install(rules, limits: new.limits)
-        applier = RecordApplier(engine: engine, version: new)
+        applier = RecordApplier(engine: engine, version: new, controlTopic: World.outputs.events)
         encoder = EventEncoder(source: World.source, rules: rules, version: slice.version)
         version = slice.version
         for (index, mapping) in new.mappings.enumerated() where offsets[mapping.topic] == nil {
@@ -142,7 +153,9 @@ struct ShardAudit {
             pendingByInput[$0].first!.entry.timestamp < pendingByInput[$1].first!.entry.timestamp
         }) {
             let head = pendingByInput[next].removeFirst()
+            let earlierEffects = engine.effects.count
             let disposition = apply(head.offset, head.entry, input: next, slice.wallTime, record.genesis)
+            suspensions.check(head.entry, disposition, engine, from: earlierEffects)
             counts.count(disposition)
             guard case .rejected(let rejection) = disposition else { continue }
             // The workload puts a `trace` header on every record that really lies in the future.
@@ -238,6 +251,7 @@ struct ShardAudit {
                 case .tagEntered, .tagLeft: topic = World.outputs.tags
                 case .actionDue, .actionWithdrawn: topic = World.outputs.actions
                 case .trialEntered, .trialSkipped, .feedback: topic = World.outputs.trials
+                case .customerMerged, .customerErased: topic = World.outputs.identity
                 }
                 body(topic, [UInt8](effect.customer), text.array)
             }
@@ -250,8 +264,10 @@ struct ShardAudit {
     /// given as the JSON text after its id.
     func uninterruptedEvents(_ log: PartitionLog) -> [String: [[UInt8]: ArraySlice<Substring>]] {
         guard let (version, rules) = try? ShardAudit.resolveVersion(last.version, versions) else { return [:] }
-        let engine = Engine(rules: rules, limits: version.limits, hashKey: 1, emitFrom: last.genesis.emitFrom)
-        let applier = RecordApplier(engine: engine, version: version)
+        // The states in `join` records have order ids that were hashed with the run's own key.
+        let hashKey = world.options.hasIdentity ? last.genesis.hashKey : 1
+        let engine = Engine(rules: rules, limits: version.limits, hashKey: hashKey, emitFrom: last.genesis.emitFrom)
+        let applier = RecordApplier(engine: engine, version: version, controlTopic: World.outputs.events)
         var decisions: [String: [[UInt8]: ArraySlice<Substring>]] = [:]
         var position = 0
         for (_, entry) in log.committed(from: last.genesis.startOffsets[log.partition.topic] ?? 0) {

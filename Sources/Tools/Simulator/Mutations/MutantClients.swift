@@ -79,8 +79,10 @@ final class MutantSink: TransactionSink, @unchecked Sendable {
     /// The records with source offsets that were held back from the previous transaction of the intake (the stage that
     /// maps and repartitions source topics).
     private var heldOffsetRecords: [(key: [UInt8], value: [UInt8])] = []
+    private let identityMutator: IdentityMutator
 
     init(_ real: SimulatedSink, _ mutation: Mutation, _ world: World) {
+        identityMutator = IdentityMutator(mutation, world)
         self.real = real
         self.mutation = mutation
         self.world = world
@@ -121,7 +123,7 @@ final class MutantSink: TransactionSink, @unchecked Sendable {
         case .clockNotJournaled: removeClockAdvances(&changed)
         case .readUntilTooEarly: appendEarlyWatermark(&changed)
         case .sourcePositionsLate: delaySourceOffsets(&changed)
-        default: break
+        default: if mutation.needsIdentity { identityMutator.apply(to: &changed, inputs) }
         }
         do throws(TransportFailure) { return try commit(changed, positions) } catch {
             guard case .abort = error, mutation == .committedAgain || mutation == .doubtTakenForDone else {
@@ -228,7 +230,7 @@ final class MutantSink: TransactionSink, @unchecked Sendable {
 }
 
 /// All message runs of one transaction, merged into a single run.
-private struct BufferedTransaction {
+struct BufferedTransaction {
     let bytes = ByteBuffer()
     var topics: [String] = []
     var messages: [OutputMessage] = []

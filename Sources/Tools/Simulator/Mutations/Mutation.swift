@@ -80,6 +80,43 @@ public enum Mutation: String, CaseIterable, Sendable {
     case newestFitOverlooked
     /// A running process never detects a newly published fit.
     case fitsNotWatched
+    /// Every `join` is marked as the last.
+    case everyJoinLast
+    /// A state is passed on after an erasure has closed its merge.
+    case stateAfterErasure
+    /// A rebuilt shard relays the states that it had relayed before.
+    case stateRelayedAgain
+    /// A rebuilt shard relays no state, not even for a new merge.
+    case stateLostInRebuild
+    /// The events of a suspended customer wait for the last `join`.
+    case eventsHeldBack
+    /// The events of a suspended customer are dropped.
+    case eventsDropped
+    /// A state refers to exchange rates by the indexes of another shard's table.
+    case sendersRateIndex
+    /// A survivor is not suspended, so events, deadlines and new rules decide them during a merge.
+    case suspendDropped
+    /// A `join` never takes effect.
+    case joinDropped
+    /// A timeout ends a suspension.
+    case suspensionTimedOut
+    /// A running snapshot lacks a customer who was removed after it began.
+    case removalNotPreserved
+    /// An erasure is not passed on for the person's aliases.
+    case aliasNotErased
+    /// The list of erased ids is not stored.
+    case erasedListNotStored
+
+    /// True if runs with this mutation have `identity` and `erasure`. Runs with any other mutation have neither.
+    var needsIdentity: Bool {
+        switch self {
+        case .everyJoinLast, .stateAfterErasure, .stateRelayedAgain, .stateLostInRebuild, .eventsHeldBack,
+            .eventsDropped, .sendersRateIndex, .suspendDropped, .joinDropped, .suspensionTimedOut, .removalNotPreserved,
+            .aliasNotErased, .erasedListNotStored:
+            true
+        default: false
+        }
+    }
 
     /// True if runs with this mutation have fits. Runs with any other mutation have none.
     var needsFits: Bool { self == .newestFitOverlooked || self == .fitsNotWatched }
@@ -92,7 +129,7 @@ public enum Mutation: String, CaseIterable, Sendable {
         }
     }
 
-    /// True if runs with this mutation have an intake. Runs with any other mutation have none.
+    /// True if runs with this mutation have an intake. Runs with any other mutation have one only for `identity`.
     var needsIntake: Bool {
         switch self {
         case .readUntilTooEarly, .sourcePositionsLate, .readUntilIgnored, .readUntilHeardLate, .hiddenEventsPassed:
@@ -113,6 +150,9 @@ public enum Mutation: String, CaseIterable, Sendable {
         case .fileNotSynced, .folderNotSynced, .firedAgain, .readUntilHeardLate, .newestFitOverlooked, .fitsNotWatched:
             25
         case .abortedSnapshot, .laterGeneration, .journalReadTooShort, .leftOpenIgnored, .positionsLeftOut: 60
+        case .everyJoinLast, .eventsHeldBack, .eventsDropped, .joinDropped, .aliasNotErased, .erasedListNotStored: 15
+        case .stateAfterErasure, .sendersRateIndex, .suspendDropped, .suspensionTimedOut: 30
+        case .stateRelayedAgain, .stateLostInRebuild, .removalNotPreserved: 40
         case .digestNotCompared: 100
         case .unstablePositions, .trimmedByLoser: 200
         }
@@ -158,6 +198,17 @@ public enum Mutation: String, CaseIterable, Sendable {
         case .uncommittedFollowed:
             options.isTransactionalUpstream = true
             faults = [.doubtfulCommits, .slowMarkers]
+        case .stateRelayedAgain, .stateLostInRebuild:
+            faults = [.retention, .kill]
+            (options.rebuilds, options.snapshotEvery, options.processes) = (true, 30_000, 1)
+            (options.records, options.chaosMilliseconds, options.faultMilliseconds) = (160, 14_000, 2_000)
+        case .removalNotPreserved:
+            faults = []
+            (options.records, options.snapshotEvery, options.snapshotsKept) = (160, 100, 100)
+        case .suspendDropped: faults = [.newVersion]
+        case _ where needsIdentity:
+            faults = []
+            options.records = 80
         default: return
         }
         options.faults = faults
@@ -176,7 +227,7 @@ public enum Mutation: String, CaseIterable, Sendable {
         switch self {
         case .commitBeforeFlush, .letterLost, .offsetTooSmall, .offsetTooLarge, .committedAgain, .clockNotJournaled,
             .laterGeneration, .positionsLeftOut, .versionNotWritten, .doubtTakenForDone, .eventsSwapped,
-            .wrongPartition:
+            .wrongPartition, .stateRelayedAgain, .stateLostInRebuild:
             MutantSink(sink, self, world)
         default: sink
         }
@@ -184,7 +235,10 @@ public enum Mutation: String, CaseIterable, Sendable {
 
     func intakeSink(_ sink: SimulatedSink, _ world: World) -> any TransactionSink {
         switch self {
-        case .readUntilTooEarly, .sourcePositionsLate: MutantSink(sink, self, world)
+        case .readUntilTooEarly, .sourcePositionsLate, .everyJoinLast, .stateAfterErasure, .eventsHeldBack,
+            .eventsDropped, .sendersRateIndex, .suspendDropped, .joinDropped, .suspensionTimedOut, .aliasNotErased,
+            .erasedListNotStored:
+            MutantSink(sink, self, world)
         default: sink
         }
     }

@@ -364,7 +364,7 @@ final class FaultInjector {
                 mayRefuseToStart = true
             }
         }
-        for partition in world.sourcePartitions where random.one(in: 2) {
+        for partition in world.sourcePartitions + world.relayPartitions where random.one(in: 2) {
             let (log, offset) = (cluster.log(partition), world.committedOffset(ofSource: partition))
             log.delete(
                 before: random.int64(log.start...max(log.start, offset)) + (includingUnread ? random.int64(0...3) : 0))
@@ -391,7 +391,9 @@ final class FaultInjector {
     func emptyInputs() {
         traceFault("the inputs are emptied, and every process is killed")
         areStartsBlocked = false
-        for (partition, log) in world.cluster.logs where options.topics.contains(partition.topic) {
+        // With erasure, the intake may write a filler at any time, and only the workers trim its events.
+        for (partition, log) in world.cluster.logs
+        where options.topics.contains(partition.topic) && !options.hasIdentity {
             log.delete(before: log.lastStableOffset)
         }
         for partition in world.sourcePartitions {

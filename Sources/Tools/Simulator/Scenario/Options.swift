@@ -100,6 +100,8 @@ struct Options {
     var hasFits = false
     /// True if two of the rule sets declare portraits, tags and playbooks.
     var hasPortraits = false
+    /// True if `identity` and `erasure` are configured. The intake's events are then the only input.
+    var hasIdentity = false
 
     /// Returns the input topics of the rule set with the given number.
     func topics(_ rules: Int) -> [String] {
@@ -195,6 +197,7 @@ struct SourceOptions {
         guard options.hasIntake else { return }
         let random = SeededRandom(options.seed, 15)
         topics = (0..<random.int(1...2)).map { ("src.\($0)", Int32(random.int(1...3))) }
+        if options.hasIdentity { topics.append((World.outputs.requests, 1)) }
         if random.one(in: 3) { growsAfter = random.int64(0...options.chaosMilliseconds) }
         hasRegistry = options.faults.contains(.registryAway)
     }

@@ -12,8 +12,9 @@ enum SimulatedRules {
     static func version(_ number: Int, _ options: Options) -> Version {
         var (ladders, warnings) = options.isEventClock ? rulesInDays(number) : rulesInSeconds(number)
         if options.hasFits { addFittedRules(number, options, &ladders, &warnings) }
-        let money = MoneyRules(
+        var money = MoneyRules(
             currency: "CNY", exponent: 2, rates: ["USD": .init(rate: Decimal(coefficient: 71, scale: 1), exponent: 2)])
+        if options.hasIdentity { money.rates["EUR"] = .init(rate: Decimal(coefficient: 8, scale: 0), exponent: 2) }
         let day = CivilTime.millisecondsPerDay
         var mappings = options.topics(number).map { Mapping.native(topic: $0) }
         for index in mappings.indices where index % 2 == 1 {
@@ -25,6 +26,7 @@ enum SimulatedRules {
             halfLives: options.isEventClock ? [7 * day, 28 * day] : [2 * second, 8 * second], zone: .utc,
             clockMode: options.isEventClock ? .event : .wall, maxFuture: 600 * second, limits: options.limits[number],
             money: money, mappings: mappings)
+        (version.mergesCustomers, version.erasesCustomers) = (options.hasIdentity, options.hasIdentity)
         if options.hasPortraits {
             SimulatedPortraits.add(to: &version, number: number, isEventClock: options.isEventClock)
             SimulatedPlaybooks.add(to: &version, number: number)

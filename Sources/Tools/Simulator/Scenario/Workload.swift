@@ -10,6 +10,7 @@ final class Workload {
     /// A separate generator for order updates, so that they do not change the timing and the faults of existing seeds.
     private let orderRandom: SeededRandom
     private let portraits: SimulatedPortraits?
+    private let identity: IdentityWorkload?
     private var sentCount = 0
     private var generatedCount = 0
     private var isStopped = false
@@ -25,6 +26,7 @@ final class Workload {
         self.random = random
         orderRandom = SeededRandom(world.options.seed, 14)
         portraits = world.options.hasPortraits ? SimulatedPortraits(seed: world.options.seed) : nil
+        identity = world.options.hasIdentity ? IdentityWorkload(seed: world.options.seed) : nil
         eventTime = world.scheduler.now - 400 * CivilTime.millisecondsPerDay
         scheduleNextBurst(after: random.int64(0...3_000))
     }
@@ -46,12 +48,13 @@ final class Workload {
     }
 
     private func sendBurst() {
-        let records = (0..<random.int(1...6)).map { _ in
+        let records = (0..<random.int(1...6)).flatMap { _ -> [Record] in
+            if let identity { return makeRecords(identity) }
             var record = makeRecord()
             if let portraits, record.topic != World.outputs.events {
                 record.value = record.value.map(portraits.decorate)
             }
-            return record
+            return [record]
         }
         sentCount += records.count
         if world.options.isTransactionalUpstream && random.one(in: 3) { return sendTransaction(records) }
@@ -63,6 +66,9 @@ final class Workload {
         var key: String?
         var value: String?
         var headers: [RecordHeader] = []
+        /// The source partition, unless any will do.
+        var source: TopicPartition?
+        var action: CustomerAction?
     }
 
     /// Sends records in an upstream transaction, which stays open for a while and then commits or aborts.
@@ -82,13 +88,14 @@ final class Workload {
         let isSource = record.topic == World.outputs.events
         let log = world.cluster.log(
             isSource
-                ? random.pick(world.sourcePartitions)
+                ? record.source ?? random.pick(world.sourcePartitions)
                 : TopicPartition(topic: record.topic, partition: partition(of: record.key ?? "")))
         // Nothing is produced to a partition after it has been recreated.
         if !log.previousLogs.isEmpty { return log }
         var timestamp = world.scheduler.now
         if world.options.hasCreateTime { timestamp += random.int64(-3_000...300) }
         if isSource { while !usedTimestamps.insert(timestamp).inserted { timestamp += 1 } }
+        if let action = record.action { world.customerActions[timestamp] = action }
         let arena = world.cluster.arena
         let usesAvro = isSource && world.sourceOptions.hasRegistry && random.one(in: 3)
         log.append(
@@ -103,11 +110,7 @@ final class Workload {
 
     private func partition(of key: String) -> Int32 {
         // Producers of other inputs must partition customers as the intake does, with Kafka's default partitioner.
-        if world.options.hasIntake {
-            return Array(key.utf8).withUnsafeBytes {
-                KeyPartitioner.murmur2.partition(of: $0, among: world.options.shards)
-            }
-        }
+        if world.options.hasIntake { return world.shard(of: key) }
         // FNV-1a gives the same hash in every process.
         var hash: UInt32 = 2_166_136_261
         for byte in key.utf8 { hash = (hash ^ UInt32(byte)) &* 16_777_619 }
@@ -115,6 +118,21 @@ final class Workload {
     }
 
     // MARK: Records
+
+    private func makeRecords(_ identity: IdentityWorkload) -> [Record] {
+        // No order may become old enough to be rolled up, because the auditor compares them one by one.
+        if world.options.isEventClock { eventTime += random.int64(0...random.pick([3_600_000, 80 * 3_600_000])) }
+        let now = world.options.isEventClock ? eventTime : world.scheduler.now - random.int64(0...20)
+        let actions = identity.next(at: now)
+        return actions.map { action in
+            var record = Record(topic: World.outputs.events, key: nil, value: action.json, action: action)
+            // The updates of an order keep their order, and so do the actions that are sent together.
+            if action.kind == .order { record.source = world.sourcePartitions[0] }
+            if actions.count > 1 { record.source = TopicPartition(topic: World.outputs.requests, partition: 0) }
+            if random.one(in: 12) { record.headers = [RecordHeader(name: "rfm-backfill", value: nil)] }
+            return record
+        }
+    }
 
     private func makeRecord() -> Record {
         generatedCount += 1

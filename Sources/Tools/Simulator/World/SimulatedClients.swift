@@ -77,6 +77,8 @@ final class SimulatedSink: TransactionSink, @unchecked Sendable {
     /// The messages of the open transaction. They are sent with the commit, because a real client may buffer them until
     /// then.
     private var messages: [Message] = []
+    /// It is set for the intake's producer in a run with `identity`.
+    var readOrder: ReadOrder?
 
     convenience init(_ world: World, _ process: SimulatedProcess, worker: Int) {
         self.init(world, process, id: "\(process.instance)-\(worker)")
@@ -130,7 +132,10 @@ final class SimulatedSink: TransactionSink, @unchecked Sendable {
     }
 
     func commit(_ inputs: InputOffsets) throws(TransportFailure) -> CommitOutcome {
-        let messages = messages
+        if let note = readOrder?.note(for: inputs, world) {
+            self.messages.append((World.intakeStatePartition, note, false))
+        }
+        let messages = self.messages
         self.messages = []
         let (offsets, tooLarge) = try send(messages, inputs)
         if let tooLarge { return try abortTooLarge(tooLarge) }
@@ -151,6 +156,7 @@ final class SimulatedSink: TransactionSink, @unchecked Sendable {
             world.random.chance(world.inDoubtCommitPercent)
             ? world.random.pick([NetworkLink.Loss.request, .response]) : .none
         _ = try sendRequest("commit", loss: loss) { cluster.endTransaction(id, epoch, .committed) }
+        readOrder?.clear()
         return .committed(offsets: messages.indices.filter { messages[$0].isTracked }.map { offsets[$0] })
     }
 
@@ -340,13 +346,28 @@ final class SimulatedHousekeeper: Housekeeper, @unchecked Sendable {
                 identity.journalRecord.withUnsafeBytes { JournalRecord($0)?.genesis.id } == genesis
             }
             guard let oldest, let offset = offsets[oldest] else { return }
+            let eventsOffset = trimmedEvents(group: group, shard: shard, genesis: genesis, batch: oldest)
             process.crashPoint("trim")
             let (log, scheduler) = (world.cluster.log(journal), world.scheduler)
-            _ = process.link.call(5_000) {
+            _ = process.link.call(5_000) { [world = self.world] in
                 scheduler.trace.record(scheduler.now, "\(journal): trimmed before \(offset)")
                 log.delete(before: offset)
+                if let eventsOffset {
+                    world.statistics[.trimmedEvents] += 1
+                    world.eventLogs[Int(shard)].delete(before: eventsOffset)
+                }
             }
         }
+    }
+
+    /// Returns the offset up to which erasure trims the intake's events behind the snapshot of this batch.
+    private func trimmedEvents(group: String, shard: Int32, genesis: Digest, batch: UInt64) -> Int64? {
+        guard world.options.hasIdentity else { return nil }
+        let kept = storage.list(group: group, shard: shard).usable.first { identity in
+            identity.batch == batch
+                && identity.journalRecord.withUnsafeBytes { JournalRecord($0)?.genesis.id } == genesis
+        }
+        return kept?.offset(in: World.outputs.events)
     }
 }
 

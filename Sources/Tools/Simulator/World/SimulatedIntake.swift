@@ -13,10 +13,13 @@ enum SimulatedIntake {
     static func makeStage(_ process: SimulatedProcess, _ world: World, _ observer: any WorkerObserver) -> IntakeStage {
         let version = world.versions[process.version]
         var options = IntakeOptions(
-            sources: world.sourceOptions.topics.map { mapping($0.name, version.money) },
+            sources: world.sourceOptions.topics.map { mapping($0.name, version.money, world.options) },
             group: World.group, directInputs: version.mappings.map(\.topic).filter { $0 != World.outputs.events },
             maxFuture: version.maxFuture, topics: World.outputs, partitions: world.options.shards,
             allowsRebuild: process.rebuilds)
+        if world.options.hasIdentity {
+            (options.identity, options.erasure) = (world.options.identityPolicy, world.options.erasurePolicy)
+        }
         options.usesWallClock = version.clockMode == .wall
         options.commitMilliseconds = world.options.bounds.commitMilliseconds
         return IntakeStage(
@@ -33,6 +36,8 @@ enum SimulatedIntake {
                 },
                 sink: { () throws(TransportFailure) in
                     let sink = SimulatedSink(world, process, id: transactionalID)
+                    process.readOrder = world.options.hasIdentity ? ReadOrder() : nil
+                    sink.readOrder = process.readOrder
                     return world.mutation?.intakeSink(sink, world) ?? sink
                 },
                 reader: { () throws(TransportFailure) in SimulatedReader(world, process) },
@@ -59,14 +64,24 @@ enum SimulatedIntake {
 
     /// Returns the mapping of a source. Sources hold the same records as other inputs, but without keys and on any
     /// partition. Some records are wrapped as a string in an Avro record.
-    private static func mapping(_ topic: String, _ money: MoneyRules) -> SourceMapping {
+    private static func mapping(_ topic: String, _ money: MoneyRules, _ options: Options) -> SourceMapping {
         let fields = Field.allCases.map { ($0, [SourceMapping.Source.at(paths($0.name), .init())]) }
-        let events = [SourceMapping.Kind.purchase, .refund, .order, .click].map { kind in
+        let requests: [SourceMapping.Kind] = options.hasIdentity ? [.erase, .merge] : []
+        let events = ([SourceMapping.Kind.purchase, .refund, .order, .click] + requests).map { kind in
             SourceMapping.Event(
                 kind: kind, when: [[.init(paths: paths("type"), patterns: [TextPattern(kind.rawValue)])]],
                 fields: Dictionary(uniqueKeysWithValues: fields))
         }
-        return SourceMapping(topic: topic, events: events, money: money)
+        var mapping = SourceMapping(topic: topic, events: events, money: money)
+        guard options.hasIdentity else { return mapping }
+        (mapping.identity, mapping.erases) = (options.identityPolicy, true)
+        mapping.movesOrders = topic != World.outputs.requests
+        for index in mapping.events.indices {
+            mapping.events[index].also = CustomerAction.alsoFields.map { .at(paths($0), .init()) }
+            mapping.events[index].into = [.at(paths("into"), .init())]
+            mapping.events[index].person = [.at(paths("person"), .init())]
+        }
+        return mapping
     }
 
     private static func paths(_ name: String) -> [RecordPath] {

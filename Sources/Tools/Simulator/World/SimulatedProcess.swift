@@ -38,6 +38,10 @@ final class SimulatedProcess: @unchecked Sendable {
     /// `intakeFollower`, which reads its watermark.
     private(set) var intake: IntakeStage?
     var intakeFollower: SimulatedWatermarkReader?
+    /// The records that the intake's current producer has yet to commit. It is nil without `identity`.
+    var readOrder: ReadOrder?
+    /// The number of `erase` and `leave` records that the workers have applied, by shard.
+    var removals: [Int32: Int] = [:]
     /// The read-only replicas of the workers' state. Only a cockpit (query) process has them, and it has no workers.
     var followers: [Follower] = []
     private let fits = FitCatalog()
@@ -93,7 +97,8 @@ final class SimulatedProcess: @unchecked Sendable {
                 folder: SimulatedDisk.folder, instance: instance, writer: name, calls: calls,
                 executors: SimulatedExecutorFactory(world: world, process: self))
         } catch { preconditionFailure("the simulated folder cannot be used: \(error.text)") }
-        let mutated = world.mutation?.storage(storage, world) ?? storage
+        var mutated: any SnapshotStorage = world.mutation?.storage(storage, world) ?? storage
+        if world.options.hasIdentity { mutated = SlowSnapshotStorage(mutated, world, self) }
         let housekeeper = SimulatedHousekeeper(world, self, storage: storage)
         for number in 0..<world.options.workers {
             let worker = Worker(
@@ -273,6 +278,8 @@ private struct TraceObserver: WorkerObserver, @unchecked Sendable {
         case .intakeStarted: "is assigned the intake"
         case .sourceWithoutEvents(let topic, let records): "none of \(records) records of \(topic) is an event"
         case .sourceTakenOver(let topic): "takes \(topic) over from the shards"
+        case .mergesStalled(let count, _): "has \(count) stalled merges"
+        case .mergeOverflowed(let shard): "rolled up orders in a merge in shard \(shard)"
         case .intakeBlocked(let partition, let offset, let reason): "waits at \(partition), offset \(offset): \(reason)"
         case .sourceLost(let partition, let from, let to): "\(partition) continues at offset \(to) instead of \(from)"
         }

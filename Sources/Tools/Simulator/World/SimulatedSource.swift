@@ -270,7 +270,9 @@ final class SimulatedSource: RecordSource, @unchecked Sendable {
         return next
     }
 
-    func release(_ records: ArraySlice<RawRecord>) {}
+    func release(_ records: ArraySlice<RawRecord>) {
+        if world.options.hasIdentity { process.noteReleased(records, byIntake: group === world.cluster.intakeGroup) }
+    }
 
     func headers(of record: RawRecord) -> [RecordHeader] { world.entry(record.message)?.headers ?? [] }
 

@@ -15,7 +15,7 @@ final class World: @unchecked Sendable {
     static let intakeStatePartition = TopicPartition(topic: outputs.intake, partition: 0)
     static let eventTopics = [
         "rfm.tier-changes", "rfm.lifecycle-changes", "rfm.value-changes", "rfm.worth-changes", "rfm.churn-warnings",
-        outputs.downgrades, outputs.tags, outputs.actions, outputs.trials,
+        outputs.downgrades, outputs.tags, outputs.actions, outputs.trials, outputs.identity,
     ]
     /// The true time at the start of a run. It is 20 s before midnight, so that most runs cross a day boundary.
     private static let startTime: Int64 = 1_772_409_580_000
@@ -43,6 +43,8 @@ final class World: @unchecked Sendable {
     private(set) var partitionCreationTimes: [TopicPartition: Int64] = [:]
     /// All responses to end offset requests, by partition.
     private(set) var endOffsetSamples: [TopicPartition: [EndOffsetSample]] = [:]
+    /// What each source record of a run with `identity` says, by its Kafka timestamp.
+    var customerActions: [Int64: CustomerAction] = [:]
     /// True while the schema registry is unavailable.
     var isRegistryDown = false
     /// The percentage of responses that are lost. `inDoubtCommitPercent` is the percentage of commits whose request or
@@ -107,6 +109,12 @@ final class World: @unchecked Sendable {
         for (name, partitions) in sourceOptions.topics {
             for index in 0..<partitions { addSource(TopicPartition(topic: name, partition: index)) }
         }
+        if options.hasIdentity { cluster.create(World.outputs.erased, partitions: 1) }
+        for partition in relayPartitions {
+            cluster.create(partition)
+            inputs.append(partition)
+            watch(partition)
+        }
         guard let growsAfter = sourceOptions.growsAfter else { return }
         scheduler.after(growsAfter) { [unowned self] in
             let new = TopicPartition(topic: sourceOptions.topics[0].name, partition: sourceOptions.topics[0].partitions)
@@ -138,12 +146,14 @@ final class World: @unchecked Sendable {
         lostSourceRecords[partition, default: []].append(offsets)
     }
 
-    /// True if the intake has consumed every source record, and no open transaction hides any of its events.
+    /// True if the intake has consumed every source record and relayed state, and no open transaction hides a state or
+    /// an event.
     var hasReadSources: Bool {
-        sourcePartitions.allSatisfy { partition in
+        (sourcePartitions + relayPartitions).allSatisfy { partition in
             let log = cluster.log(partition)
             return log.nextCommittedOffset(from: max(log.start, committedOffset(ofSource: partition))) == nil
         }
+            && relayPartitions.allSatisfy { !cluster.log($0).hasOpenTransactions }
             && (sourcePartitions.isEmpty
                 || (0..<options.shards).allSatisfy {
                     !cluster.log(TopicPartition(topic: World.outputs.events, partition: $0)).hasOpenTransactions
@@ -252,6 +262,12 @@ public struct Statistics: Sendable {
     /// How often a follower was queried, and how often it dropped a shard.
     public var followerQueries = 0
     public var droppedShards = 0
+    private var situations = [Int](repeating: 0, count: IdentitySituation.allCases.count)
+
+    subscript(situation: IdentitySituation) -> Int {
+        get { situations[situation.rawValue] }
+        set { situations[situation.rawValue] = newValue }
+    }
 
     public init() {}
 
@@ -279,7 +295,7 @@ public struct Statistics: Sendable {
     }
 
     private static var fields: [WritableKeyPath<Statistics, Int>] {
-        [
+        let counters: [WritableKeyPath<Statistics, Int>] = [
             \.seeds, \.steps, \.records, \.events, \.deadLetters, \.batches, \.kills, \.resets, \.fromSnapshot,
             \.fromGenesis, \.fromMemory, \.replayedBatches, \.snapshots, \.unusableSnapshots, \.rebuilds, \.refusals,
             \.clockJumps,
@@ -287,6 +303,7 @@ public struct Statistics: Sendable {
             \.followerQueries,
             \.droppedShards,
         ]
+        return counters + IdentitySituation.allCases.indices.map { index in \Statistics.situations[index] }
     }
 
     public mutating func add(_ other: Statistics) {
@@ -305,10 +322,14 @@ public struct Statistics: Sendable {
     }
 
     public var summary: String {
-        "\(milliseconds / 1_000) s of simulated time in \(steps) steps; \(records) records, \(batches) batches, \(events) events, "
+        let merges = self[.mergeInOneShard] + self[.mergeAcrossShards]
+        let erasures = self[.erasure] + self[.erasureWithAliases]
+        return
+            "\(milliseconds / 1_000) s of simulated time in \(steps) steps; \(records) records, \(batches) batches, \(events) events, "
             + "\(deadLetters) dead letters; \(kills) kills, \(resets) resets; recovered \(fromSnapshot) times from a snapshot, \(fromGenesis) from the "
             + "genesis, \(fromMemory) from memory, \(replayedBatches) batches replayed; \(snapshots) snapshots written, \(unusableSnapshots) lost or unusable; "
             + "the intake started \(intakes) times, waited \(intakeWaits) times and skipped lost records \(sourcesLost) times; "
+            + "\(merges) merges, \(erasures) erasures; "
             + "followers were queried \(followerQueries) times and dropped \(droppedShards) shards; \(versions) rules versions, \(fits) fits, "
             + "\(downgradeEvents) events about pending downgrades, \(tagEvents) about tags, \(actionEvents) about actions, \(clockJumps) clock jumps, \(refusals) refusals, \(rebuilds) rebuilds"
     }

@@ -1,0 +1,153 @@
+// Compares a run with `identity` and `erasure` with `IdentityModel`: the records that the intake wrote, the list of erased
+// ids, and the customers that the shards end with.
+import Codec
+import Engine
+import Intake
+import Model
+import Worker
+
+struct IdentityAudit {
+    let world: World
+    let model: IdentityModel
+
+    /// Reports the first violation of each check, so that a test can tell which of them detect a mutation.
+    func run(_ shards: [ShardAudit], _ expected: Expected, isComplete: Bool) {
+        var violations = shards.compactMap(\.suspensions.violation)
+        violations += [checkRelay(), checkReads(isComplete: isComplete), checkSteps(), checkErasedList()]
+            .compactMap { $0 }
+        if isComplete {
+            violations += [checkCustomers(shards), checkMergesEnded(shards), checkOrders(shards, expected)]
+                .compactMap { $0 }
+        }
+        for violation in violations { world.report(violation) }
+    }
+
+    // MARK: Topics
+
+    /// Checks that no `leave` is answered twice. A shard that has lost its journal cannot know what it has answered.
+    private func checkRelay() -> String? {
+        for (partition, events) in zip(world.relayPartitions, world.eventLogs) {
+            let journal = TopicPartition(topic: World.outputs.journal, partition: partition.partition)
+            if !world.cluster.log(journal).previousLogs.isEmpty { continue }
+            var unanswered: [Int64: Int] = [:]
+            for (_, entry) in events.committed() {
+                guard let record = ControlRecord(entry.value), record.kind == .leave else { continue }
+                unanswered[record.merge, default: 0] += 1
+            }
+            for (offset, entry) in world.cluster.log(partition).committed() {
+                let merge = ControlRecord(entry.value)?.merge ?? 0
+                unanswered[merge, default: 0] -= 1
+                if unanswered[merge, default: 0] < 0 {
+                    return "\(partition), offset \(offset): the state of \(entry.keyText) was relayed again"
+                }
+            }
+        }
+        return nil
+    }
+
+    private func checkReads(isComplete: Bool) -> String? {
+        for partition in world.sourcePartitions {
+            for (offset, entry) in world.cluster.log(partition).committed() {
+                let reads = model.reads[entry.timestamp] ?? 0
+                let mayBeLost = world.lostSourceRecords[partition]?.contains { $0.contains(offset) } == true
+                if reads > 1 || reads == 0 && isComplete && !mayBeLost {
+                    return "\(partition), offset \(offset): the intake processed the record \(reads) times"
+                }
+            }
+        }
+        return nil
+    }
+
+    /// Checks that each shard gets exactly the model's events and control records, in the same order.
+    private func checkSteps() -> String? {
+        for log in world.eventLogs {
+            var steps = model.steps.filter { world.shard(of: $0.customer) == log.partition.partition }[...]
+            for (offset, entry) in log.committed() {
+                let record = ControlRecord(entry.value)
+                // A leave without a time repeats an earlier one.
+                if record?.kind == .filler || record?.kind == .leave && record?.time == nil { continue }
+                let actual = IdentityModel.Step(
+                    kind: record?.kind, customer: entry.keyText,
+                    timestamp: record?.kind == .join ? nil : entry.timestamp, isLast: record?.isLast ?? false,
+                    state: record?.state ?? [])
+                let step = steps.popFirst()
+                if step == actual { continue }
+                return "\(log.partition), offset \(offset): the intake wrote \(describe(actual)) instead of "
+                    + describe(step)
+            }
+            if let step = steps.first {
+                return "\(log.partition): the intake wrote nothing instead of \(describe(step))"
+            }
+        }
+        return nil
+    }
+
+    private func describe(_ step: IdentityModel.Step?) -> String {
+        guard let step else { return "nothing" }
+        let kind = step.kind.map { "\($0)" } ?? "event"
+        let origin = step.timestamp.map { "the record of \($0)" } ?? "the state \(Digest(of: step.state).short)"
+        return "the \(step.isLast ? "last " : "")\(kind) for \(step.customer) from \(origin)"
+    }
+
+    private func checkErasedList() -> String? {
+        var list = ErasedList()
+        for (_, entry) in world.cluster.log(TopicPartition(topic: World.outputs.erased, partition: 0)).committed() {
+            list.load(key: entry.key, value: entry.value)
+        }
+        for (id, erasure) in model.erasures.sorted(by: { $0.key < $1.key }) {
+            let stored = list[Array(id.utf8)]
+            if stored?.cutoff != erasure.cutoff || stored?.returnedAt != erasure.returnedAt {
+                return "the list of erased ids does not have the erasure of \(id) up to \(erasure.cutoff)"
+            }
+        }
+        return list.count == model.erasures.count ? nil : "the list of erased ids has an id that was never erased"
+    }
+
+    // MARK: Final state
+
+    /// Returns the time and the net amount of the orders that count, by customer.
+    private func customers(_ shards: [ShardAudit]) -> [String: [[Int64]]] {
+        var customers: [String: [[Int64]]] = [:]
+        for shard in shards {
+            let reader = CustomerReader(shard.engine)
+            for ordinal in 0..<reader.customerCount {
+                let id = reader.withID(ordinal) { String(decoding: $0, as: UTF8.self) }
+                let orders = reader.orders(of: ordinal).filter { !$0.isRefunded }
+                customers[id, default: []] += orders.map { [$0.at, $0.netAmount] }
+            }
+        }
+        return customers
+    }
+
+    private func checkCustomers(_ shards: [ShardAudit]) -> String? {
+        for id in customers(shards).keys.sorted() {
+            if model.survivors[id] != nil { return "the alias \(id) is a customer" }
+            if let erasure = model.erasures[id], erasure.returnedAt == nil {
+                return "the erased id \(id) is a customer"
+            }
+        }
+        return nil
+    }
+
+    private func checkMergesEnded(_ shards: [ShardAudit]) -> String? {
+        if let id = model.openMerges.keys.min() { return "the merge of \(id) never ended" }
+        guard let shard = shards.first(where: { $0.engine.suspendedCount > 0 }) else { return nil }
+        return "shard \(shard.last.shard) ends with a suspended customer"
+    }
+
+    /// Checks that every order counts once, for its survivor, unless a fault or a limit has cost the shards some records.
+    private func checkOrders(_ shards: [ShardAudit], _ expected: Expected) -> String? {
+        let limitsBytes = world.options.rules.contains { world.options.limits[$0].bytes != nil }
+        guard !limitsBytes, expected.deadLetters.isEmpty, shards.allSatisfy(\.suspensions.hasAllRecords),
+            world.relayPartitions.allSatisfy({ world.lostSourceRecords[$0] == nil })
+        else { return nil }
+        let (actual, modelled) = (customers(shards), model.orders)
+        for id in Set(actual.keys).union(modelled.keys).sorted() {
+            world.statistics[.comparedCustomer] += 1
+            let found = (actual[id] ?? []).sorted { $0.lexicographicallyPrecedes($1) }
+            let wanted = (modelled[id] ?? []).sorted { $0.lexicographicallyPrecedes($1) }
+            if found != wanted { return "\(id) ends with the orders \(found) instead of \(wanted)" }
+        }
+        return nil
+    }
+}

@@ -1,0 +1,233 @@
+// A model of merges and erasures that shares no code with the intake's router or the engine. It merges at once, and
+// works out what the intake must write and which orders each person must end with.
+import Codec
+import Intake
+import Model
+import Worker
+
+final class IdentityModel {
+    /// A record that the intake must write to the events topic.
+    struct Step: Equatable {
+        /// It is nil for an event.
+        var kind: ControlRecord.Kind?
+        var customer: String
+        /// The Kafka timestamp of the source record. A join has none.
+        var timestamp: Int64?
+        var isLast = false
+        var state: [UInt8] = []
+    }
+
+    struct Erasure {
+        var cutoff: Int64
+        var returnedAt: Int64?
+    }
+
+    private struct Person {
+        var purchases: [String: CustomerAction.Order] = [:]
+        /// The event ids of the refunds of each order.
+        var refunds: [String: Set<String>] = [:]
+    }
+
+    private let world: World
+    private(set) var steps: [Step] = []
+    /// The reason for each dead letter, by the timestamp of its source record.
+    private(set) var rejections: [Int64: String] = [:]
+    /// The survivor of each record that links an id, by the record's timestamp.
+    private(set) var linkingRecords: [Int64: String] = [:]
+    /// How often each source record was processed, by its timestamp.
+    private(set) var reads: [Int64: Int] = [:]
+    /// The survivor of each alias.
+    private(set) var survivors: [String: String] = [:]
+    private(set) var erasures: [String: Erasure] = [:]
+    /// The timestamp of the record that began each open merge, by its alias.
+    private(set) var openMerges: [String: Int64] = [:]
+    private var explicitAliases: Set<String> = []
+    private var persons: [String: Person] = [:]
+    /// The orders that follow their latest owner, by their id.
+    private var movable: [String: (owner: String, order: CustomerAction.Order)] = [:]
+    /// The number that the intake gave each merge, by its alias and the timestamp of its record.
+    private var mergeNumbers: [String: [Int64: Int64]] = [:]
+
+    init(_ world: World) {
+        self.world = world
+        for log in world.eventLogs {
+            for (_, entry) in log.committed() {
+                guard let record = ControlRecord(entry.value), record.kind == .leave, record.time != nil else {
+                    continue
+                }
+                mergeNumbers[entry.keyText, default: [:]][entry.timestamp] = record.merge
+            }
+        }
+        for entry in ReadOrder.records(world) {
+            if let state = ControlRecord(entry.value) {
+                receive(state, of: entry.keyText)
+            } else if let action = world.customerActions[entry.timestamp] {
+                reads[entry.timestamp, default: 0] += 1
+                apply(action, entry.timestamp)
+            }
+        }
+    }
+
+    /// The time and the net amount of the orders of each survivor.
+    var orders: [String: [[Int64]]] {
+        var orders: [String: [[Int64]]] = [:]
+        for (id, person) in persons {
+            for order in person.purchases.values {
+                let units = order.units - Int64(person.refunds[order.id]?.count ?? 0)
+                orders[id, default: []].append([order.placedAt, units * order.minorUnitsPerUnit])
+            }
+        }
+        for (owner, order) in movable.values {
+            orders[survivor(owner), default: []].append([order.placedAt, order.units * order.minorUnitsPerUnit])
+        }
+        return orders
+    }
+
+    private func count(_ situation: IdentitySituation) { world.statistics[situation] += 1 }
+
+    private func survivor(_ id: String) -> String { survivors[id] ?? id }
+
+    private func aliases(of survivor: String) -> [String] { survivors.filter { $0.value == survivor }.keys.sorted() }
+
+    private func hasOpenMerge(_ survivor: String) -> Bool { openMerges.keys.contains { survivors[$0] == survivor } }
+
+    private func apply(_ action: CustomerAction, _ timestamp: Int64) {
+        switch action.kind {
+        case .merge: merge(action, timestamp)
+        case .erase:
+            if survivors[action.customer] != nil && !action.isWholePerson {
+                count(.erasureOfAliasRejected)
+                rejections[timestamp] = "erases_alias"
+                return
+            }
+            let named = survivor(action.customer)
+            for id in [named] + action.also.filter({ survivors[$0] == nil && $0 != named }) {
+                erase(id, cutoff: timestamp, timestamp)
+            }
+        case .purchase, .refund, .order, .click: event(action, timestamp)
+        }
+    }
+
+    // MARK: Events
+
+    private func isBlocked(_ id: String, at time: Int64) -> Bool {
+        guard let erasure = erasures[id] else { return false }
+        return time <= erasure.cutoff || time < (erasure.returnedAt ?? .max)
+    }
+
+    private func admits(_ id: String, _ action: CustomerAction) -> Bool {
+        if !isBlocked(id, at: action.occurredAt) { return true }
+        guard action.kind == .purchase, let erasure = erasures[id], action.time > erasure.cutoff else { return false }
+        count(.returningCustomer)
+        erasures[id]?.returnedAt = action.time
+        return true
+    }
+
+    private func event(_ action: CustomerAction, _ timestamp: Int64) {
+        guard admits(action.customer, action) else { return count(.eventOfErasedID) }
+        let person = survivor(action.customer)
+        if person != action.customer { count(.eventOfAlias) }
+        for id in action.also where survivor(id) != person {
+            if survivors[id] != nil || aliases(of: id).contains(where: { explicitAliases.contains($0) }) {
+                count(.sharedDevice)
+            } else if hasRoom(id, person) && admits(id, action) {
+                count(.link)
+                linkingRecords[timestamp] = person
+                beginMerge(of: id, into: person, timestamp)
+            }
+        }
+        if hasOpenMerge(person) { count(action.kind == .refund ? .refundDuringMerge : .eventDuringMerge) }
+        if let order = action.order {
+            switch action.kind {
+            case .purchase: persons[person, default: Person()].purchases[order.id] = order
+            case .refund: persons[person, default: Person()].refunds[order.id, default: []].insert(action.eventID)
+            default:
+                if let former = movable[order.id]?.owner, survivor(former) != person {
+                    count(.movedOrder)
+                    steps.append(Step(customer: survivor(former), timestamp: timestamp))
+                }
+                movable[order.id] = (action.customer, order)
+            }
+        }
+        steps.append(Step(customer: person, timestamp: timestamp))
+    }
+
+    // MARK: Merges
+
+    private func hasRoom(_ one: String, _ other: String) -> Bool {
+        aliases(of: one).count + aliases(of: other).count + 2 <= world.options.identityPolicy.maxIDs
+    }
+
+    private func merge(_ action: CustomerAction, _ timestamp: Int64) {
+        let time = min(action.time, timestamp)
+        let (old, new) = (survivor(action.customer), survivor(action.into))
+        if isBlocked(action.customer, at: time) { return }
+        if let erasure = erasures[action.into], isBlocked(action.into, at: time) {
+            if time > erasure.cutoff { return }
+            if old == action.customer {
+                erase(old, cutoff: erasure.cutoff, timestamp)
+            } else {
+                rejections[timestamp] = "erases_alias"
+            }
+            return
+        }
+        if old == new { return count(.repeatedMerge) }
+        guard hasRoom(old, new) else {
+            rejections[timestamp] = "limit_ids"
+            return
+        }
+        explicitAliases.insert(old)
+        beginMerge(of: old, into: new, timestamp)
+    }
+
+    private func beginMerge(of old: String, into new: String, _ timestamp: Int64) {
+        count(world.shard(of: old) == world.shard(of: new) ? .mergeInOneShard : .mergeAcrossShards)
+        if hasOpenMerge(old) { count(.chainOfOpenMerges) }
+        for id in aliases(of: old) + [old] { survivors[id] = new }
+        openMerges[old] = timestamp
+        if let moved = persons.removeValue(forKey: old) {
+            var person = persons[new] ?? Person()
+            person.purchases.merge(moved.purchases) { own, _ in own }
+            person.refunds.merge(moved.refunds) { $0.union($1) }
+            persons[new] = person
+        }
+        steps.append(Step(kind: .leave, customer: old, timestamp: timestamp))
+        steps.append(Step(kind: .suspend, customer: new, timestamp: timestamp))
+    }
+
+    private func receive(_ state: ControlRecord, of id: String) {
+        guard let begunAt = openMerges[id], mergeNumbers[id]?[begunAt] == state.merge else { return }
+        openMerges[id] = nil
+        let isLast = !hasOpenMerge(survivor(id))
+        if !isLast { count(.joinBeforeTheLast) }
+        if state.state.isEmpty { count(.mergeOfUnknownID) }
+        steps.append(Step(kind: .join, customer: survivor(id), isLast: isLast, state: state.state))
+    }
+
+    // MARK: Erasure
+
+    private func erase(_ survivor: String, cutoff: Int64, _ timestamp: Int64) {
+        if let earlier = erasures[survivor], cutoff <= earlier.cutoff { return }
+        let ids = [survivor] + aliases(of: survivor)
+        count(ids.count > 1 ? .erasureWithAliases : .erasure)
+        if hasOpenMerge(survivor) { count(.erasureDuringMerge) }
+        persons[survivor] = nil
+        movable = movable.filter { !ids.contains($0.value.owner) }
+        for id in ids {
+            (survivors[id], openMerges[id]) = (nil, nil)
+            explicitAliases.remove(id)
+            erasures[id] = Erasure(cutoff: max(cutoff, erasures[id]?.cutoff ?? .min))
+            steps.append(Step(kind: .erase, customer: id, timestamp: timestamp))
+        }
+    }
+}
+
+/// The situations that runs with `identity` and `erasure` must reach. `Statistics` counts them.
+enum IdentitySituation: Int, CaseIterable {
+    case link, sharedDevice, mergeInOneShard, mergeAcrossShards, repeatedMerge, mergeOfUnknownID
+    case chainOfOpenMerges, joinBeforeTheLast, eventDuringMerge, refundDuringMerge, eventOfAlias, movedOrder
+    case erasure, erasureWithAliases, erasureDuringMerge, erasureOfAliasRejected, eventOfErasedID, returningCustomer
+    case removalDuringSnapshot, trimmedEvents, decisionAfterMerge, followedRun
+    /// A customer's orders were compared with the model.
+    case comparedCustomer
+}

@@ -1,0 +1,49 @@
+// Records the order in which the intake processes the records of all its partitions, because `IdentityModel` must see
+// them in the same order. Each transaction gets a note in the intake's state topic, which the intake itself ignores.
+import Worker
+
+final class ReadOrder {
+    private static let key = Array("simulator/read-order".utf8)
+    private var released: [RawRecord] = []
+
+    func add(_ records: ArraySlice<RawRecord>) { released += records }
+
+    func clear() { released = [] }
+
+    /// Returns the note for a transaction that commits these offsets, or nil if it has processed no record.
+    func note(for inputs: InputOffsets, _ world: World) -> LogEntry? {
+        // The intake also releases records that it discards. It processes those later or not at all.
+        var seen: Set<Int> = []
+        var handles: [Int] = []
+        for record in released.reversed() {
+            let isProcessed = inputs.offsets.contains { partition, next in
+                record.offset < next && world.handle(partition, record.offset) == record.message
+            }
+            let handle = Int(bitPattern: record.message)
+            if isProcessed && seen.insert(handle).inserted { handles.append(handle) }
+        }
+        if handles.isEmpty { return nil }
+        let text = handles.reversed().map { String($0) }.joined(separator: " ")
+        let arena = world.cluster.arena
+        return LogEntry(
+            timestamp: world.scheduler.now, key: arena.store(ReadOrder.key), value: arena.store(Array(text.utf8)))
+    }
+
+    /// Returns the records that committed transactions have processed, in order.
+    static func records(_ world: World) -> [LogEntry] {
+        var records: [LogEntry] = []
+        for (_, entry) in world.cluster.log(World.intakeStatePartition).committed() {
+            guard entry.key?.elementsEqual(ReadOrder.key) == true, let value = entry.value else { continue }
+            for word in String(decoding: value, as: UTF8.self).split(separator: " ") {
+                if let handle = Int(word), let record = world.entry(OpaquePointer(bitPattern: handle)) {
+                    records.append(record)
+                }
+            }
+        }
+        return records
+    }
+}
+
+extension LogEntry {
+    var keyText: String { key.map { String(decoding: $0, as: UTF8.self) } ?? "" }
+}

@@ -1,0 +1,81 @@
+// Delays the encoding of some snapshots, as a busy writer thread does, so that customers are removed while they run.
+import Codec
+import Model
+import Worker
+
+final class SlowSnapshotStorage: SnapshotStorage, @unchecked Sendable {
+    private let real: any SnapshotStorage
+    private let world: World
+    private unowned let process: SimulatedProcess
+
+    init(_ real: any SnapshotStorage, _ world: World, _ process: SimulatedProcess) {
+        self.real = real
+        self.world = world
+        self.process = process
+    }
+
+    func begin(_ identity: SnapshotIdentity) throws(SnapshotFailure) -> any SnapshotSink {
+        SlowSnapshotSink(try real.begin(identity), shard: identity.shard, world, process)
+    }
+
+    func list(group: String, shard: Int32) -> (usable: [SnapshotIdentity], damaged: [SnapshotFailure]) {
+        real.list(group: group, shard: shard)
+    }
+
+    func load(_ identity: SnapshotIdentity, body: (UnsafeRawBufferPointer) throws(SnapshotFailure) -> Void)
+        throws(SnapshotFailure)
+    {
+        try real.load(identity, body: body)
+    }
+
+    func prune(group: String, shard: Int32, keep: Int, isCurrent: (SnapshotIdentity) -> Bool) -> UInt64? {
+        real.prune(group: group, shard: shard, keep: keep, isCurrent: isCurrent)
+    }
+
+    func saveDiagnostics(group: String, shard: Int32, batch: UInt64, bytes: [UInt8]) throws(SnapshotFailure) -> String {
+        try real.saveDiagnostics(group: group, shard: shard, batch: batch, bytes: bytes)
+    }
+}
+
+private final class SlowSnapshotSink: SnapshotSink, @unchecked Sendable {
+    private let real: any SnapshotSink
+    private let shard: Int32
+    private let world: World
+    private unowned let process: SimulatedProcess
+    private let busyUntil: Int64
+    /// The shard's count of removals at the previous chunk.
+    private var removals: Int
+
+    init(_ real: any SnapshotSink, shard: Int32, _ world: World, _ process: SimulatedProcess) {
+        self.real = real
+        self.shard = shard
+        self.world = world
+        self.process = process
+        busyUntil = world.scheduler.now + (world.random.one(in: 2) ? world.random.int64(0...500) : 0)
+        removals = process.removals[shard] ?? 0
+    }
+
+    /// A half-full buffer stops the encoding, but not the records.
+    var pending: Int {
+        max(real.pending, world.scheduler.now < busyUntil ? world.options.bounds.snapshotBufferBytes / 2 : 0)
+    }
+
+    func write(_ chunk: ByteBuffer) {
+        let latest = process.removals[shard] ?? 0
+        if latest > removals {
+            removals = latest
+            world.statistics[.removalDuringSnapshot] += 1
+            // This chunk holds the copies of the customers who have changed.
+            if world.mutation == .removalNotPreserved { return }
+        }
+        real.write(chunk)
+    }
+
+    var failure: SnapshotFailure? { real.failure }
+    func finish() { real.finish() }
+    var isDurable: Bool { real.isDurable }
+    var bytes: Int { real.bytes }
+    func publish() { real.publish() }
+    var isPublished: Bool { real.isPublished }
+    func drop() { real.drop() }
+}
