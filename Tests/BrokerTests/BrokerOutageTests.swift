@@ -103,7 +103,8 @@ extension BrokerTests {
             let secondStopRequestedAt = Date()
             try startedWhileDown.stop(seconds: 20)
             #expect(Date().timeIntervalSince(secondStopRequestedAt) < 15)
-            #expect(Set(try snapshots(of: fixture)).subtracting(before).count == 1)
+            let written = Set(try snapshots(of: fixture)).subtracting(before)
+            #expect(written.count { $0.contains(".0000000001.") } == 1, "\(written)\n\(startedWhileDown.log)")
         }
 
         private func lastPurchase(_ customer: String) -> NewRecord {

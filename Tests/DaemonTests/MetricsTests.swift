@@ -16,7 +16,7 @@ import Testing
     static func text(
         schema: PortraitSchema = PortraitSchema(attributes: [.init("region", .text)]),
         playbooks: [PlaybookSource] = [PlaybookSource(name: "win_back", trigger: .warning("overdue"))],
-        _ change: (inout WorkerStatus) -> Void = { _ in }
+        routesCustomers: Bool = true, _ change: (inout WorkerStatus) -> Void = { _ in }
     ) -> String {
         var worker = WorkerStatus()
         worker.phase = .running
@@ -40,6 +40,7 @@ import Testing
         var sources = IntakeStatus()
         (sources.isLocal, sources.lag) = (true, 3)
         (sources.oldestPendingTimestamp, sources.readUntil) = (1_796_083_190_000, 1_796_083_190_000)
+        (sources.aliases, sources.openMerges, sources.oldestOpenMerge) = (4, 1, 1_796_083_130_000)
         var intake = WorkerStatus()
         intake.intake = sources
         let fit = Fit(
@@ -51,7 +52,7 @@ import Testing
             workers: [worker], intake: intake, isReady: true,
             settings: .init(
                 memoryLimit: 1 << 30, bytesPerShard: 1 << 29, snapshotIntervalMilliseconds: 300_000, schema: schema,
-                playbooks: playbooks),
+                playbooks: playbooks, mergesCustomers: routesCustomers, erasesCustomers: routesCustomers),
             fits: fits,
             now: 1_796_083_200_000,
             monotonicNow: 1_000_000)
@@ -115,6 +116,14 @@ import Testing
             }
         }
         #expect(idle.contains("rfmd_lag_seconds{shard=\"0\"} 0\n") && !idle.contains("rfmd_lag_seconds{shard=\"1\"}"))
+    }
+
+    @Test func identityMetricsExistOnlyIfConfigured() {
+        #expect(ScrapedMetrics(Self.text())["identity_oldest_open_merge_seconds"] == 70)
+        let status = DaemonStatus(scrapedAt: 0, metrics: Self.text(), readiness: "").text(at: "a")
+        #expect(status.contains("4 merged ids; 1 open, the oldest for 1 min 10 s"))
+        let plain = Self.text(routesCustomers: false)
+        #expect(!plain.contains("rfmd_identity") && !plain.contains("rfmd_eras") && !plain.contains("\"erase\""))
     }
 
     @Test func portraitMetricsExistOnlyIfSomethingIsDeclared() {

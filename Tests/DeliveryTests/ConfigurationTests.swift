@@ -46,6 +46,14 @@ import Worker
         #expect(configuration.version == without.version)
     }
 
+    @Test func onlyAWebhookCanAskForIdentityEvents() throws {
+        let hook = "name: a, kind: webhook, url: 'https://a.example/x', secrets: \(Self.signing), events: [identity]"
+        let configuration = try load("erasure: { within: 30d }\ndestinations: [{ \(hook) }]")
+        #expect(configuration.topics(ofDestination: "a")?.events == ["rfm.identity"])
+        #expect(problems("destinations: [{ \(hook) }]").joined().contains("neither 'identity' nor 'erasure'"))
+        #expect(problems("destinations: [{ \(chat), events: [identity] }]").joined().contains("to a webhook"))
+    }
+
     @Test func aDestinationOfActionsGetsOtherEventsOnlyIfItAsks() throws {
         let configuration = try load(
             """

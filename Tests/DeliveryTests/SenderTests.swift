@@ -21,6 +21,7 @@ final class SenderSimulation {
     private let folder: TemporaryFolder
     var destination: Destination
     var lookup: ContactLookup?
+    var erasures: (() -> KnownErasures)?
     /// Returns the time up to which the topic of actions has been read, given the present time.
     var actionsReadAt: (Int64) -> Int64? = { $0 }
     private(set) var pauses = 0
@@ -38,7 +39,7 @@ final class SenderSimulation {
     func restart() throws {
         flights = []
         sender = try Sender(
-            destination, queue, Link(self), lookup: lookup, now: { [unowned self] in now },
+            destination, queue, Link(self), lookup: lookup, erasures: erasures, now: { [unowned self] in now },
             actionsReadAt: { [unowned self] in actionsReadAt(now) },
             report: { [unowned self] in
                 if case .paused = $0 { pauses += 1 }

@@ -36,11 +36,14 @@ extension Change {
         case .actionDue, .actionWithdrawn, .trialEntered, .trialSkipped, .feedback:
             let words = ["\(effect.kind)", name, text(effect.to), effect.from.map(text) ?? ""]
             summary = words.filter { !$0.isEmpty }.joined(separator: " ")
+        case .customerMerged: summary = "merged into \(text(effect.to))"
+        case .customerErased: summary = "erased"
         }
         switch effect.cause {
         case .event: cause = text(effect.event)
         case .deadline: cause = "deadline"
         case .version: cause = "version"
+        case .merge: cause = "merge"
         }
         decidedAt = effect.decidedAt
         raisedAt = effect.raisedAt
@@ -105,6 +108,8 @@ struct Event {
     var orderState = OrderState(isVoided: false)
     /// A `PortraitUpdate`.
     var portrait: [UInt8] = []
+    /// The original amount, if it is in a foreign currency.
+    var paid: PaidAmount?
 
     @discardableResult
     func apply(to engine: Engine, at time: Int64? = nil) -> Outcome {
@@ -120,7 +125,10 @@ struct Event {
                             isReimported: isReimported, isLiveProfile: kind == .profile && !isBackfill)
                         return portrait.withUnsafeBytes { portrait in
                             input.portrait = portrait
-                            return engine.apply(input, at: time ?? occurredAt)
+                            return withUnsafePointer(to: paid ?? PaidAmount(units: 0)) { foreign in
+                                input.paid = paid == nil ? nil : foreign
+                                return engine.apply(input, at: time ?? occurredAt)
+                            }
                         }
                     }
                 }

@@ -53,12 +53,13 @@ import Worker
             }
         #expect(found == FormatDetectionTests.formats[name] ?? name)
         // `rfmd import --send` writes to the intake's topic.
-        #expect(configuration.sources.count == 1)
+        #expect(configuration.inputSources.count == 1 && configuration.identity != nil)
+        #expect(draft.text.contains("\n# erasure:") == (found == "shopify"))
     }
 
     @Test func nativeEventsUseTheIntakeOnlyWhereTheyNeedIt() throws {
         let values = [purchase("a", "GBP"), purchase("b", "GBP")]
-        #expect(try draft(sample(values)).1.directInputs == ["shop"])
+        #expect(try draft(sample(values)).1.settings.inputs[0].intake?.isImplied == true)
         var compacted = sample(values)
         compacted.isCompacted = true
         let cases = [
@@ -108,7 +109,8 @@ import Worker
 
     @Test func anEmptyTopicExpectsNativeEvents() throws {
         let (empty, configuration) = try draft(TopicSample(records: [.init(key: [1], value: nil)]))
-        #expect(configuration.directInputs == ["shop"] && empty.findings[0].contains("no records yet"))
+        #expect(
+            configuration.settings.inputs[0].intake?.isImplied == true && empty.findings[0].contains("no records yet"))
         #expect(empty.currency == nil && empty.text.contains("\n# money:"))
         #expect(try draft(TopicSample(isCompacted: true)).1.directInputs == [])
     }

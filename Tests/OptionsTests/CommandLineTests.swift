@@ -49,7 +49,7 @@ private func usageError(_ arguments: String...) -> String {
     /// The commands that read the configuration.
     private static let configuredCommands: Set<String> = [
         "run", "status", "top", "validate", "import", "replay", "cockpit", "query", "explain", "whatif", "fit", "dlq",
-        "recount", "backtest", "suggest", "reload", "explore", "deliver", "campaigns", "report",
+        "recount", "backtest", "suggest", "reload", "explore", "deliver", "campaigns", "report", "erase", "merge",
     ]
 
     @Test func everyCommandThatReadsTheConfigurationAcceptsBothSpellings() throws {
@@ -207,6 +207,8 @@ private func usageError(_ arguments: String...) -> String {
 
     @Test func completionsOfferCommandsOptionsAndOperands() throws {
         #expect(try bashCompletions("repl") == ["replay"])
+        #expect(try bashCompletions("erase", "--v") == ["--verify"])
+        #expect(try !bashCompletions("merge", "").contains("OLD"))
         #expect(try bashCompletions("completion", "") == ["bash", "zsh", "fish"])
         #expect(try bashCompletions("help", "r").sorted() == ["recount", "reload", "replay", "report", "run"])
         #expect(

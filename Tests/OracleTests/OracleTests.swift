@@ -70,6 +70,13 @@ struct OracleTests {
         #expect(run.status == 0, "\(run.errorText)")
     }
 
+    @Test("generated links, merges, moved orders and erasures, which reach every rule about them")
+    func randomIdentities() throws {
+        let seeds = TestMode.choose(short: "8", long: "80")
+        let run = try compare(["--seed", "1", "--seeds", seeds], script: "compare_identity.py")
+        #expect(run.status == 0, "\(run.errorText)")
+    }
+
     /// Runs two comparisons in parallel, because each is a single CPU-bound process.
     private func expectAgreement(_ one: [String], _ other: [String]) async throws {
         async let first = compare(one)

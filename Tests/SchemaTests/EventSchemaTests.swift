@@ -131,6 +131,44 @@ import Testing
         for (line, verdict) in zip(mutated, try Self.validate(mutated)) { #expect(verdict.errors != [], "\(line)") }
     }
 
+    private static let identity = """
+        kafka: { bootstrap: "localhost:9092" }
+        inputs: [ { topic: shop.events } ]
+        identity: {}
+        erasure: { within: 30d }
+        tags: [{ name: recent, when: "recency < 10" }]
+        playbooks: [{ name: thanks, trigger: { tag: recent } }, { name: later, trigger: { tag: recent }, wait: 5d }]
+        """
+
+    /// Both customers have an open action and a wait when they leave.
+    private static let identityInput = """
+        {"type":"purchase","event_id":"e1","customer_id":"c6","occurred_at":"2026-01-01T10:00:00Z","amount":"80"}
+        {"type":"purchase","event_id":"e2","customer_id":"c8","occurred_at":"2026-01-01T11:00:00Z","amount":"20"}
+        {"type":"merge","customer_id":"c6","into":"c7","occurred_at":"2026-01-02T10:00:00Z"}
+        {"type":"erase","customer_id":"c8","occurred_at":"2026-01-02T11:00:00Z"}
+        """
+
+    @Test func realMergesAndErasuresAreValidAndEveryFieldIsChecked() throws {
+        let lines = try Self.replay(Self.identity, Self.identityInput)
+        for (line, verdict) in zip(lines, try Self.validate(lines, closed: true)) {
+            #expect(verdict.errors == [], "\(line)")
+        }
+        for part in [#""cause":{"kind":"merge"}"#, #""reason":"merged""#, #""reason":"erased""#] {
+            #expect(lines.contains { $0.contains(part) }, "\(part)")
+        }
+        let departures = try lines.filter { $0.contains(#""type":"rfm.customer."#) }.map(Self.object)
+        #expect(departures.map { $0.at("type") as? String } == ["rfm.customer.merged.v1", "rfm.customer.erased.v1"])
+        var mutated: [String] = []
+        for event in departures {
+            for key in try #require(event["data"] as? [String: Any]).keys {
+                for object in [event.replacing(["data", key], -1), event.replacing(["data", key], nil)] {
+                    mutated.append(String(decoding: try JSONSerialization.data(withJSONObject: object), as: UTF8.self))
+                }
+            }
+        }
+        for (line, verdict) in zip(mutated, try Self.validate(mutated)) { #expect(verdict.errors != [], "\(line)") }
+    }
+
     @Test func eventStringsSurviveARoundTrip() throws {
         for line in try EventSchemaTests.replay() {
             let event = try EventSchemaTests.object(line)
@@ -143,7 +181,7 @@ import Testing
 
     @Test func theExamplesOfTheDocumentationAreValid() throws {
         let examples = try EventSchemaTests.examples()
-        #expect(examples.count == 12)
+        #expect(examples.count == 14)
         let verdicts = try EventSchemaTests.validate(examples, closed: true)
         for (example, verdict) in zip(examples, verdicts) { #expect(verdict.errors == [], "\(example)") }
         #expect(verdicts.contains { $0.schema == "dead-letter-truncated.v1" })

@@ -33,6 +33,7 @@ import Testing
         version.warnings[0].isOncePerSilence = false
         for rung in 0..<5 { version.ladders[1].rungs[rung].rank = nil }
         (version.mappings[0].kindsIgnoreCase, version.mappings[0].ignoresPlaceholderAddresses) = (false, false)
+        version.mappings[0].kinds["erase"] = nil
         #expect(version.digest.short == "1fd528ff3224")
     }
 

@@ -39,7 +39,9 @@ import Testing
         for (target, row) in try ImportTests.table() {
             var used: Set<String> = []
             for path in try Repository.sources(of: target) {
-                for match in try Repository.text(path).matches(of: /(?m)^\s*(?:@\w+ |package |private )?import (\w+)/) {
+                for match in try Repository.text(path).matches(
+                    of: /(?m)^\s*(?:@\w+ |package |internal |private )?import (\w+)/)
+                {
                     let name = String(match.1)
                     used.insert(name)
                     #expect(row.libraries.contains(name) || row.system.contains(name), "\(path) imports \(name)")

@@ -82,6 +82,7 @@ import Testing
             ("scores.", minimal + "scores: { zzz: 1 }\n"), ("fit.", minimal + "fit: { zzz: 1 }\n"),
             ("playbooks[].", minimal + "playbooks: [ { zzz: 1 } ]\n"),
             ("contact.", minimal + "contact: { zzz: 1 }\n"), ("campaigns.", minimal + "campaigns: { zzz: 1 }\n"),
+            ("identity.", minimal + "identity: { zzz: 1 }\n"), ("erasure.", minimal + "erasure: { zzz: 1 }\n"),
         ]
         var documented = 0
         for (section, text) in sections {

@@ -34,7 +34,7 @@ import Testing
             "Sources/Serve/History/Database.swift",
             "Sources/Tools/Bench/Harness/KafkaClients.swift", "Sources/Tools/Bench/Harness/TransactionalCopy.swift",
             "Sources/Runtime/SnapshotStore/", "Sources/Tools/Simulator/World/World.swift",
-            "Sources/Tools/Simulator/Scheduler/Fiber.swift",
+            "Sources/Tools/Simulator/Scheduler/Fiber.swift", "Sources/Tools/Simulator/Identity/ReadOrder.swift",
         ]
         for (path, text) in try sources() where text.contains("OpaquePointer") {
             #expect(allowed.contains { path.hasPrefix($0) }, "\(path) contains an OpaquePointer")

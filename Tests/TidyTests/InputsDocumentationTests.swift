@@ -38,7 +38,7 @@ import Testing
                 rows.append(
                     "| `\(field.name)` | \(try InputsDocumentationTests.formattedPointers(mapping.fields[field])) |")
             }
-            for kind in Mapping.Kind.allCases where kind != .profile && kind != .feedback {
+            for kind in Mapping.Kind.allCases where ![.profile, .feedback, .erase].contains(kind) {
                 let names = mapping.kinds.filter { $0.value == kind }.keys.sorted()
                 rows.append("| \(kind.name) | \(InputsDocumentationTests.code(names)) |")
             }

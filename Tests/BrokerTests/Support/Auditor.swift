@@ -29,6 +29,8 @@ struct Audit {
     var offsets: [TopicPartition: Int64] = [:]
     /// The number of effects per cause.
     var causes: [Cause: Int] = [:]
+    /// The state of each shard after its last batch.
+    var engines: [Int32: Engine] = [:]
     private(set) var problems: [String] = []
 
     mutating func expect(_ condition: Bool, _ problem: @autoclosure () -> String) {
@@ -41,6 +43,8 @@ struct Auditor {
     let fixture: DaemonFixture
     /// Every input topic that any rules version named.
     var inputs: [String]
+    /// The sources whose dead letters the intake writes. The journal does not cover them.
+    var ignoresDeadLettersOf: [String] = []
 
     init(_ fixture: DaemonFixture, inputs: [String]? = nil) {
         self.fixture = fixture
@@ -58,7 +62,8 @@ struct Auditor {
         }
         var records: [TopicPartition: [StoredRecord]] = [:]
         for topic in inputs {
-            for record in try fixture.read(topic) { records[record.partition, default: []].append(record) }
+            let all = try topic == collector.mappedTopic ? collector.mappedRecords : fixture.read(topic)
+            for record in all { records[record.partition, default: []].append(record) }
         }
         let source = try source()
         for (shard, shardEntries) in entries.sorted(by: { $0.key < $1.key }) {
@@ -75,11 +80,13 @@ struct Auditor {
                     try shardAudit?.apply(entry.record, records, &audit)
                 }
             }
+            audit.engines[shard] = shardAudit?.engine
             for (topic, offset) in shardEntries.last?.record.offsets ?? [:] {
                 audit.offsets[TopicPartition(topic: topic, partition: shard)] = offset
             }
         }
         try compareEvents(&audit)
+        if fixture.hasIdentity { try compareHandovers(&audit) }
         try compareDeadLetters(&audit)
         try compareOffsets(&audit)
         if !audit.problems.isEmpty {
@@ -128,9 +135,22 @@ struct Auditor {
         }
     }
 
+    /// Checks that the state of each merged id is on the relay topic exactly once.
+    private func compareHandovers(_ audit: inout Audit) throws {
+        let seen = Dictionary(grouping: try fixture.read(fixture.outputs.relay), by: \.partition)
+        for index in 0..<fixture.partitions {
+            let partition = TopicPartition(topic: fixture.outputs.relay, partition: index)
+            let expected = audit.events[partition] ?? []
+            let actual = (seen[partition] ?? []).map { Audit.Message(key: $0.key, value: $0.value) }
+            audit.expect(
+                actual == expected, "\(partition): \(actual.count) states differ from \(expected.count) expected")
+        }
+    }
+
     private func compareDeadLetters(_ audit: inout Audit) throws {
         var seen: [Int32: [StoredRecord]] = [:]
-        for record in try fixture.read(fixture.outputs.deadLetters) {
+        for record in try fixture.read(fixture.outputs.deadLetters)
+        where !ignoresDeadLettersOf.contains(record.header("__rfmd.errors.topic") ?? "") {
             seen[record.partition.partition, default: []].append(record)
         }
         for index in 0..<fixture.partitions {
@@ -195,7 +215,7 @@ private struct ShardAudit {
         engine = Engine(
             rules: rules, limits: version.limits, hashKey: genesis.genesis.hashKey, emitFrom: genesis.genesis.emitFrom,
             rebuiltUpTo: genesis.genesis.rebuiltUpTo)
-        applier = RecordApplier(engine: engine, version: version)
+        applier = RecordApplier(engine: engine, version: version, controlTopic: outputs.events)
         encoder = EventEncoder(source: source, rules: rules, version: genesis.version)
         self.version = genesis.version
         offsets = genesis.offsets
@@ -228,6 +248,13 @@ private struct ShardAudit {
             }
             let counts = apply(slice, record, records, outcomes, &audit, location)
             engine.finishSlice(advancingTo: slice.caughtUpAt)
+            for handover in applier.handovers {
+                let value = handover.record.encoded
+                outcomes.append(Digest(of: value))
+                audit.events[TopicPartition(topic: outputs.relay, partition: record.shard), default: []]
+                    .append(.init(key: handover.customer, value: value))
+            }
+            applier.handovers = []
             try encodeEffects(record, &effectIndex, &audit)
             effects.append(contentsOf: engine.effects.bytes)
             engine.effects.removeAll()
@@ -254,7 +281,7 @@ private struct ShardAudit {
         }
         let rules = try new.ruleset()
         engine.install(rules, limits: new.limits)
-        applier = RecordApplier(engine: engine, version: new)
+        applier = RecordApplier(engine: engine, version: new, controlTopic: outputs.events)
         encoder = EventEncoder(source: source, rules: rules, version: slice.version)
         version = slice.version
         for (index, mapping) in new.mappings.enumerated() where offsets[mapping.topic] == nil {
@@ -341,6 +368,7 @@ private struct ShardAudit {
             case .tagEntered, .tagLeft: topic = outputs.tags
             case .actionDue, .actionWithdrawn: topic = outputs.actions
             case .trialEntered, .trialSkipped, .feedback: topic = outputs.trials
+            case .customerMerged, .customerErased: topic = outputs.identity
             }
             audit.events[TopicPartition(topic: topic, partition: record.shard), default: []]
                 .append(.init(key: [UInt8](effect.customer), value: text.array))

@@ -42,15 +42,21 @@ final class DaemonFixture {
         (topics.events, topics.intake) = ("\(name).mapped", "\(name).intake")
         (topics.downgrades, topics.tags) = ("\(name).downgrades", "\(name).tags")
         (topics.actions, topics.trials) = ("\(name).actions", "\(name).trials")
+        (topics.identity, topics.requests) = ("\(name).identity", "\(name).requests")
+        (topics.relay, topics.erased) = ("\(name).relay", "\(name).erased")
         return topics
     }
     /// Set this if the test's rules have a grace period, so that the topic of pending downgrades exists.
     var hasGrace = false
     var hasTags = false
     var hasPlaybooks = false
+    /// These name the topics that `identity` and `erasure` need. The test configures the features themselves.
+    var hasIdentity = false
+    var hasErasure = false
     var eventTopics: [String] {
         outputs.ladders.values.sorted() + [outputs.warnings] + (hasGrace ? [outputs.downgrades] : [])
             + (hasTags ? [outputs.tags] : []) + (hasPlaybooks ? [outputs.actions, outputs.trials] : [])
+            + (hasIdentity || hasErasure ? [outputs.identity] : [])
     }
 
     /// If `createsInputs` is true, creates any missing `inputs` as topics with unlimited retention.
@@ -90,11 +96,16 @@ final class DaemonFixture {
     func yaml(_ configure: (inout Options) -> Void = { _ in }) -> String {
         var options = Options()
         configure(&options)
+        var optional: [String: String] = [:]
+        if hasIdentity || hasErasure { optional = ["identity": outputs.identity, "requests": outputs.requests] }
+        if hasIdentity { optional["relay"] = outputs.relay }
+        if hasErasure { optional["erased"] = outputs.erased }
         let topics = [
             "dead_letters": outputs.deadLetters, "journal": outputs.journal, "versions": outputs.versions,
             "warnings": outputs.warnings, "events": outputs.events, "intake": outputs.intake,
             "downgrades": outputs.downgrades,
         ]
+        .merging(optional) { $1 }
         .merging(hasTags ? ["tags": outputs.tags] : [:]) { $1 }
         .merging(hasPlaybooks ? ["actions": outputs.actions, "trials": outputs.trials] : [:]) { $1 }
         .merging(outputs.ladders.filter { options.preset != "none" || addedLadders.contains($0.key) }) { $1 }

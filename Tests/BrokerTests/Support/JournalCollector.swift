@@ -20,6 +20,7 @@ final class JournalCollector: Sendable {
         var entries: [Int32: [Entry]] = [:]
         var versions: [Digest: [UInt8]] = [:]
         var nextOffsets: [TopicPartition: Int64] = [:]
+        var mapped: [StoredRecord] = []
         var problem: String?
         var shouldStop = false
         var hasStopped = false
@@ -29,16 +30,27 @@ final class JournalCollector: Sendable {
     private let journal: String
     private let versionsTopic: String
     private let partitions: Int32
+    /// The intake's events topic if it is collected too, because `erasure` trims it like the journal.
+    let mappedTopic: String?
+
+    /// The records of `mappedTopic`, without their headers. Call `catchUp` first.
+    var mappedRecords: [StoredRecord] { state.withLock { $0.mapped } }
 
     /// Starts to consume. The topics must already exist.
     init(_ fixture: DaemonFixture) throws {
         journal = fixture.outputs.journal
         versionsTopic = fixture.outputs.versions
         partitions = fixture.partitions
+        mappedTopic = fixture.hasErasure ? fixture.outputs.events : nil
         let client = try JournalCollector.consumer(fixture.cluster.bootstrap)
         let list = rd_kafka_topic_partition_list_new(partitions + 1)
         for index in 0..<partitions { rd_kafka_topic_partition_list_add(list, journal, index).pointee.offset = 0 }
         rd_kafka_topic_partition_list_add(list, versionsTopic, 0).pointee.offset = 0
+        if let mappedTopic {
+            for index in 0..<partitions {
+                rd_kafka_topic_partition_list_add(list, mappedTopic, index).pointee.offset = 0
+            }
+        }
         rd_kafka_assign(client, list)
         rd_kafka_topic_partition_list_destroy(list)
         let address = Int(bitPattern: client)
@@ -91,6 +103,12 @@ final class JournalCollector: Sendable {
                         return
                     }
                     state.versions[digest] = [UInt8](value)
+                } else if partition.topic == mappedTopic {
+                    let key = UnsafeRawBufferPointer(start: message.pointee.key, count: message.pointee.key_len)
+                    state.mapped.append(
+                        StoredRecord(
+                            partition: partition, offset: offset, timestamp: rd_kafka_message_timestamp(message, nil),
+                            key: [UInt8](key), value: [UInt8](value), headers: []))
                 } else if let record = JournalRecord(value) {
                     state.entries[partition.partition, default: []].append(Entry(offset: offset, record: record))
                 } else {
@@ -111,8 +129,10 @@ final class JournalCollector: Sendable {
         defer { reader.close() }
         var endOffsets: [TopicPartition: Int64] = [:]
         for index in 0..<partitions {
-            let partition = TopicPartition(topic: journal, partition: index)
-            endOffsets[partition] = try reader.rangeAwaitingLeader(of: partition).end
+            for case let topic? in [journal, mappedTopic] as [String?] {
+                let partition = TopicPartition(topic: topic, partition: index)
+                endOffsets[partition] = try reader.rangeAwaitingLeader(of: partition).end
+            }
         }
         let versions = TopicPartition(topic: versionsTopic, partition: 0)
         endOffsets[versions] = try reader.rangeAwaitingLeader(of: versions).end

@@ -1,0 +1,234 @@
+// Tests `rfmd erase`, `rfmd erase --verify` and `rfmd merge`, and that no other command undoes an erasure.
+import Foundation
+import KafkaTransport
+import TestSupport
+import Testing
+import Worker
+
+/// A Shopify shop with one shard, whose daemon and cockpit the commands talk to.
+private final class CommandShop {
+    let fixture: DaemonFixture
+    let files: TemporaryFolder
+    private let producer: TestProducer
+    let yaml: String
+
+    init(_ label: String, _ features: String, cluster: TestCluster? = nil) throws {
+        let (fixture, files) = (try DaemonFixture(label, cluster: cluster, partitions: 1), try TemporaryFolder())
+        (self.fixture, self.files, producer) = (fixture, files, try fixture.producer())
+        let base = fixture.yaml {
+            ($0.clock, $0.emitFrom) = ("wall", "first-start")
+            $0.inputYAML = "  - { topic: \(fixture.inputs[0]), format: shopify }"
+            $0.extraYAML = """
+                partitions: 1
+                warnings: [{ name: once, severity: low, when: "orders_total == 1" }]
+                cockpit: { listen: "127.0.0.1:0", socket: "\(files.url("socket").path)", folder: "\(files.url("cockpit").path)", follow_up: "recency >= 0" }
+                \(features)
+                """
+        }
+        let added = ["identity", "requests", "relay", "erased"].filter { !base.contains("\($0): \(fixture.name).") }
+        let topics = added.map { "\($0): \(fixture.name).\($0), " }.joined()
+        let queues = features.contains("deliver:") ? "" : "deliver: { folder: \"\(files.url("queues").path)\" }\n"
+        yaml = base.replacingOccurrences(of: "outputs: { topics: { ", with: "outputs: { topics: { " + topics) + queues
+    }
+
+    func start(_ command: String = "run", _ arguments: [String] = []) throws -> DaemonProcess {
+        try DaemonProcess(yaml, subcommand: command, arguments: arguments).awaitReady()
+    }
+
+    func rfmd(_ arguments: String...) throws -> Command {
+        try Command.run(try Repository.binary(), arguments + ["--config", try files.write(yaml, to: "rfmd.yaml")])
+    }
+
+    func order(_ number: Int, of customer: String, at time: Date, currency: String = "USD") throws {
+        let at = ISO8601DateFormatter().string(from: time)
+        let json = """
+            {"id":\(number),"customer":{"id":"\(customer)"},"financial_status":"paid","total_price":"10.50",\
+            "currency":"\(currency)","processed_at":"\(at)","updated_at":"\(at)"}
+            """
+        try producer.send([NewRecord("order-\(number)", json)], to: fixture.inputs[0])
+    }
+
+    func has(_ customer: String, orders: Int) throws -> Bool {
+        try rfmd("explain", customer, "--json").outputText.contains("\"orders_total\":\(orders),")
+    }
+
+    func awaitCustomer(_ customer: String, orders: Int) throws {
+        try wait(for: "\(orders) orders of \(customer)") { try has(customer, orders: orders) }
+    }
+}
+
+extension BrokerTests {
+    @Suite struct IdentityCommands {
+        private let marker = "marker-5f0c7d1e9ab3"
+        private let yesterday = Date().addingTimeInterval(-86_400)
+
+        private struct Report: Decodable {
+            struct Place: Decodable {
+                var kind: String
+                var name: String
+                var copies: Int
+            }
+
+            var places: [Place]
+        }
+
+        /// Starts a broker that deletes and compacts segments at once, and returns it with its data folder.
+        private func eagerBroker() throws -> (TestCluster, String) {
+            let cluster = try TestCluster(brokers: 1)
+            try cluster.start()
+            let admin = try KafkaAdmin(cluster.options)
+            let configuration = admin.brokerConfiguration()
+            admin.close()
+            let data = try #require(configuration?["log.dirs"])
+            try cluster.stop(0, with: SIGTERM)
+            let file = URL(fileURLWithPath: data).deletingLastPathComponent().appendingPathComponent(
+                "broker-0.properties")
+            let names = ["retention.check.interval", "cleaner.backoff", "initial.task.delay", "segment.delete.delay"]
+            let text = try String(contentsOf: file, encoding: .utf8) + names.map { "log.\($0).ms=500\n" }.joined()
+            try text.write(to: file, atomically: true, encoding: .utf8)
+            try cluster.start()
+            return (cluster, data)
+        }
+
+        @Test func anErasedIDLeavesEveryStore() throws {
+            let (cluster, data) = try eagerBroker()
+            let (ports, folder) = (try TestCluster.freePorts(2), try TemporaryFolder())
+            let url = try folder.write("http://127.0.0.1:\(ports[0])/hook", to: "url")
+            let secret = try folder.write(MockReceivers.secret, to: "secret")
+            for path in [url, secret] { chmod(path, 0o600) }
+            let features = """
+                erasure: { within: 1m }
+                deliver: { folder: "\(folder.url("queues").path)", listen: "127.0.0.1:\(ports[1])" }
+                destinations: [{ name: dead, kind: webhook, url: { file: "\(url)" }, secrets: [{ file: "\(secret)" }] }]
+                """
+            let shop = try CommandShop("marker", features, cluster: cluster)
+            let processes = try ["run", "cockpit", "deliver"].map { try shop.start($0) }
+            try shop.order(1, of: marker, at: yesterday)
+            try shop.order(2, of: "bystander", at: yesterday)
+            try shop.awaitCustomer(marker, orders: 1)
+            let mark = try Command.run(
+                "curl",
+                [
+                    "-sS", "--fail-with-body", "--unix-socket", shop.files.url("socket").path, "--json",
+                    #"{"done":true,"note":"called"}"#, "http://localhost/v1/follow-up?id=\(marker)",
+                ])
+            #expect(mark.status == 0, "\(mark.outputText)")
+
+            var output = ""
+            try wait(for: "the marker in every kind of store", context: output) {
+                // The events topic is trimmed within seconds, so the order is sent again.
+                try shop.order(1, of: marker, at: yesterday)
+                let run = try shop.rfmd("erase", "--verify", marker, "--log-dir", data, "--json")
+                output = run.outputText
+                let found = try JSONDecoder().decode(Report.self, from: run.output).places.filter { $0.copies > 0 }
+                let files = ["history.db", "ticks.db", "dead.db", ".intake-0/", ".mapped-0/"]
+                return run.status == 1
+                    && Set(found.map(\.kind)) == ["state", "snapshot", "topic", "database", "segment"]
+                    && files.allSatisfy { file in found.contains { $0.name.contains(file) } }
+            }
+            let erase = try shop.rfmd("erase", marker, "--yes")
+            #expect(erase.status == 0 && erase.outputText.contains("erased: \(marker)"), "\(erase.errorText)")
+            // Nothing is sent from here on, so the shard is quiet until the deadline.
+            sleep(60)
+            try wait(for: "the marker to be gone", seconds: 20, context: output) {
+                let run = try shop.rfmd("erase", "--verify", marker, "--log-dir", data)
+                output = run.outputText
+                return run.status == 0
+            }
+            #expect(try shop.has("bystander", orders: 1))
+            for process in processes { #expect(!process.log.contains(marker)) }
+        }
+
+        @Test func onlyANewOrderBringsAnErasedIDBack() throws {
+            let shop = try CommandShop("erased", "erasure: { within: 30d }")
+            var daemon = try shop.start()
+            var cockpit = try shop.start("cockpit")
+            try shop.order(1, of: marker, at: yesterday, currency: "CHF")
+            try shop.order(2, of: marker, at: yesterday)
+            try shop.awaitCustomer(marker, orders: 1)
+            #expect(try shop.rfmd("dlq", "show", "0:0").outputText.contains(marker))
+            #expect(try shop.rfmd("erase", marker).status == 64)
+
+            try daemon.stop()
+            #expect(try shop.rfmd("erase", marker, "--yes").errorText.contains("stays queued"))
+            #expect(try shop.rfmd("recount").errorText.contains("has not been carried out"))
+            daemon = try shop.start()
+            #expect(try shop.rfmd("erase", marker, "--yes").status == 0)
+
+            #expect(try shop.rfmd("dlq", "show", "0:0").errorText.contains("names an erased customer"))
+            #expect(try shop.rfmd("dlq", "replay", "--all").outputText.contains("1 skipped: it names an erased"))
+            #expect(try shop.rfmd("dlq", "replay", "--all", "--force").status == 0)
+            try shop.order(2, of: marker, at: yesterday)
+            let export = try shop.files.write(
+                "order_id,customer_id,date,total\n90,\(marker),2025-01-02,5.00\n91,imported,2025-01-03,6.00\n",
+                to: "orders.csv")
+            let sent = try shop.rfmd("import", export, "--zone", "UTC", "--currency", "USD", "--send")
+            #expect(sent.status == 0, "\(sent.errorText)")
+            try shop.awaitCustomer("imported", orders: 1)
+            #expect(try shop.rfmd("explain", marker).status == 1)
+
+            for (number, recounts) in [(10, false), (11, true)] {
+                try cockpit.stop()
+                try daemon.stop()
+                if recounts {
+                    let recount = try shop.rfmd("recount")
+                    #expect(
+                        recount.outputText.contains(".requests'") && !recount.outputText.contains(".erased'"),
+                        "\(recount.errorText)")
+                } else {
+                    for name in try FileManager.default.contentsOfDirectory(atPath: shop.fixture.folder.url.path)
+                    where name.hasSuffix(".snapshot") {
+                        try FileManager.default.removeItem(at: shop.fixture.folder.url(name))
+                    }
+                }
+                daemon = try shop.start("run", recounts ? [] : ["--rebuild"])
+                cockpit = try shop.start("cockpit")
+                try shop.order(number, of: "witness-\(number)", at: yesterday)
+                try shop.awaitCustomer("witness-\(number)", orders: 1)
+                #expect(try shop.rfmd("explain", marker).status == 1)
+            }
+            try shop.order(20, of: marker, at: Date())
+            try shop.awaitCustomer(marker, orders: 1)
+            for process in [cockpit, daemon] { try process.stop() }
+        }
+
+        @Test func anAddressIsErasedInAnyCaseAndEvenIfItIsIgnored() throws {
+            let shop = try CommandShop("spelling", "erasure: { within: 30d }\nidentity: { ignore: [\"till@*\"] }")
+            let (daemon, cockpit) = (try shop.start(), try shop.start("cockpit"))
+            try shop.order(1, of: "ann@example.org", at: yesterday)
+            try shop.awaitCustomer("ann@example.org", orders: 1)
+            #expect(try shop.rfmd("merge", "ann@example.org", "till@example.org").errorText.contains("identity.ignore"))
+            #expect(try shop.rfmd("erase", "till@example.org", "--yes").status == 0)
+            #expect(try shop.rfmd("erase", "Ann@Example.org", "--yes").status == 0)
+            try wait(for: "the erasure") { try shop.rfmd("explain", "ann@example.org").status == 1 }
+            for process in [cockpit, daemon] { try process.stop() }
+        }
+
+        @Test func customersAreMergedButNotErasedWithIdentityAlone() throws {
+            let shop = try CommandShop("merged", "identity: { max_ids: 2 }")
+            let (daemon, cockpit) = (try shop.start(), try shop.start("cockpit"))
+            try shop.order(1, of: "old", at: yesterday)
+            try shop.order(2, of: "new", at: yesterday)
+            try shop.awaitCustomer("new", orders: 1)
+            let preview = try shop.rfmd("merge", "old", "new", "--dry-run")
+            #expect(
+                preview.outputText.contains("21.00") && preview.outputText.contains("no unmerge"),
+                "\(preview.errorText)")
+            #expect(try shop.rfmd("merge", "old", "new").status == 64)
+            #expect(try shop.rfmd("merge", "old", "new", "--yes").outputText.contains("merged: old into new"))
+            try shop.awaitCustomer("new", orders: 2)
+            #expect(try shop.rfmd("merge", "new", "old").outputText.contains("already belong"))
+            #expect(try shop.rfmd("merge", "third", "old", "--yes").errorText.contains("max_ids"))
+
+            #expect(try shop.rfmd("erase", "new", "--yes").status == 78)
+            try daemon.stop()
+            let lost = try shop.rfmd("recount").outputText
+            #expect(lost.contains("merge --yes") && lost.contains(" old new\n"), "\(lost)")
+            let restarted = try shop.start()
+            let request = NewRecord("new", #"{"type":"erase","event_id":"e1","customer_id":"new"}"#)
+            try shop.fixture.producer().send([request], to: "\(shop.fixture.name).requests")
+            try wait(for: "a dead letter") { try shop.rfmd("dlq", "list").outputText.contains("erasure_off") }
+            withExtendedLifetime([cockpit, restarted]) {}
+        }
+    }
+}

@@ -1,0 +1,206 @@
+// Kills two daemons that merge and erase customers, and compares the result with `rfmd replay` and the oracle.
+import Codec
+import Engine
+import Foundation
+import Intake
+import KafkaTransport
+import Model
+import TestSupport
+import Testing
+import Worker
+
+extension BrokerTests {
+    @Suite struct IdentityKills {
+        private static let identity = "identity: { max_ids: 5, ignore: [\"*.invalid\"] }"
+        private static let erasure = "erasure: { within: 30d }"
+
+        private func yaml(_ fixture: DaemonFixture, _ instance: String, _ lines: [String]) -> String {
+            fixture.yaml {
+                $0.instance = instance
+                $0.inputYAML = "  - { topic: \(fixture.inputs[0]), intake: true }"
+                $0.extraYAML = (lines + ["partitions: \(fixture.partitions)"]).joined(separator: "\n")
+            }
+        }
+
+        private func object(_ text: String) throws -> [String: Any] {
+            try #require(try JSONSerialization.jsonObject(with: Data(text.utf8)) as? [String: Any])
+        }
+
+        private func awaitOpenMerges(_ count: Int, _ fixture: DaemonFixture, _ daemon: DaemonProcess) throws {
+            try fixture.awaitDrained(daemon, group: "\(fixture.group)-intake", inputs: fixture.inputs)
+            let reader = try fixture.cluster.reader()
+            defer { reader.close() }
+            try wait(for: "\(count) open merges", context: String(daemon.log.suffix(4_000))) {
+                try AliasTable(IntakeStateSearch.aliases(in: fixture.outputs.intake, reader)).openMerges.count == count
+            }
+        }
+
+        private func awaitSettled(_ fixture: DaemonFixture, _ daemon: DaemonProcess) throws {
+            try awaitOpenMerges(0, fixture, daemon)
+            try fixture.awaitDrained(daemon, inputs: [fixture.outputs.events])
+        }
+
+        /// Returns the rungs, orders and spend of every customer.
+        private func states(_ audit: Audit) -> [String] {
+            audit.engines.values.flatMap { engine -> [String] in
+                let reader = CustomerReader(engine)
+                return (0..<reader.customerCount).map { ordinal in
+                    reader.withCustomer(ordinal) {
+                        "\(String(decoding: $0.id, as: UTF8.self)) \($0.rungs) \($0.ordersTotal) \($0.spendTotal)"
+                    }
+                }
+            }
+        }
+
+        @Test func killsLoseNoOrderAndRepeatNoMerge() throws {
+            var random = TestRandom("killsLoseNoOrderAndRepeatNoMerge")
+            let (fixture, folder) = (try DaemonFixture("merges", ladders: ["reach"]), try TemporaryFolder())
+            (fixture.hasIdentity, fixture.hasErasure) = (true, true)
+            // The script fails unless the state file of `rfmd replay` is what the oracle expects.
+            let script = try Command.run(
+                "python3",
+                [
+                    Repository.root.appendingPathComponent("Tests/Oracle/compare_identity.py").path, "--binary",
+                    try Repository.binary(), "--seed", "\(random.seed)", "--for-daemon", "2000", "--keep",
+                    folder.url.path,
+                ])
+            try #require(script.status == 0, "\(script.errorText)")
+            func lines(_ name: String) throws -> [String] {
+                try String(contentsOf: folder.url(name), encoding: .utf8).split(separator: "\n").map(String.init)
+            }
+            let records = try zip(lines("events.ndjson"), lines("timestamps.txt")).map {
+                NewRecord(key: nil, value: Array($0.utf8), timestamp: Int64($1))
+            }
+            let given = try object(lines("rfmd.yaml").joined())
+            let settings = try ["money", "attributes", "dimensions", "actions", "ladders", "identity", "erasure"].map {
+                key in
+                let json = try JSONSerialization.data(withJSONObject: given[key] ?? [String]())
+                return "\(key): \(String(decoding: json, as: UTF8.self))"
+            }
+            func start(_ index: Int) throws -> DaemonProcess {
+                try DaemonProcess(yaml(fixture, ["one", "two"][index], settings)).awaitReady()
+            }
+
+            var daemons = [try start(0)]
+            let (collector, producer) = (try JournalCollector(fixture), try fixture.producer())
+            daemons.append(try start(1))
+            for daemon in daemons { try daemon.awaitCurrentStatus("running; 1 shards") }
+            let perRound = records.count / 4 + 1
+            for (round, first) in stride(from: 0, to: records.count, by: perRound).enumerated() {
+                // One partition keeps the records in the order of the file.
+                try producer.send(Array(records[first...].prefix(perRound)), to: fixture.inputs[0], partition: 0)
+                // This sleep picks the moment of the crash. It does not wait for anything.
+                usleep(UInt32(random.nextInt(400)) * 1_000)
+                try daemons[round % 2].kill9()
+                daemons[round % 2] = try start(round % 2)
+            }
+            try awaitSettled(fixture, daemons[0])
+            for daemon in daemons { try daemon.stop() }
+
+            var auditor = Auditor(fixture, inputs: [fixture.outputs.events])
+            auditor.ignoresDeadLettersOf = fixture.inputs
+            let audit = try auditor.run(collector)
+            #expect(audit.engines.values.allSatisfy { $0.suspendedCount == 0 })
+            let expected = try lines("state.ndjson").map { line in
+                let state = try object(line)
+                let rungs = ["tier", "lifecycle", "reach"].map { state[$0] as? String ?? "" }
+                let spend = Int((state["spend_total"] as? String ?? "").filter { $0 != "." }) ?? -1
+                return
+                    "\(state["customer_id"] as? String ?? "") \(rungs) \(state["orders_total"] as? Int ?? -1) \(spend)"
+            }
+            #expect(expected.count > 50)
+            #expect(Set(states(audit)).symmetricDifference(expected).sorted() == [], "seed \(random.seed)")
+            #expect(states(audit).count == expected.count)
+            let departures = try fixture.read(fixture.outputs.identity).map { record in
+                let event = try object(record.valueText)
+                let data = try #require(event["data"] as? [String: Any])
+                return [event["type"], data["customer_id"], data["into"]].map { $0 as? String ?? "-" }.joined(
+                    separator: " ")
+            }
+            #expect(departures.count > 100)
+            #expect(try departures.sorted() == lines("departures.txt").sorted(), "seed \(random.seed)")
+        }
+
+        @Test func aSurvivorGetsNoFalseWarningWhileTheOldShardIsDown() throws {
+            let fixture = try DaemonFixture("merge-waits")
+            fixture.hasIdentity = true
+            let settings = [Self.identity, "warnings: [{ name: silent, severity: low, when: \"since_order >= 10d\" }]"]
+            func start(_ instance: String) throws -> DaemonProcess {
+                // A long session keeps the other daemon from taking over the dead one's shard.
+                let text = yaml(fixture, instance, settings).replacing("\"6000\"", with: "\"60000\"")
+                return try DaemonProcess(text).awaitReady()
+            }
+            func send(_ values: [String]) throws {
+                let records = values.map { NewRecord(key: nil, value: Array($0.utf8)) }
+                try fixture.producer().send(records, to: fixture.inputs[0], partition: 0)
+            }
+            func warned() throws -> [String] {
+                try fixture.read(fixture.outputs.warnings).map { String(decoding: $0.key ?? [], as: UTF8.self) }
+            }
+            var daemons = [try start("one"), try start("two")]
+            for daemon in daemons { try daemon.awaitCurrentStatus("running; 1 shards") }
+            let names = (0..<24).map { "c\($0)" }
+            try send(names.map { purchase($0, "first-\($0)", "20.00", "2025-01-01T00:00:00Z") })
+            try awaitSettled(fixture, daemons[0])
+            // The range assignor gives the intake and shard 0 to the first instance.
+            let mapped = try fixture.read(fixture.outputs.events)
+            func customers(on shard: Int32) -> [String] {
+                mapped.filter { $0.partition.partition == shard }.map { String(decoding: $0.key ?? [], as: UTF8.self) }
+            }
+            let (old, near) = (try #require(customers(on: 1).first), customers(on: 0))
+            try #require(near.count >= 3)
+            try daemons[1].kill9()
+            try send([
+                purchase(old, "second", "20.00", "2025-01-09T00:00:00Z"),
+                #"{"type":"merge","customer_id":"\#(old)","into":"\#(near[0])","occurred_at":"2025-01-09T01:00:00Z"}"#,
+                click(near[1], "k1", "2025-01-15T00:00:00Z"),
+            ])
+            try awaitOpenMerges(1, fixture, daemons[0])
+            try wait(for: "the warning of a neighbour", context: daemons[0].log) { try warned().contains(near[2]) }
+            daemons[1] = try start("two")
+            try awaitSettled(fixture, daemons[0])
+            #expect(try !warned().contains(near[0]))
+
+            try send([click(near[1], "k2", "2025-01-20T00:00:00Z")])
+            try wait(for: "the survivor's warning", context: daemons[0].log) { try warned().contains(near[0]) }
+            let raised = try fixture.read(fixture.outputs.warnings).filter { $0.key == Array(near[0].utf8) }
+            #expect(raised.map { $0.valueText.contains(#""raised_at":"2025-01-19T00:00:00.000Z""#) } == [true])
+            for daemon in daemons { try daemon.stop() }
+        }
+
+        @Test func aStateInJournalFormat2CanEraseButNeedsARecountToMerge() throws {
+            let fixture = try DaemonFixture("merge-upgrade", partitions: 1)
+            try DaemonProcess(yaml(fixture, "a", [])).awaitReady().stop()
+            let stored = try fixture.read(fixture.outputs.journal).first?.value
+            var genesis = try #require(stored?.withUnsafeBytes { JournalRecord($0) })
+            (genesis.genesis.id, genesis.genesis.hasFixedHashKey) = (Digest(high: 1, low: 2), false)
+            let producer = try fixture.producer()
+            try producer.send([NewRecord(key: nil, value: genesis.seal(after: .zero))], to: fixture.outputs.journal)
+            func run(_ settings: [String], _ record: String) throws {
+                let daemon = try DaemonProcess(yaml(fixture, "a", settings)).awaitReady()
+                try producer.send([NewRecord("c7", record)], to: fixture.inputs[0])
+                try awaitSettled(fixture, daemon)
+                try daemon.stop()
+            }
+            try run([], purchase("c7", "o1", "20.00", "2025-01-01T00:00:00Z"))
+            fixture.hasErasure = true
+            // The test broker keeps records for ever, so the topics must first be changed as the refusal says.
+            let early = try DaemonProcess(yaml(fixture, "a", [Self.erasure]))
+            #expect(try early.waitForExit() != 0)
+            let commands = try #require(early.log.firstMatch(of: /kafka-configs\.sh [^'"\n]*\d/)?.0)
+            let altered = try Command.run("sh", ["-c", "PATH=\(Kafka.home ?? "")/bin:$PATH; \(commands)"])
+            #expect(altered.status == 0, "\(altered.errorText)")
+            try run([Self.erasure], #"{"type":"erase","customer_id":"c7"}"#)
+            let erased = try fixture.read(fixture.outputs.identity)
+            #expect(erased.map { $0.valueText.contains("rfm.customer.erased.v1") } == [true])
+            #expect(try fixture.read(fixture.outputs.journal).last?.value?.first == 2)
+
+            fixture.hasIdentity = true
+            let refused = try DaemonProcess(yaml(fixture, "a", [Self.erasure, Self.identity]))
+            #expect(try refused.waitForExit() != 0)
+            #expect(
+                refused.log.contains("'identity' needs a recount") && refused.log.contains("rfmd recount"),
+                "\(refused.log)")
+        }
+    }
+}

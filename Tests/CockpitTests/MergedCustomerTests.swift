@@ -1,0 +1,109 @@
+// Checks the cockpit's answers while customers are merged and erased.
+import Codec
+import Engine
+import History
+import Model
+import Rules
+import Testing
+
+@testable import Cockpit
+
+@Suite struct MergedCustomerTests {
+    private let engine: Engine
+    private let shop: TestShop
+
+    /// Each of the customers c0 to c5 ordered 40 days ago.
+    init() throws {
+        var version = Version(
+            engineNumber: Engine.revision, ladders: [], warnings: [],
+            halfLives: [7 * TestShop.day, 28 * TestShop.day], zone: .utc, clockMode: .event, maxFuture: 600_000,
+            money: MoneyRules(currency: "USD", exponent: 2), mappings: [.native(topic: "shop")])
+        (version.mergesCustomers, version.erasesCustomers) = (true, true)
+        let engine = Engine(rules: try version.ruleset(), limits: StateLimits(), hashKey: 1)
+        let at = CampaignShop.time(daysAgo: 40)
+        for number in 0..<6 {
+            Array("c\(number)".utf8).withUnsafeBytes { id in
+                let input = EngineInput(
+                    kind: .purchase, customer: id, event: id, order: id, occurredAt: at, amount: 100)
+                #expect(engine.apply(input, at: at) == .accepted)
+            }
+        }
+        engine.finishSlice(advancingTo: TestShop.now)
+        self.engine = engine
+        shop = TestShop(engine, version)
+    }
+
+    private func erase(_ id: String) {
+        Array(id.utf8).withUnsafeBytes { engine.erase($0, at: nil, announcedAt: nil, mute: .none) }
+        engine.finishSlice(advancingTo: TestShop.now)
+    }
+
+    /// The merge is muted, so only the state shows it.
+    private func merge(_ old: String, into new: String) {
+        Array(new.utf8).withUnsafeBytes { survivor in
+            let state = Array(old.utf8).withUnsafeBytes {
+                engine.leave($0, into: survivor, at: nil, announcedAt: nil, mute: .backfill)
+            }
+            engine.suspend(survivor, at: nil, mute: .backfill)
+            state.withUnsafeBytes {
+                _ = engine.join(survivor, state: $0, isLast: true, followsSender: false, wasSentBefore: false)
+            }
+        }
+        engine.finishSlice(advancingTo: TestShop.now)
+    }
+
+    private func listed(_ parameters: [String: String]) throws -> [String] {
+        try shop.json("/v1/customers", parameters).objects("rows").compactMap { $0.string("customer_id") }
+    }
+
+    @Test func aFormerIDFindsTheSurvivor() throws {
+        merge("c0", into: "c1")
+        let customer = try shop.json("/v1/customers/c0")
+        #expect(customer.string("customer_id") == "c1")
+        #expect(customer["former_ids"] as? [String] == ["c0"])
+        #expect(try listed(["q": "c0"]) == ["c1"])
+        #expect(try shop.text("/v1/customers/c0", ["as": "text"]).contains("former ids: c0"))
+    }
+
+    @Test func aMergeThatIsUnderWayIsShown() throws {
+        #expect(try shop.text("/v1/customers/c1").contains(#""being_merged":false"#))
+        Array("c1".utf8).withUnsafeBytes { engine.suspend($0, at: nil, mute: .none) }
+        #expect(try shop.text("/v1/customers/c1").contains(#""being_merged":true"#))
+    }
+
+    @Test func aScanInChunksVisitsEachRemainingCustomerOnce() {
+        let reader = CustomerReader(engine)
+        let list = CustomerIDList(reader, chunkSize: 2)
+        func ids(_ chunk: Int) -> [String] {
+            list.ordinals(inChunk: chunk, reader).map { String(decoding: reader.id(of: $0), as: UTF8.self) }
+        }
+        #expect(ids(0) == ["c0", "c1"])
+        erase("c0")
+        erase("c3")
+        #expect(ids(1) + ids(2) + ids(3) == ["c2", "c4", "c5"])
+    }
+
+    @Test func aCachedPageLeavesOutAnErasedCustomer() throws {
+        #expect(try listed(["limit": "3"]) == ["c0", "c1", "c2"])
+        erase("c4")
+        #expect(try listed(["limit": "3", "page": "2"]) == ["c3", "c5"])
+    }
+
+    @Test func aPersonIsOneMemberWithTheirEarliestEntry() throws {
+        let campaigns = try CampaignShop(shop)
+        try campaigns.record(CampaignShop.entry("c0", "holdout", daysAgo: 50), CampaignShop.entry("c1", daysAgo: 45))
+        merge("c0", into: "c1")
+        _ = try campaigns.campaign()
+        let store = campaigns.recorder.store
+        let record = try #require(try store.campaigns().first)
+        var members: [CampaignStore.MemberRow] = []
+        try store.forEachMember(of: record) { members.append($0) }
+        #expect(members.map(\.arm) == ["holdout"])
+        #expect(members.first?.outcome?.after == WindowTotals(orders: 2, spend: 200))
+
+        try campaigns.record(CampaignShop.entry("c1", daysAgo: 55))
+        members = []
+        try store.forEachMember(of: record) { members.append($0) }
+        #expect(members.map(\.enteredAt) == [CampaignShop.time(daysAgo: 55)])
+    }
+}

@@ -1,0 +1,30 @@
+// Tests how `rfmd erase --verify` recognises an id in stored bytes.
+import KafkaTransport
+import Model
+import Testing
+
+@testable import Daemon
+
+@Suite struct IDMatcherTests {
+    @Test(arguments: [
+        ("7", #"{"customer_id":"7"}"#, true, true), ("7", #"{"order_id":"7"}"#, false, true),
+        ("7", #"{"id": 7}"#, false, true), ("7", #"{"id":17,"amount":7.5}"#, false, false),
+        ("ann@example.com", #"{"email":"Ann@Example.com"}"#, false, true),
+        ("ann@example.com", #"{"email":"joann@example.com"}"#, false, false),
+    ])
+    func onlyWholeValuesMatch(id: String, json: String, isInValue: Bool, isInDeadLetter: Bool) {
+        let (matcher, bytes) = (IDMatcher(id), Array(json.utf8))
+        let found = bytes.withUnsafeBytes { [matcher.isInValue($0), matcher.isInDeadLetter($0)] }
+        #expect(found == [isInValue, isInDeadLetter])
+    }
+
+    @Test func aFrameFromLibLZ4IsDecompressed() throws {
+        var frame: [UInt8] = [4, 34, 77, 24, 96, 64, 130, 32, 0, 0, 0, 127]
+        frame += Array("marker-".utf8)
+        frame += [7, 0, 254, 240, 4]
+        frame += Array("the end of the text\0\0\0\0".utf8)
+        let output = ByteBuffer()
+        try frame.withUnsafeBytes { try LZ4Frame.decompress($0, into: output) }
+        #expect(output.array == Array((String(repeating: "marker-", count: 40) + "the end of the text").utf8))
+    }
+}

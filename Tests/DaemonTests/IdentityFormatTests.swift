@@ -1,0 +1,136 @@
+// Runs the links, merges, moved orders and erase requests of the built-in formats through `rfmd replay`.
+import Foundation
+import TestSupport
+import Testing
+
+@Suite struct IdentityFormatTests {
+    private let folder: TemporaryFolder
+    private static let time = "2025-03-01T10:00:00Z"
+    private static let shop = #""shop_id":1,"shop_domain":"tea.example","customer":{"id":7,"email":"al@example.org"}"#
+
+    init() throws { folder = try TemporaryFolder() }
+
+    private func run(_ command: [String], _ input: String, _ settings: String, _ records: [String]) throws -> Command {
+        let path = try folder.write("inputs: [{ topic: t, \(input) }]\n\(settings)\n", to: "rfmd.yaml")
+        return try Command.run(
+            try Repository.binary(), command + ["-c", path], input: Data(records.joined(separator: "\n").utf8))
+    }
+
+    /// Returns "id orders spend" for each customer who has an order.
+    private func buyers(_ input: String, _ settings: String, _ records: String..., rejected: Int = 0) throws -> [String]
+    {
+        let state = folder.url("state.ndjson")
+        let result = try run(["replay", "--state", state.path, "-"], input, settings, records)
+        try #require(
+            result.errorText.contains("\"rejected\":\(rejected)") && (result.status == 0 || rejected > 0),
+            "\(result.errorText)")
+        return try String(contentsOf: state, encoding: .utf8).split(separator: "\n").compactMap { line -> String? in
+            let row = try JSONSerialization.jsonObject(with: Data(line.utf8)) as? [String: Any] ?? [:]
+            guard let orders = row["orders_total"] as? Int, orders > 0 else { return nil }
+            return "\(row["customer_id"] ?? "") \(orders) \(row["spend_total"] ?? "")"
+        }.sorted()
+    }
+
+    private func shopify(_ order: Int, _ customer: Int, day: Int = 1) -> String {
+        #"{"id":\#(order),"customer":{"id":\#(customer)},"financial_status":"paid","current_total_price":"5","created_at":"\#(Self.time)","updated_at":"2025-03-0\#(day)T10:00:00Z"}"#
+    }
+
+    private func purchase(_ event: String, _ customer: String, _ more: String = "") -> String {
+        #"{"type":"purchase","event_id":"\#(event)","customer_id":"\#(customer)","amount":"5","occurred_at":"\#(Self.time)"\#(more)}"#
+    }
+
+    @Test func aGuestWhoRegistersStaysOneCustomer() throws {
+        let orders = [0, 41].map {
+            #"{"id":10\#($0),"order_key":"k","status":"completed","total":"5","customer_id":\#($0),"number":"n\#($0)","billing":{"email":"Ida@example.org"},"date_created_gmt":"2025-03-01T10:00:00"}"#
+        }
+        #expect(try buyers("format: woocommerce", "identity:", orders[0], orders[1]) == ["41 2 10.00"])
+        let own = "format: woocommerce, fields: { customer_id: /billing/none }"
+        #expect(try buyers(own, "identity:", orders[0], orders[1]) == ["41 1 5.00", "ida@example.org 1 5.00"])
+    }
+
+    @Test func anOrderFollowsItsOwner() throws {
+        #expect(try buyers("format: shopify", "identity:", shopify(1, 7), shopify(1, 8, day: 2)) == ["8 1 5.00"])
+        let rows = [7, 8].map {
+            #"{"op":"u","after":{"id":1,"customer_id":\#($0),"total":"5","status":"paid","created_at":"\#(Self.time)","updated_at":"2025-03-0\#($0)T10:00:00Z"}}"#
+        }
+        #expect(try buyers("format: debezium, intake: true", "identity:", rows[0], rows[1]) == ["8 1 5.00"])
+    }
+
+    @Test(arguments: [
+        (#""orders_to_redact":[1]"#, true), (#""orders_to_redact":[]"#, true), (#""orders_requested":[1]"#, false),
+        (#""orders_requested":[],"data_request":{"id":9}"#, false),
+    ]) func onlyShopifysRedactErases(members: String, erases: Bool) throws {
+        let found = try buyers("format: shopify", "erasure:", shopify(1, 7), "{\(Self.shop),\(members)}")
+        #expect(found == (erases ? [] : ["7 1 5.00"]))
+    }
+
+    @Test(arguments: ["completed", "failed"]) func onlyACompletedShopifyMergeJoins(status: String) throws {
+        let merge =
+            #"{"admin_graphql_api_customer_kept_id":"gid://shopify/Customer/8","admin_graphql_api_customer_deleted_id":"gid://shopify/Customer/7","status":"\#(status)"}"#
+        let found = try buyers("format: shopify", "identity:", shopify(1, 7), shopify(2, 8), merge)
+        #expect(found == (status == "completed" ? ["8 2 10.00"] : ["7 1 5.00", "8 1 5.00"]))
+    }
+
+    @Test(arguments: [#""g""#, #"["g"]"#]) func alsoLinksUnlessItIsADimension(also: String) throws {
+        let (guest, member) = (purchase("a", "g"), purchase("b", "c", ",\"also\":\(also)"))
+        #expect(try buyers("format: native", "identity:", guest, member) == ["c 2 10.00"])
+        #expect(try buyers("format: native", "identity:\ndimensions: [also]", guest, member).count == 2)
+    }
+
+    @Test func aSegmentAliasLinks() throws {
+        let order =
+            #"{"event":"Order Completed","messageId":"m","anonymousId":"g","properties":{"total":5},"timestamp":"\#(Self.time)"}"#
+        let alias = #"{"type":"alias","userId":"c","previousId":"g","timestamp":"\#(Self.time)"}"#
+        #expect(try buyers("format: segment", "identity:", order, alias) == ["c 1 5.00"])
+    }
+
+    @Test(arguments: ["", "identity:", "erasure:"]) func overridesKeepTheirMeaning(settings: String) throws {
+        let lines = ["a", "b"].map { purchase($0, "c", #","order_id":"o","cents":250"#) }
+        let input = "format: debezium, same_order: add, fields: { amount: { at: /after/cents, unit: minor } }"
+        let rows = lines.map { #"{"op":"c","after":\#($0)}"# }
+        #expect(try buyers(input, settings, rows[0], rows[1]) == ["c 1 5.00"])
+    }
+
+    @Test(arguments: ["format: native", "format: cloudevents", "intake: true", "kind: { click: [erase] }"])
+    func anEraseRequestIsNeverSkipped(input: String) throws {
+        let request = #"{"type":"erase","customer_id":"c","also":"g"}"#
+        let result = try run(["replay", "-"], input, "", [request])
+        #expect(result.errorText.contains("erasure_off") != input.contains("click"), "\(result.errorText)")
+    }
+
+    @Test(arguments: ["format: cloudevents", "format: cloudevents, intake: true"])
+    func onlyACloudEventAboutTheCustomerAsksForAnErasure(input: String) throws {
+        for (type, isRequest) in [("com.shop.wishlist.erase", false), ("com.shop.customer.erase.v1", true)] {
+            let result = try run(["replay", "-"], input, "", [#"{"type":"\#(type)","subject":"c"}"#])
+            #expect(result.errorText.contains("erasure_off") == isRequest, "\(result.errorText)")
+        }
+    }
+
+    @Test func furtherIDsGetThePrefixOfTheCustomerID() throws {
+        let input = "intake: true, fields: { customer_id: { at: /customer_id, prefix: de- } }"
+        let order =
+            #"{"type":"purchase","event_id":"e","customer_id":"old","amount":"5","occurred_at":"2025-01-01T00:00:00Z"}"#
+        let merge = #"{"type":"merge","customer_id":"old","into":"c7"}"#
+        #expect(try buyers(input, "identity: {}", order, merge) == ["de-c7 1 5.00"])
+    }
+
+    @Test func aRejectedUpdateMovesNoOrder() throws {
+        func update(_ customer: String, placed year: Int, day: Int) -> String {
+            #"{"type":"order","event_id":"e","order_id":"o","customer_id":"\#(customer)","amount":"5","status":"counts","#
+                + #""occurred_at":"\#(year)-01-01T00:00:00Z","updated_at":"2025-01-0\#(day)T00:00:00Z"}"#
+        }
+        let (first, wrong) = (update("a", placed: 2025, day: 1), update("b", placed: 2150, day: 2))
+        let buyers = try buyers(
+            "format: native", "identity: {}", first, wrong, update("b", placed: 2025, day: 3), rejected: 1)
+        #expect(buyers.filter { $0.hasSuffix(" 1 5.00") } == ["b 1 5.00"])
+    }
+
+    @Test func validateShowsRequests() throws {
+        let records = [
+            #"{"type":"erase","customer_id":"c","also":"g"}"#, #"{"type":"merge","customer_id":"a","into":"b"}"#,
+        ]
+        let result = try run(["validate", "--sample", "-"], "format: native", "identity:\nerasure:", records)
+        let words = result.outputText.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+        for part in ["also g", "into b", "1 erase", "1 merge"] { #expect(words.contains(part), "\(words)") }
+    }
+}

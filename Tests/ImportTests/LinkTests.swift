@@ -1,0 +1,104 @@
+// Tests that an import links guests to accounts as the intake does, and respects live merges and erasures.
+import Foundation
+import Model
+import Testing
+
+@testable import Import
+@testable import Intake
+
+@Suite struct LinkTests {
+    private static let orders = """
+        Order ID,Customer ID,Email,Order Date,Total
+        1001,,ann@x.de,2025-03-01T10:00:00Z,10.00
+        1002,71,ann@x.de,2025-03-02T10:00:00Z,20.00
+        1003,72,ann@x.de,2025-03-03T10:00:00Z,30.00
+        1004,,bo@x.de,2025-03-04T10:00:00Z,40.00
+        1005,73,cy@x.de,2025-03-05T10:00:00Z,50.00
+        """
+
+    private func importer(_ identity: IdentityPolicy? = IdentityPolicy(), customers: String? = nil) throws -> Importer {
+        var environment = ImportEnvironment(now: 1_796_083_200_000, zones: SystemZones.load, progress: { _, _ in })
+        (environment.currency, environment.identity) = ("EUR", identity)
+        return try Importer(
+            [MemoryFile(LinkTests.orders)], customers: customers.map { MemoryFile("customers.csv", Array($0.utf8)) },
+            ImportChoices(), environment)
+    }
+
+    /// Returns the customer of each event, followed by the ids in `also`.
+    private func ids(_ importer: Importer) -> [String] {
+        var lines: [String] = []
+        importer.forEachEvent { event in
+            let object = (try? JSONSerialization.jsonObject(with: Data(event.json))) as? [String: Any] ?? [:]
+            let also = object["also"] as? [String] ?? []
+            lines.append(([object["customer_id"] as? String ?? ""] + also).joined(separator: " "))
+        }
+        return lines
+    }
+
+    private func time(day: Int) -> Int64 { CivilTime.parse("2025-03-0\(day)T10:00:00Z") ?? 0 }
+
+    @Test func anAddressBelongsToItsFirstAccount() throws {
+        let linked = try importer()
+        #expect(ids(linked) == ["71 ann@x.de", "71 ann@x.de", "72", "bo@x.de", "73 cy@x.de"])
+        #expect(linked.report.contains("5 orders of 4 customers") && linked.report.contains("1 guest was linked"))
+        #expect(ids(try importer(nil)) == ["ann@x.de", "71", "72", "bo@x.de", "73"])
+    }
+
+    @Test func theCustomerExportComesFirst() throws {
+        let linked = try importer(customers: "Customer ID,Email\n72,ann@x.de\n74,bo@x.de\n")
+        #expect(ids(linked) == ["72 ann@x.de", "71", "72 ann@x.de", "74 bo@x.de", "73 cy@x.de"])
+    }
+
+    @Test func theLimitsOfIdentityApply() throws {
+        var (ignoring, limited) = (IdentityPolicy(), IdentityPolicy())
+        (ignoring.ignored, limited.maxIDs) = ([TextPattern("ann@*")], 1)
+        #expect(ids(try importer(ignoring)) == ["71", "72", "bo@x.de", "73 cy@x.de"])
+        #expect(ids(try importer(limited)) == ids(try importer(nil)))
+    }
+
+    @Test func aLiveLinkWinsOverTheFiles() throws {
+        let importer = try self.importer()
+        let alias = AliasTable.Alias(
+            id: Array("ann@x.de".utf8), into: Array("72".utf8), isExplicit: false, openMerge: nil)
+        importer.use(AliasTable([alias]), ErasedList())
+        let records = LiveRecords(importer)
+        records.add(customer: "ann@x.de", order: ("1001", time(day: 1)), isImported: false)
+        _ = try records.reconcile()
+        #expect(ids(importer) == ["72", "71", "72 ann@x.de", "bo@x.de", "73 cy@x.de"])
+    }
+
+    @Test func aGuestWhomRfmdKnowsIsLinkedAfterTheOrders() throws {
+        let importer = try self.importer()
+        importer.use(AliasTable(), ErasedList())
+        let records = LiveRecords(importer)
+        records.add(customer: "ann@x.de", order: ("1001", time(day: 1)), isImported: true)
+        _ = try records.reconcile()
+        #expect(ids(importer) == ["ann@x.de", "71", "72", "bo@x.de", "73 cy@x.de", "71 ann@x.de"])
+    }
+
+    @Test func aMovedOrderStaysWithItsLatestCustomer() throws {
+        let importer = try self.importer()
+        let records = LiveRecords(importer)
+        for customer in ["79", "73"] {
+            records.add(customer: customer, order: ("1005", time(day: 5)), isImported: false)
+        }
+        records.addRemoval(of: "1005", from: "73")
+        _ = try records.reconcile()
+        #expect(ids(importer).last == "79")
+    }
+
+    @Test func erasedPeopleAreLeftOutUntilTheyOrderAgain() throws {
+        var erased = ErasedList()
+        for id in ["71", "bo@x.de"] {
+            _ = erased.set(ErasedList.Erasure(cutoff: time(day: 3), erasedAt: time(day: 3)), for: Array(id.utf8))
+        }
+        _ = erased.set(ErasedList.Erasure(cutoff: time(day: 9), erasedAt: time(day: 9)), for: Array("cy@x.de".utf8))
+        let importer = try self.importer()
+        importer.use(AliasTable(), erased)
+        #expect(ids(importer) == ["72 ann@x.de", "bo@x.de", "73"])
+        #expect(importer.erasedCounts.orders == 2 && importer.eventCounts.orders == 3)
+        var registered: [String] = []
+        importer.forEachOrder(since: 0) { order, _, _ in registered.append(order) }
+        #expect(registered == ["1003", "1004", "1005"])
+    }
+}

@@ -1,0 +1,134 @@
+// Tests how the intake decides on links, merges and erasures, and the records in which it stores them.
+import Codec
+import Model
+import Testing
+
+@testable import Intake
+@testable import Worker
+
+private func utf8(_ text: String) -> [UInt8] { Array(text.utf8) }
+
+extension CustomerRouter {
+    fileprivate convenience init(maxIDs: Int) {
+        var (identity, erasure) = (IdentityPolicy(), ErasurePolicy(within: 30_000))
+        (identity.maxIDs, erasure.maxPerHour) = (maxIDs, 2)
+        self.init(identity: identity, erasure: erasure)
+    }
+
+    private static func describe(_ output: Output) -> String {
+        switch output {
+        case .event(let event, let survivor):
+            "event \(String(decoding: survivor ?? Array(event.customer), as: UTF8.self))"
+        case .control(let record, let id, _):
+            "\(record.kind) \(String(decoding: id, as: UTF8.self))\(record.isLast ? " last" : "")"
+        }
+    }
+
+    /// Returns the outputs, followed by the reason of a rejection.
+    @discardableResult
+    fileprivate func send(
+        _ kind: SourceMapping.Kind, _ id: String, also: [String] = [], into: String = "", at time: Int64 = 10,
+        isWholePerson: Bool = false
+    ) -> [String] {
+        var event = RecordMapper.Event(kind, index: 0, isBackfill: false)
+        (event.time, event.isOrder, event.isWholePerson) = (time, kind == .purchase, isWholePerson)
+        (event.also, event.into) = (also.map(utf8), utf8(into))
+        var outputs: [String] = []
+        let rejection = utf8(id).withUnsafeBytes { customer -> Rejection? in
+            event.customer = customer
+            return route([event], receivedAt: time, now: time) { outputs.append(CustomerRouter.describe($0)) }
+        }
+        return outputs + (rejection.map { [$0.reason.name] } ?? [])
+    }
+
+    fileprivate func relay(_ id: String, _ number: Int64?) -> [String] {
+        var (state, outputs) = (ControlRecord(.state), [String]())
+        state.merge = number ?? 0
+        receive(state, of: utf8(id)) { outputs.append(CustomerRouter.describe($0)) }
+        return outputs
+    }
+}
+
+@Suite struct CustomerRouterTests {
+    @Test func aSharedDeviceJoinsNoAccounts() {
+        let router = CustomerRouter(maxIDs: 9)
+        #expect(router.send(.click, "a", also: ["k"]) == ["leave k", "suspend a", "event a"])
+        #expect(router.send(.click, "b", also: ["k"]) == ["event b"])
+        #expect(router.send(.click, "k") == ["event a"])
+        router.send(.merge, "old", into: "c")
+        #expect(router.send(.click, "b", also: ["c"]) == ["event b"])
+        #expect(router.send(.click, "mail", also: ["account", "mail"]) == ["event mail"])
+        #expect(router.counts.links == 1 && router.counts.refusedLinks == 2)
+    }
+
+    @Test func theStatesOfAChainGoToItsEndOnce() {
+        let router = CustomerRouter(maxIDs: 3)
+        router.send(.merge, "a", into: "b")
+        #expect(router.send(.merge, "a", into: "c") == ["leave b", "suspend c"])
+        #expect(router.send(.merge, "c", into: "a") == [])
+        #expect(router.send(.merge, "d", into: "a") == ["limit_ids"])
+        let open = router.aliases.openMerges
+        let stored = AliasTable(router.takeChanges().aliases.compactMap { $0.alias })
+        #expect(stored.openMerges == open && stored.survivor(of: utf8("a")) == utf8("c"))
+        #expect(stored.aliases(of: utf8("c")) == [utf8("a"), utf8("b")] && stored.aliases(of: utf8("b")).isEmpty)
+        #expect(router.relay("a", open[utf8("b")]) == [])
+        #expect(router.relay("a", open[utf8("a")]) == ["join c"])
+        #expect(router.relay("b", open[utf8("b")]) == ["join c last"])
+        #expect(router.relay("b", open[utf8("b")]) == [])
+    }
+
+    @Test func anErasureClosesMergesAndLastsUntilANewOrder() {
+        let router = CustomerRouter(maxIDs: 9)
+        router.send(.merge, "a", into: "b")
+        let number = router.aliases.openMerges[utf8("a")]
+        #expect(router.send(.erase, "a") == ["erases_alias"])
+        #expect(router.send(.erase, "a", isWholePerson: true) == ["erase b", "erase a"])
+        #expect(router.relay("a", number) == [] && router.aliases.isEmpty)
+        #expect(router.send(.merge, "late", into: "b", at: 9) == ["erase late"])
+        #expect(router.send(.purchase, "b") == [] && router.send(.click, "b", at: 11) == [])
+        #expect(router.send(.purchase, "b", at: 12) == ["event b"] && router.send(.click, "b", at: 13) == ["event b"])
+        #expect(router.send(.erase, "b") == [])
+    }
+
+    @Test func erasuresAreLimitedPerHourAndNeedTheirSetting() {
+        let router = CustomerRouter(maxIDs: 9)
+        #expect(["a", "b", "c"].flatMap { router.send(.erase, $0) } == ["erase a", "erase b", "limit_erasures"])
+        #expect(router.send(.erase, "c", at: 3_600_010) == ["erase c"])
+        router.erasure = nil
+        #expect(router.send(.erase, "d") == ["erasure_off"])
+    }
+
+    /// The digests are those of Python's `hashlib.blake2b(id, digest_size=16, key=salt)`.
+    @Test func theErasedListHasAFixedFormat() {
+        var list = ErasedList()
+        for (key, value) in [
+            ("salt", "0123456789abcdef"), ("ca74641bfb9fa9e17a965924b1bcc9f5", "5 6 9"), ("other", "1 2"),
+        ] {
+            utf8(key).withUnsafeBytes { key in utf8(value).withUnsafeBytes { list.load(key: key, value: $0) } }
+        }
+        #expect(list.count == 1 && list[utf8("c8")] == nil)
+        #expect(list[utf8("c7")] == ErasedList.Erasure(cutoff: 5, erasedAt: 6, returnedAt: 9))
+        #expect(list[utf8("c7")]?.covers(5) == true && list[utf8("c7")]?.covers(9) == false)
+        let records = list.set(ErasedList.Erasure(cutoff: 1, erasedAt: 2, returnedAt: nil), for: utf8("客7"))
+        #expect(records.map { $0.key } == [utf8("f5f954c52acac0523fde6b3cf5cd6785")])
+        #expect(records.map { $0.value } == [utf8("1 2")])
+    }
+
+    @Test func theStateRecordsAreReadBack() {
+        let key = Digest(of: utf8("a"))
+        let records: [IntakeStateRecord] = [
+            .hasErased, .alias(key: key, nil),
+            .alias(key: key, AliasTable.Alias(id: utf8("a"), into: utf8("客 7"), isExplicit: true, openMerge: 12)),
+            .alias(key: key, AliasTable.Alias(id: utf8("a"), into: utf8("b"), isExplicit: false, openMerge: nil)),
+            .owner(source: "s/1", order: utf8("o/1"), customer: utf8("客7"), updatedAt: -4),
+            .owner(source: "s", order: utf8("o"), customer: utf8("17"), updatedAt: nil),
+        ]
+        for record in records {
+            let read = record.key.withUnsafeBytes { key -> IntakeStateRecord? in
+                guard let value = record.value else { return IntakeStateRecord(key: key, value: nil) }
+                return value.withUnsafeBytes { IntakeStateRecord(key: key, value: $0) }
+            }
+            #expect(read == record)
+        }
+    }
+}
