@@ -119,3 +119,24 @@ tests:
           - { labels: '{alertname="RfmdDeliveryLost"}', value: 1 }
           - { labels: '{alertname="RfmdDeliveryQueueFull"}', value: 1 }
           - { labels: '{alertname="RfmdDeliveryStalled"}', value: 2 }
+
+  # Rejected erasures and merges, on direct inputs and in the intake, and a merge that does not end.
+  - interval: 1m
+    input_series:
+      - { series: 'rfmd_records_rejected_total{instance="a", reason="erasure_off"}', values: '0x5 1x20' }
+      - { series: 'rfmd_records_rejected_total{instance="a", reason="not_json"}', values: '0x5 1x20' }
+      - { series: 'rfmd_intake_records_rejected_total{instance="a", reason="erasure_off"}', values: '0x25' }
+      - { series: 'rfmd_intake_records_rejected_total{instance="b", reason="erasure_off"}', values: '0x5 1x20' }
+      - { series: 'rfmd_intake_records_rejected_total{instance="b", reason="erases_alias"}', values: '0x5 1x20' }
+      - { series: 'rfmd_intake_records_rejected_total{instance="b", reason="limit_erasures"}', values: '0x5 1x20' }
+      - { series: 'rfmd_intake_records_rejected_total{instance="b", reason="limit_ids"}', values: '0x5 1x20' }
+      - { series: 'rfmd_intake_records_rejected_total{instance="a", reason="limit_ids"}', values: '3x25' }
+      - { series: 'rfmd_identity_oldest_open_merge_seconds{instance="a"}', values: '59x25' }
+      - { series: 'rfmd_identity_oldest_open_merge_seconds{instance="b"}', values: '0+60x25' }
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertname=~"Rfmd(Erasure|Merge).*", alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="RfmdErasureRejected"}', value: 4 }
+          - { labels: '{alertname="RfmdMergeRejected"}', value: 1 }
+          - { labels: '{alertname="RfmdMergeStalled"}', value: 1 }

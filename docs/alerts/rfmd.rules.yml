@@ -60,6 +60,30 @@ groups:
           summary: rfmd is rejecting records
           description: "About {{ $value | humanize }} records were rejected in 15 minutes with the reason {{ $labels.reason }}. They are in the dead-letter topic."
           runbook_url: "file:///usr/share/doc/rfmd/tasks/monitor.md#RfmdRecordsRejected"
+      - alert: RfmdErasureRejected
+        expr: >-
+          sum by (instance, reason) (increase(rfmd_records_rejected_total{reason=~"erasure_off|erases_alias|limit_erasures"}[1h])) > 0 or sum by (instance, reason) (increase(rfmd_intake_records_rejected_total{reason=~"erasure_off|erases_alias|limit_erasures"}[1h])) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: an erase request was not carried out
+          description: "It was rejected with the reason {{ $labels.reason }}, and is in the dead-letter topic."
+          runbook_url: "file:///usr/share/doc/rfmd/tasks/monitor.md#RfmdErasureRejected"
+      - alert: RfmdMergeRejected
+        expr: >-
+          increase(rfmd_intake_records_rejected_total{reason="limit_ids"}[1h]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: a merge was not carried out
+          description: "The customer would have more ids than identity.max_ids. The request is in the dead-letter topic."
+          runbook_url: "file:///usr/share/doc/rfmd/tasks/monitor.md#RfmdMergeRejected"
+      - alert: RfmdMergeStalled
+        expr: >-
+          rfmd_identity_oldest_open_merge_seconds > 60
+        labels: { severity: warning }
+        annotations:
+          summary: a merge has been open for over a minute
+          description: "Its survivor gets no decisions until the shard of the old id has caught up."
+          runbook_url: "file:///usr/share/doc/rfmd/tasks/monitor.md#RfmdMergeStalled"
       - alert: RfmdSnapshotsOld
         expr: >-
           rfmd_snapshot_unsaved_seconds > on (instance, job) group_left () 3 * rfmd_snapshot_interval_seconds + 600
