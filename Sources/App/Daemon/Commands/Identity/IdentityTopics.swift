@@ -85,6 +85,7 @@ final class IdentityTopics {
         throws(CommandFailure)
     {
         do throws(TransportFailure) {
+            func reportWait(_ reason: String) { printError("\(reason)\n") }
             for index in 0..<(partitions[topic] ?? 0) {
                 let partition = TopicPartition(topic: topic, partition: index)
                 var (range, next) = (
@@ -92,7 +93,7 @@ final class IdentityTopics {
                 )
                 while true {
                     do throws(TransportFailure) {
-                        try reader.read(partition, from: next, end: range.end, onWait: { printError("\($0)\n") }) {
+                        try reader.read(partition, from: next, end: range.end, onWait: reportWait) {
                             (record: RawRecord) throws(TransportFailure) in
                             next = record.offset + 1
                             body(record, index)
