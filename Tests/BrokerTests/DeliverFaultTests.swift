@@ -1,4 +1,4 @@
-// Tests the promises of `rfmd deliver` while it is killed, its receivers misbehave, and Kafka deletes records.
+// Tests the guarantees of `rfmd deliver` when it is killed, its receivers misbehave, or Kafka deletes records.
 import Foundation
 import KafkaTransport
 import TestSupport
@@ -38,7 +38,7 @@ extension BrokerTests {
                 produced += records.map { String(decoding: $0.value ?? [], as: UTF8.self) }
                 try producer.begin()
                 try producer.send(records, to: fixture.tierTopic)
-                // A digest names ten customers at most, so more warnings could not all be traced.
+                // A digest lists at most ten customers, so send few enough warnings for each one to appear.
                 if round % 5 == 0 {
                     warnings.append(2 * total + round)
                     let warning = DeliveryFixture.warning(2 * total + round, of: "warned\(2 * total + round)")
@@ -118,7 +118,7 @@ extension BrokerTests {
             #expect(try fixture.awaitSettled("slow", read: 5)["done"] == 5)
             #expect(try fixture.receivers.requests("slow").count == 6)
             try fixture.awaitStatus("moved") { $0.state == "misconfigured" && $0["waiting"] == 5 }
-            // A request to the new location would be a violation.
+            // The sender must not follow the redirect.
             #expect(try fixture.receivers.taken("moved").isEmpty)
             try sender.stop()
         }
@@ -159,7 +159,7 @@ extension BrokerTests {
                 try fixture.awaitStatus("small") { $0["waiting"] == small && $0.lag == numbers.upperBound - small }
                 return try sender.memory().current
             }
-            // The events after the early point take 40 MB or more.
+            // The events after the first measurement take 40 MB or more.
             let (early, late) = (try memory(after: 0..<total / 3), try memory(after: total / 3..<total))
             #expect(late - early < 24 << 20, "the sender grew from \(early >> 20) to \(late >> 20) MiB")
 

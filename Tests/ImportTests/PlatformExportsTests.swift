@@ -1,5 +1,5 @@
-// Tests the headers and statuses of marketplaces, payment services and accounting systems, with invented rows. Many of
-// them only look like a customer, an amount or a sale.
+// Tests the headers and statuses of marketplaces, payment services and accounting systems, with invented rows. Many
+// columns could be mistaken for the customer or the amount, and many rows for a sale.
 import Import
 import Testing
 

@@ -49,8 +49,7 @@ package final class DemoShop {
             start: (lastDay - days + 1) * CivilTime.millisecondsPerDay)
     }
 
-    /// Returns a number of shoppers whose records over `duration` stay far below what the mock cluster retains per
-    /// partition.
+    /// Returns a shopper count that keeps a run of `duration` well within the mock cluster's retention limit.
     static func shoppers(duration: Int64) -> Int { Int(max(40, min(400, 400 * 60_000 / max(1, duration)))) }
 
     /// Sends one simulated day every `dayMilliseconds` and watches the output in between, until the simulation reaches
@@ -74,10 +73,10 @@ package final class DemoShop {
         try producer.finish()
     }
 
-    /// Mails a shopper, who reads it on the next day. `run` allows this during `afterDay`.
+    /// Sends an email that the shopper opens on the next simulated day. It may be called from `afterDay`.
     package func mail(_ shopper: String, from playbook: String) { generator.mail(shopper, from: playbook) }
 
-    /// Sends a few visits that happen now. After `run`, they keep the event clock up with the wall clock.
+    /// Sends a few visits that happen now. After `run`, they advance event time to match the wall clock.
     package func sendVisits() throws(DemoFailure) {
         try producer.send(generator.visits(at: Clock.wall, partitions: partitions))
     }

@@ -6,12 +6,12 @@ public enum Cause: UInt8, Sendable { case event, deadline, version, merge }
 
 public enum EffectKind: UInt8, Sendable {
     case rungChanged, warningRaised, warningResolved
-    /// A downgrade has begun its grace period, or was prevented during it.
+    /// A downgrade's grace period has started, or the downgrade was cancelled before that period ended.
     case downgradePending, downgradeWithdrawn
     case tagEntered, tagLeft
     /// EffectTrial.swift describes these effects.
     case actionDue, actionWithdrawn, trialEntered, trialSkipped, feedback
-    /// These have only a customer and a time. For a merge, `to` is the survivor, and `name` holds `lastRungs`.
+    /// Both have a customer and a time. A merge also has the surviving id in `to`, and the old id's rungs in `name`.
     case customerMerged, customerErased
 
     @inline(__always) public var isAboutCampaigns: Bool {
@@ -34,7 +34,7 @@ public struct Effect {
     public var from: UnsafeRawBufferPointer?
     public var to: UnsafeRawBufferPointer
     /// For a rung change, the index of the new rung in the ladder. For a pending downgrade, it is the rung whose rule
-    /// decides whether the downgrade is prevented.
+    /// the customer must meet to avoid the downgrade.
     public var rung: UInt8
     /// The time of the decision in ms. For a timer, this is the time at which it was due.
     public var decidedAt: Int64
@@ -52,7 +52,7 @@ public struct Effect {
     /// The customer's consents, or nil if none is declared.
     public var consents: EffectConsents?
     /// For a rung change, the distance to the neighbouring rungs. For a pending downgrade, `next` holds the conditions
-    /// of the rule that would prevent it. It is empty for other kinds.
+    /// for avoiding the downgrade. It is empty for other kinds.
     public var distance: EffectDistance
     var encodedTrial: UnsafeRawBufferPointer
 }

@@ -16,7 +16,7 @@ package struct ImportEnvironment {
     package var identity: IdentityPolicy?
     /// The attributes and dimensions to read.
     package var schema = PortraitSchema()
-    /// Whether to read the usual names that the files have, in place of `schema`.
+    /// Whether to detect attributes and dimensions from well-known column names, in place of `schema`.
     package var declaresUsualNames = false
     /// Called with a table's name and the number of rows read so far.
     package var progress: (String, Int) -> Void
@@ -35,7 +35,7 @@ struct SkippedTable {
     var reason: String
     /// The questions about the columns that were not found.
     var questions: [Question]
-    /// For a table of customers, how many of the imported customers it has a number for. For a table of returns, how
+    /// For a table of customers, how many imported customers have a customer id in it. For a table of returns, how
     /// many orders it matches.
     var matchCount = 0
     var rows = 0
@@ -137,7 +137,7 @@ package final class Importer {
         let buyers = Set(settlement.orders.map { ledger.orders[Int($0.ledgerIndex)].customer })
         selectCancellations { buyers.contains(self.ledger.orders[Int($0.ledgerIndex)].customer) }
         refusals.attempt(about: .currency, refuseWithoutCurrency)
-        // The remaining checks would mislead if the tables were read on an assumption.
+        // Stop if anything had to be guessed, because the remaining checks would report false errors.
         try refusals.throwIfAny()
         try refuseUnreadableRows()
         try refuseIfMostlyRefunds()
@@ -157,7 +157,7 @@ package final class Importer {
         linkGuests()
     }
 
-    /// Explains why the customer export yields neither profiles nor the numbers of customers.
+    /// Explains why the customer export yields neither profiles nor customer ids.
     private func uselessCustomers(_ file: String, hasOrders: Bool) -> Refusal {
         if schema.attributes.isEmpty && hasOrders {
             return Refusal(
@@ -191,7 +191,7 @@ package final class Importer {
         }
     }
 
-    /// Lists files in the report that were passed over because of their format.
+    /// Adds the files that have an unsupported format to the report.
     package func addUnreadFiles(_ paths: [String]) {
         for path in paths { unreadParts.append("\(path): not read in this format, so unpack it or save it as XLSX") }
     }

@@ -1,5 +1,5 @@
 // Evaluates the cockpit's alerts once an hour on a thread of its own, and publishes those that were raised or resolved.
-// Each event is stored before it is produced, so a repeat after a crash or an outage has the same bytes.
+// Each event is stored before it is produced, so an event that is resent after a crash or an outage is identical.
 import Cockpit
 import Codec
 import Glibc
@@ -30,7 +30,7 @@ final class AlertPublisher: Sendable {
         var dueAt = TrustedClock.monotonic()
     }
 
-    /// Starts the thread. `knowsFits` returns whether it is known if a refit is being held back.
+    /// Starts the thread. `knowsFits` returns true once the status of the latest refit is available.
     init(
         _ cockpit: Cockpit, _ configuration: Configuration, _ logger: Logger, knowsFits: @escaping @Sendable () -> Bool
     ) {
@@ -115,7 +115,7 @@ final class AlertPublisher: Sendable {
         try admin.create([TopicPreparation.withDurableReplication(specification, admin.brokerConfiguration() ?? [:])])
     }
 
-    /// Publishes one record at a time, so that only the newest one in the topic can ever be repeated.
+    /// Publishes one record at a time, so that a crash can duplicate only the last record.
     private func publish(_ store: AlertStore) throws {
         while shouldRun, let record = try store.oldestUnconfirmed() {
             let producer = try PlainProducer(client, name: client.instance)

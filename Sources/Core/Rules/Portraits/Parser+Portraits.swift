@@ -90,8 +90,8 @@ extension Parser {
         }
     }
 
-    /// Parses a condition that begins with a date, a flag or a consent, and compares it with a literal. Returns nil if
-    /// the next token is no such attribute. A flag that stands alone is a whole condition.
+    /// Parses a comparison between a date, flag or consent attribute and a literal. Returns nil if the next token is
+    /// anything else. A flag that stands alone is a whole condition.
     mutating func parseAttributeComparison() throws(RuleProblem) -> Int32? {
         guard case .name(let name) = token.kind, name.hasPrefix(Parser.attributePrefix) else { return nil }
         let start = token.offset
@@ -123,7 +123,7 @@ extension Parser {
         return try term(.test(.flag(field, expected)), offset: start)
     }
 
-    /// Parses the list after `in`, whose left side is a text of the portrait or a ladder.
+    /// Parses the list after `in`. The left operand must be a ladder or a string from the portrait.
     mutating func parseMembership(of left: Int32) throws(RuleProblem) -> Int32 {
         let (offset, subject) = (token.offset, nodes[Int(left)])
         guard subject.type == .text, subject.kind != .constant else {
@@ -149,7 +149,7 @@ extension Parser {
         return result ?? left
     }
 
-    /// Compiles `==` or `!=` between two texts of which at least one comes from the portrait.
+    /// Compiles `==` or `!=` between two strings, at least one of them from the portrait.
     mutating func comparePortraitTexts(_ left: Node, _ right: Node, isEqual: Bool, offset: Int) throws(RuleProblem)
         -> Int32
     {
@@ -230,7 +230,7 @@ extension Parser {
 }
 
 extension Node {
-    /// The text of the portrait that this node stands for, if it is one.
+    /// The portrait string that this node reads, or nil for other nodes.
     var portraitText: PortraitTerm.Text? {
         if case .text(let text)? = term?.takeUnretainedValue().expression { text } else { nil }
     }
