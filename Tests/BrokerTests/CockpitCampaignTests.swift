@@ -48,7 +48,7 @@ extension BrokerTests {
             try first.stop()
             try daemon.stop()
             try shop.fixture.cluster.delete(trials)
-            let second = try DaemonProcess(plain, subcommand: "cockpit")
+            let second = try DaemonProcess(plain, subcommand: "cockpit").awaitReady()
             try wait(for: "the stored results", context: second.log) { try counts() == measured }
             try second.stop()
         }

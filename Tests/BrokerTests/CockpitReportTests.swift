@@ -115,6 +115,7 @@ extension BrokerTests {
             /// Waits until the trend is complete and returns its points, keyed by the number of days since the shop
             /// opened.
             func trend(_ cockpit: DaemonProcess) throws -> [Int: [String: Int]] {
+                try cockpit.awaitReady()
                 var points: [Int: [String: Int]] = [:]
                 try wait(
                     for: "the history up to day \(today)", seconds: 60,

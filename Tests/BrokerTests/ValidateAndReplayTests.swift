@@ -26,12 +26,14 @@ extension BrokerTests {
             }
 
             /// Lists the topics and consumer groups, which are all that a command could leave behind in Kafka.
-            func topicsAndGroups() throws -> [String] {
+            /// The broker expires the groups of earlier tests, so only additions mean anything.
+            func topicsAndGroups() throws -> Set<String> {
                 let server = ["--bootstrap-server", fixture.cluster.bootstrap, "--list"]
-                return try ["kafka-topics.sh", "kafka-consumer-groups.sh"].map {
-                    // Kafka creates its offsets topic on first use, so that topic is ignored.
-                    try Kafka.tool($0, server).outputText.replacing("__consumer_offsets\n", with: "")
+                let names = try ["kafka-topics.sh", "kafka-consumer-groups.sh"].flatMap {
+                    try Kafka.tool($0, server).outputText.components(separatedBy: "\n")
                 }
+                // Kafka creates its offsets topic on first use, so that topic is ignored.
+                return Set(names).subtracting(["__consumer_offsets"])
             }
         }
 
@@ -81,7 +83,7 @@ extension BrokerTests {
             #expect(fromFiles.status == 0 && !fromFiles.outputText.isEmpty, "\(fromFiles.errorText)")
             #expect(changes(fromFiles) == changes(fromTopics))
             let after = try shop.topicsAndGroups()
-            #expect(after == before)
+            #expect(after.subtracting(before) == [])
         }
 
         private func time(_ line: String) -> Substring {
@@ -118,7 +120,7 @@ extension BrokerTests {
             let other = try shop.rfmd("validate", "--topic", "nowhere", "--input", shop.fixture.inputs[0])
             #expect(other.status == 1 && other.errorText.contains("there is no topic 'nowhere'"))
             let after = try shop.topicsAndGroups()
-            #expect(after == before)
+            #expect(after.subtracting(before) == [])
         }
     }
 }
