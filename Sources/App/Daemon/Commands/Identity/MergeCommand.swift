@@ -42,7 +42,7 @@ struct MergeCommand {
     private func preview(_ policy: IdentityPolicy) throws(CommandFailure) -> Bool {
         let (aliases, erased) = (try topics.aliases(), try topics.erased())
         for id in [old, new] {
-            if id.withUnsafeBytes({ id in policy.ignored.contains { $0.matches(id) } }) {
+            if policy.ignores(id) {
                 throw CommandFailure(message: "\(IDText.word(id)) matches identity.ignore, so it names nobody")
             }
             if let erasure = erased[id], erasure.returnedAt == nil {
