@@ -66,7 +66,7 @@ extension Importer {
 
     // MARK: Sending
 
-    /// Takes into account whom rfmd has merged and erased. Call this before the files are compared with live records.
+    /// Applies the existing merges and erasures. Call this before the files are compared with live records.
     package func use(_ aliases: AliasTable, _ erased: ErasedList) {
         links.use(erased)
         // The links of the files still apply here, so an erased account's orders as a guest are left out too.

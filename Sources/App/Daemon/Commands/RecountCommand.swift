@@ -63,7 +63,7 @@ struct RecountCommand {
             "The next start of rfmd rebuilds the state from the inputs, and emits no events for past records.\n"
                 + (configuration.version.playbooks.isEmpty
                     ? ""
-                    : "Playbooks forget whom they have contacted, so caps and 'again' start anew (docs/playbooks.md).\n")
+                    : "Playbooks lose their record of contacts, so caps and 'again' are reset (docs/playbooks.md).\n")
                 + (configuration.sources.isEmpty
                     ? ""
                     : "Orders sent by 'rfmd import --send' were deleted too: send them again after that start. Refunds of those orders become dead letters; replay them after the import (rfmd dlq).\n")

@@ -221,7 +221,7 @@ struct OrderRecords {
 }
 
 extension Entry {
-    /// Like `move`, but leaves the local day to whoever stores the entry.
+    /// Like `move`, but the caller must update the local day.
     fileprivate mutating func backdate(to time: Int64) {
         let read = readDay
         timeAndFlags = time << 16 | timeAndFlags & 0xFFFF

@@ -63,7 +63,7 @@ extension Engine {
     }
 
     /// EffectTrial.swift describes the arguments. Backfill does not mute these effects: it starts nothing, and a
-    /// withdrawal must reach whoever got the action.
+    /// withdrawal must reach the destination of the action.
     fileprivate func emitTrial(
         _ kind: EffectKind, _ name: String, arm: String = "", word: String = "", at time: Int64, triggeredAt: Int64 = 0,
         favourite: [UInt8] = [], _ features: Features, _ decision: Decision

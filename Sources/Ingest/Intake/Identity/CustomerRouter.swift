@@ -224,7 +224,7 @@ package final class CustomerRouter {
     private func erase(_ survivors: [[UInt8]], cutoff: Int64, time: Int64?, now: Int64, _ emit: (Output) -> Void) {
         var isNew = false
         for survivor in survivors {
-            // An old request that is read again must spare whoever has ordered since, and not write the id anew.
+            // Skip a request that was already carried out. The id may belong to a returning customer by now.
             if let earlier = erased[survivor], cutoff <= earlier.cutoff { continue }
             let removed = aliases.removeAliases(of: survivor)
             changes.aliases += removed.map { ($0, nil) }

@@ -16,7 +16,7 @@ final class IntakeIdentity {
     private var nextPeriodAt = Int64.min
     private var stalledReminder = Reminder()
 
-    /// How long a merge may be open before the operator is told, in ms.
+    /// How long a merge may stay open before it is logged as stalled, in ms.
     private static let stalledMilliseconds: Int64 = 60_000
 
     /// Returns nil if neither feature is configured. `isRebuild` is true if records of the relay topic may have been lost.
