@@ -174,8 +174,8 @@ let package = Package(
         tests(
             "CockpitTests",
             [
-                "Analysis", "Cockpit", "Codec", "Engine", "History", "HTTPServer", "Model", "Rules", "TestSupport",
-                "Worker",
+                "Analysis", "Cockpit", "Codec", "Engine", "History", "HTTPServer", "Intake", "Model", "Rules",
+                "TestSupport", "Worker",
             ]),
         tests("SystemdTests", ["TestSupport"]),
         tests("DemoTests", ["CRDKafka", "Demo", "TestSupport"]),
@@ -202,8 +202,7 @@ let package = Package(
             "DeliveryTests",
             [
                 "Delivery", "Daemon", "History", "HTTPClient", "HTTPServer", "Intake", "Model", "Rules", "Settings",
-                "Worker",
-                "TestSupport",
+                "Telemetry", "Worker", "TestSupport",
             ]),
         tests("OptionsTests", ["Options", "TestSupport"]),
         tests("TidyTests", ["Daemon", "Settings", "Codec", "Rules", "Model", "TestSupport"]),

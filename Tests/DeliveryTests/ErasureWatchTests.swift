@@ -1,0 +1,47 @@
+// Tests that the sender removes an erased customer from the queues of destinations that are no longer configured.
+import Foundation
+import Model
+import Telemetry
+import TestSupport
+import Testing
+
+@testable import Daemon
+@testable import Delivery
+@testable import Intake
+
+@Suite struct ErasureWatchTests {
+    private static let marker = "marker-7f3a"
+
+    @Test func onlyQueuesWithoutARunningDestinationAreSwept() throws {
+        let folder = try TemporaryFolder()
+        for name in ["removed", "running"] {
+            let queue = try DeliveryQueue(DeliveryQueue.path(of: name, in: folder.url.path))
+            for customer in [Self.marker, "bystander"] {
+                let json = #"{"id":"\#(customer)","type":"rfm.tier.changed.v1","time":"\#(CivilTime.text(1_000))","#
+                let body = Array((json + #""data":{"customer_id":"\#(customer)"}}"#).utf8)
+                let event = body.withUnsafeBytes { OutputEvent($0, Document()) }
+                try queue.append([DeliveryQueue.Entry(try #require(event), body: body)], now: 1_000)
+            }
+        }
+        // A database without a lock file is not a queue.
+        _ = try folder.write(Self.marker, to: "other.db")
+        func contains(_ text: String, _ name: String) -> Bool {
+            ["", "-wal"].contains {
+                FileManager.default.contents(atPath: folder.url(name + $0).path)?.range(of: Data(text.utf8)) != nil
+            }
+        }
+        #expect(contains(Self.marker, "removed.db"))
+
+        var known = KnownErasures(ErasurePolicy(within: 60_000))
+        _ = known.list.set(.init(cutoff: 2_000, erasedAt: 2_000, returnedAt: nil), for: Array(Self.marker.utf8))
+        (known.revision, known.readAt) = (1, 3_000)
+        let watch = ErasureWatch(known.policy, folder: folder.url.path, Logger(format: .text))
+        #expect(watch.leaveAlone(["running"]))
+        watch.sweepIdleQueues(known, now: 3_000)
+
+        #expect(!contains(Self.marker, "removed.db") && contains("bystander", "removed.db"))
+        #expect(contains(Self.marker, "running.db"))
+        #expect(try String(contentsOf: folder.url("other.db"), encoding: .utf8) == Self.marker)
+        #expect(!FileManager.default.fileExists(atPath: folder.url("other.db.lock").path))
+    }
+}
