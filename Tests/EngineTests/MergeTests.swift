@@ -101,6 +101,28 @@ private func update(_ customer: String, _ amount: Int64, at day: Int64, isGone: 
         #expect(old.suspendedCount == 0 && new.suspendedCount == 0 && old.size == 0)
     }
 
+    @Test func anOpenWarningOutlivesAChainOfMerges() throws {
+        let (old, new) = (try Merging.engine([buy("a", "o")]), try Merging.engine())
+        #expect(try old.summaries(upTo: 10) == ["a raised silent low"])
+        old.suspend("b")
+        old.join("b", old.leave("a"), isLast: false)
+        new.suspend("c")
+        new.join("c", old.leave("b", into: "c"))
+        #expect(try new.summaries() == ["c tier null -> once"])
+        #expect(CustomerReader(new).mutedWarnings(of: 0) == ["silent"])
+    }
+
+    @Test(arguments: [(EngineInput.Kind.click, Cause.event), (.purchase, .merge)])
+    func onlyAnIDWithOrdersMakesTheMergeTheCause(kind: EngineInput.Kind, cause: Cause) throws {
+        let old = try Merging.engine([Merging.event(kind, "a", "o", kind == .click ? nil : 100)])
+        let new = try Merging.engine()
+        new.suspend("b", on: 1)
+        buy("b", "p", on: 1).apply(to: new)
+        new.join("b", old.leave("a"))
+        new.finishSlice()
+        #expect(try new.takeChanges().map(\.cause) == [cause])
+    }
+
     @Test func anUnknownIDChangesNothing() throws {
         let (old, new) = (try Merging.engine([buy("x", "o")]), try Merging.engine([buy("b", "p")]))
         let before = new.stateDigest()

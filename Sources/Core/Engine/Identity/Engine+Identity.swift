@@ -26,12 +26,14 @@ extension Engine {
         mute: Mute
     ) -> [UInt8] {
         let ordinal = catchUp(id, to: time)
-        suspensions[Array(id)] = nil
+        let suspension = suspensions.removeValue(forKey: Array(id))
         guard ordinal != nil || announcedAt != nil, let now = clock ?? announcedAt else { return [] }
         var state = MovedCustomer(ids: [Array(id)])
         let rungs = ByteBuffer()
         if let ordinal {
             state = MovedCustomer(ordinal, of: self)
+            // In a chain of merges, the open warnings of the earlier ids travel on with this state.
+            state.markOpen(warnings: suspension?.openWarnings ?? [])
             withDecision(ordinal, mute: mute) { features, decision in
                 if mute == .none { emitEnds(decision) }
                 endPlaybooks(.merged, features, decision)
@@ -77,7 +79,9 @@ extension Engine {
         if let state, let body = state.body {
             let survivor = ordinal ?? addCustomer(id, hash: table.hash(id), seenAt: body.firstSeen)
             unite(body, with: survivor, isNew: ordinal == nil, &suspension)
-            suspension.note(.merge)
+            // An id without orders, such as a cookie, corrects no purchase history. The event that links it remains the
+            // cause, so that a first order still triggers its playbooks.
+            if body.hasOrders || suspension.cause != .event { suspension.note(.merge) }
             archive?.endMove(to: survivor)
             ordinal = survivor
         }

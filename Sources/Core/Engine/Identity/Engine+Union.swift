@@ -27,8 +27,8 @@ extension Engine {
     private func uniteEventTimes(
         _ moved: MovedCustomer.Body, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, isNew: Bool
     ) {
-        let hasOrder = moved.entries.contains { $0.kind == .order } || moved.rolledUp != nil || moved.activity != nil
-        let theirs = moved.portrait.first?.item.kind == .onlyProfiles ? 0 : hasOrder ? 2 : 1
+        let isActive = moved.hasOrders || moved.activity != nil
+        let theirs = moved.portrait.first?.item.kind == .onlyProfiles ? 0 : isActive ? 2 : 1
         let own = isNew ? -1 : hasOnlyProfiles(ordinal, row) ? 0 : hasOnlyRefunds(row) ? 1 : 2
         row.pointee.firstSeen = min(row.pointee.firstSeen, moved.firstSeen)
         if (theirs, moved.lastEvent) > (own, row.pointee.lastEvent) { row.pointee.lastEvent = moved.lastEvent }

@@ -22,6 +22,8 @@ struct MovedCustomer {
         var entries: [Entry] = []
         var playbookEntries: [PlaybookState.Entry] = []
         var portrait: [NamedItem] = []
+
+        var hasOrders: Bool { rolledUp != nil || entries.contains { $0.kind == .order } }
     }
 
     /// The id that leaves, and its former ids.
@@ -53,6 +55,14 @@ struct MovedCustomer {
             body.portrait.append(NamedItem(item: item, name: schema.names(of: item.kind)[Int(item.field)], text: text))
         }
         self.body = body
+    }
+
+    /// Marks the warnings with these keys as open, unless they were raised without an event.
+    mutating func markOpen(warnings keys: [UInt64]) {
+        for (index, entry) in (body?.entries ?? []).enumerated()
+        where entry.kind == .warning && keys.contains(entry.key) && !entry.flags.contains(.muted) {
+            body?.entries[index].flags = .open
+        }
     }
 
     // MARK: Encoding
