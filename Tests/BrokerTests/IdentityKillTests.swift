@@ -168,6 +168,71 @@ extension BrokerTests {
             for daemon in daemons { try daemon.stop() }
         }
 
+        /// The former owner's shard has the later clock. Its removal of the order must not count as the newer update.
+        @Test func aMovedOrderWithoutAnUpdateTimeSurvivesAMerge() throws {
+            let fixture = try DaemonFixture("merge-undated")
+            fixture.hasIdentity = true
+            let daemon = try DaemonProcess(yaml(fixture, "one", [Self.identity])).awaitReady()
+            let collector = try JournalCollector(fixture)
+            func send(_ values: [String]) throws {
+                let records = values.map { NewRecord(key: nil, value: Array($0.utf8)) }
+                try fixture.producer().send(records, to: fixture.inputs[0], partition: 0)
+                try awaitSettled(fixture, daemon)
+            }
+            func update(_ customer: String) -> String {
+                #"{"type":"order","event_id":"e","order_id":"o","customer_id":"\#(customer)","amount":"5","#
+                    + #""status":"counts","occurred_at":"2025-01-01T00:00:00Z"}"#
+            }
+            try send((0..<24).map { click("c\($0)", "k\($0)", "2025-01-01T00:00:00Z") })
+            let mapped = try fixture.read(fixture.outputs.events)
+            let ids = try [0, 1].map { shard in
+                String(decoding: try #require(mapped.first { $0.partition.partition == shard }?.key), as: UTF8.self)
+            }
+            try send([
+                update(ids[0]), click(ids[0], "later", "2025-02-01T00:00:00Z"), update(ids[1]),
+                #"{"type":"merge","customer_id":"\#(ids[0])","into":"\#(ids[1])"}"#,
+            ])
+            try daemon.stop()
+            let audit = try Auditor(fixture, inputs: [fixture.outputs.events]).run(collector)
+            let buyers = states(audit).filter { !$0.hasSuffix(" 0 0") }
+            #expect(buyers.map { $0.hasPrefix("\(ids[1]) ") && $0.hasSuffix(" 1 500") } == [true], "\(buyers)")
+            #expect(try fixture.read(fixture.outputs.events).count { $0.header("rfm-undated") != nil } == 3)
+        }
+
+        @Test(arguments: KeyPartitioner.allCases)
+        func customersOfADirectInputKeepTheirShardsWhenIdentityIsTurnedOn(partitioner: KeyPartitioner) throws {
+            let fixture = try DaemonFixture("merge-direct")
+            let (producer, names) = (try fixture.producer(), (0..<24).map { "c\($0)" })
+            func shard(of name: String) -> Int32 {
+                Array(name.utf8).withUnsafeBytes { partitioner.partition(of: $0, among: Int32(fixture.partitions)) }
+            }
+            func send(_ event: String) throws {
+                for name in names {
+                    let record = NewRecord(name, click(name, event + name, "2025-01-01T00:00:00Z"))
+                    try producer.send([record], to: fixture.inputs[0], partition: shard(of: name))
+                }
+            }
+            try send("first")
+            let direct = try fixture.startDaemon().awaitReady()
+            try fixture.awaitDrained(direct)
+            try direct.stop()
+            fixture.hasIdentity = true
+            let daemon = try fixture.startDaemon { $0.extraYAML += "\n\(Self.identity)" }.awaitReady()
+            try send("second")
+            try awaitSettled(fixture, daemon)
+            try daemon.stop()
+            let mapped = try fixture.read(fixture.outputs.events)
+            #expect(mapped.count == names.count)
+            for record in mapped {
+                #expect(record.partition.partition == shard(of: String(decoding: record.key ?? [], as: UTF8.self)))
+            }
+
+            // Without `identity`, the input would be read directly again.
+            let refused = try fixture.startDaemon()
+            #expect(try refused.waitForExit() != 0)
+            #expect(refused.log.contains("add 'identity' or 'erasure' again"), "\(refused.log)")
+        }
+
         @Test func aStateInJournalFormat2CanEraseButNeedsARecountToMerge() throws {
             let fixture = try DaemonFixture("merge-upgrade", partitions: 1)
             try DaemonProcess(yaml(fixture, "a", [])).awaitReady().stop()
@@ -194,6 +259,9 @@ extension BrokerTests {
             let erased = try fixture.read(fixture.outputs.identity)
             #expect(erased.map { $0.valueText.contains("rfm.customer.erased.v1") } == [true])
             #expect(try fixture.read(fixture.outputs.journal).last?.value?.first == 2)
+            let withoutErasure = try DaemonProcess(yaml(fixture, "a", []))
+            #expect(try withoutErasure.waitForExit() != 0)
+            #expect(withoutErasure.log.contains("lists erased customers"), "\(withoutErasure.log)")
 
             fixture.hasIdentity = true
             let refused = try DaemonProcess(yaml(fixture, "a", [Self.erasure, Self.identity]))

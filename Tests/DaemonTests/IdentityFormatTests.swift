@@ -114,15 +114,24 @@ import Testing
         #expect(try buyers(input, "identity: {}", order, merge) == ["de-c7 1 5.00"])
     }
 
-    @Test func aRejectedUpdateMovesNoOrder() throws {
-        func update(_ customer: String, placed year: Int, day: Int) -> String {
-            #"{"type":"order","event_id":"e","order_id":"o","customer_id":"\#(customer)","amount":"5","status":"counts","#
-                + #""occurred_at":"\#(year)-01-01T00:00:00Z","updated_at":"2025-01-0\#(day)T00:00:00Z"}"#
-        }
-        let (first, wrong) = (update("a", placed: 2025, day: 1), update("b", placed: 2150, day: 2))
-        let buyers = try buyers(
-            "format: native", "identity: {}", first, wrong, update("b", placed: 2025, day: 3), rejected: 1)
-        #expect(buyers.filter { $0.hasSuffix(" 1 5.00") } == ["b 1 5.00"])
+    private func update(_ customer: String, placed: String = "2025-01-01", updated: String?) -> String {
+        #"{"type":"order","event_id":"e","order_id":"o","customer_id":"\#(customer)","amount":"5","status":"counts","#
+            + (updated.map { #""updated_at":"\#($0)T00:00:00Z","# } ?? "") + #""occurred_at":"\#(placed)T00:00:00Z"}"#
+    }
+
+    @Test(arguments: [("2150-01-01", "2025-01-02"), ("2025-01-01", "2150-01-02")])
+    func aRejectedUpdateMovesNoOrder(placed: String, updated: String) throws {
+        let (first, wrong) = (update("a", updated: "2025-01-01"), update("b", placed: placed, updated: updated))
+        let last = update("b", updated: "2025-01-03")
+        #expect(try buyers("format: native", "identity: {}", first, wrong, last, rejected: 1) == ["b 1 5.00"])
+    }
+
+    @Test func anUpdateOlderThanOneWithoutATimeMovesNoOrder() throws {
+        let (undated, older) = (update("a", updated: nil), update("b", updated: "2025-01-02"))
+        #expect(
+            try buyers("format: native", "identity: {}", purchase("p", "c"), undated, older) == [
+                "a 1 5.00", "c 1 5.00",
+            ])
     }
 
     @Test func validateShowsRequests() throws {

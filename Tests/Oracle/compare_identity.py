@@ -37,6 +37,7 @@ REQUIRED_CASES = [
     "refusal dated to the merge", "warning resolved by a merge", "warning that stays open without an event",
     "trigger that a merge does not fire", "rfm.downgrade.withdrawn.v1: merge", f"{WITHDRAWN}: merged",
     f"{SKIPPED}: merged", f"{WITHDRAWN}: erased",
+    "link of a customer without orders", "update without a time",
     "moved order", "stale update for another owner", "moved order that returns by a merge",
     "erasure of a customer", "erasure of an unknown id", "erasure of an erased id", "erasure with aliases",
     "erases_alias", "someone else's alias is spared", "dropped before the cutoff", "dropped after the cutoff",

@@ -45,6 +45,7 @@ class IdentityOracle(PlaybookOracle):
         # For each customer, their records with the clock at which each was read.
         self.records: dict[str, list[tuple[Event, int]]] = defaultdict(list)
         self.suspended: str | None = None
+        self.deferred_cause: dict | None = None
         self.is_merge_decision = False
 
     def read(self, line: bytes) -> object:
@@ -73,6 +74,9 @@ class IdentityOracle(PlaybookOracle):
     # Events
     def _route(self, event: Event, number: int) -> None:
         owner = self.owners.get(event.order_id) if event.kind in ("order", "refund") else None
+        if event.kind == "order" and event.updated_at is None and "identity" in self.config.given:
+            event.updated_at = max(self.clock or event.time, event.time, owner.updated_at + 1 if owner else event.time)
+            self.reached["update without a time"] += 1
         is_stale = owner is not None and event.kind == "order" and event.updated_at < owner.updated_at
         if is_stale:
             named, owning = self.people.survivor(event.customer_id), self.people.survivor(owner.customer_id)
@@ -167,14 +171,17 @@ class IdentityOracle(PlaybookOracle):
             self.advance(customer, self.clock)
         open_warnings = {warning for old in olds for warning, episode in self.customers[old].episodes.items()
                          if episode.open and not episode.muted}
-        self.suspended = name
+        self.suspended, self.deferred_cause = name, None
         if linking:
             self._deliver(*linking)
+        has_orders = any(self.customers[old].orders for old in olds)
+        cause = MERGE if has_orders else self.deferred_cause or MERGE
+        self.reached["link of a customer without orders"] += cause != MERGE
         for old in olds:
             self._announce_departure(self.customers[old], name, backfill)
             self._unite(self.customers[old], self.customers.get(name) or Customer(name))
-        self.suspended, self.is_merge_decision = None, True
-        self._decide(self.customers[name], self.clock, MERGE, backfill)
+        self.suspended, self.is_merge_decision = None, cause == MERGE
+        self._decide(self.customers[name], self.clock, cause, backfill)
         self.is_merge_decision = False
         self._reopen(open_warnings, self.customers[name])
 
@@ -309,7 +316,10 @@ class IdentityOracle(PlaybookOracle):
             super().advance(customer, t)
 
     def _decide(self, customer: Customer, t: int, cause: dict, backfill: bool = False) -> tuple | None:
-        return None if customer.id == self.suspended else super()._decide(customer, t, cause, backfill)
+        if customer.id == self.suspended:
+            self.deferred_cause = cause
+            return None
+        return super()._decide(customer, t, cause, backfill)
 
     def _start_wait(self, playbook: Playbook, own: Progress, facts: Facts) -> None:
         if self.is_merge_decision:

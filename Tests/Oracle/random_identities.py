@@ -151,17 +151,21 @@ class IdentityWorkload:
                                      "amount": "20", "also": [self._anyone()] if self.has_identity else None})
 
     def _order(self) -> None:
-        self.orders.append(self._send({"type": "order", "status": "counts", "order_id": f"o{len(self.lines)}",
-                                       "updated_at": stamp(self.clock), **self._sale()}))
+        is_undated = self.has_identity and self.random.random() < 0.3
+        if is_undated:
+            self._advance_clock()
+        order = self._send({"type": "order", "status": "counts", "order_id": f"o{len(self.lines)}",
+                            "updated_at": None if is_undated else stamp(self.clock), **self._sale()})
+        self.orders.append({**order, "updated_at": stamp(self.clock)})
 
     def _move(self) -> None:
         if not self.orders:
             return self._order()
         order = self.random.choice(self.orders[-3:])
         self._advance_clock()
-        updated_at = self.random.choice([self.clock] * 4 + [instant(order["updated_at"]) - 1])
+        updated_at = self.random.choice([stamp(self.clock), None] * 2 + [stamp(instant(order["updated_at"]) - 1)])
         name = self.random.choice([self._anyone(), self._sibling(order["customer_id"])])
-        self._send({**order, "event_id": f"e{len(self.lines)}", "customer_id": name, "updated_at": stamp(updated_at),
+        self._send({**order, "event_id": f"e{len(self.lines)}", "customer_id": name, "updated_at": updated_at,
                     "status": self.random.choice(["counts"] * 5 + ["gone"])})
 
     def _link(self) -> None:

@@ -28,3 +28,8 @@ extension RecordDecoder {
         return Rejection(.wrongField, field: field.name, expected: expected)
     }
 }
+
+extension Rejection {
+    package static let updatedInFuture = Rejection(
+        .tooFarInFuture, field: Field.updatedAt.name, expected: "a time that is not in the future")
+}

@@ -39,7 +39,7 @@ extension RecordMapper {
             let owner = owner(of: order, isProvisional: false),
             !fields.bytes(owner).isPlaceholderCustomer
         else { return nil }
-        let known = owners.updateTime(of: fields.bytes(order), source: mapping.shop)
+        let known = lastUpdateTime(of: order, isProvisional: false)
         if rule.kind == .refund { return known == nil ? nil : (owner, nil) }
         // An unpaid order changes nothing, and an older update must not take the order back.
         guard status != "pending", let named = try fields.identifier(rule, .customerID),
@@ -47,6 +47,24 @@ extension RecordMapper {
             try fields.time(rule, .updatedAt) ?? .max >= known ?? .min
         else { return (owner, nil) }
         return (named, owner)
+    }
+
+    /// Returns the `updated_at` to write for an event. `stated` is the one in the record.
+    ///
+    /// If orders can move, an update without a time gets one here that is later than all earlier updates of the order.
+    /// Otherwise each shard would date it by its own clock, and a merge could not tell which of two updates is the newer.
+    func updateTime(_ rule: MappingRule, _ order: Range<Int>?, _ status: String?, stated: Int64?, occurredAt: Int64)
+        throws(Rejection) -> Int64?
+    {
+        guard mapping.movesOrders, rule.kind == .order, status != "pending", let order else { return stated }
+        if let stated {
+            // The shards would reject this update after the order has changed its owner here.
+            if stated > view.record.latestUpdateTime { throw .updatedInFuture }
+            return stated
+        }
+        guard let time = view.record.defaultUpdateTime else { return nil }
+        let earlier = [false, true].compactMap { lastUpdateTime(of: order, isProvisional: $0) }.max()
+        return min(max(time, occurredAt, earlier.map { $0 + 1 } ?? .min), Limits.latestTime)
     }
 
     /// Returns the event that takes an order away from its former customer. It keeps the currency, because

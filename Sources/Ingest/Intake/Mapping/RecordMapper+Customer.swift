@@ -19,7 +19,7 @@ extension RecordMapper {
         var customer: Range<Int>
         /// True if the order is unpaid or cancelled. Nothing has been counted for it, so it can still go to another customer.
         var isProvisional: Bool
-        /// The time of an update that replaces the owner. It is 0 if the update has none.
+        /// If orders can move, the time of the update that names this owner. It is 0 if the update has none.
         var updatedAt: Int64?
     }
 
@@ -30,7 +30,7 @@ extension RecordMapper {
     ) {
         if mapping.movesOrders && !fields.bytes(customer).isPlaceholderCustomer {
             if status == "counts" || status == "gone" && (!tracksOwners || mayHaveCounted(order)) {
-                let time = max(updatedAt ?? 0, owners.updateTime(of: fields.bytes(order), source: mapping.shop) ?? 0)
+                let time = max(updatedAt ?? 0, lastUpdateTime(of: order, isProvisional: false) ?? 0)
                 return newOwners.append(
                     NewOwner(order: order, customer: customer, isProvisional: false, updatedAt: time))
             }
@@ -40,14 +40,16 @@ extension RecordMapper {
         }
         guard tracksOwners, rule.kind != .refund || owner(of: order, isProvisional: true) != nil else { return }
         let isProvisional = (status == "pending" || status == "gone") && !mayHaveCounted(order)
-        newOwners.append(NewOwner(order: order, customer: customer, isProvisional: isProvisional))
+        let time = mapping.movesOrders && isProvisional && status == "gone" ? updatedAt : nil
+        newOwners.append(NewOwner(order: order, customer: customer, isProvisional: isProvisional, updatedAt: time))
     }
 
     func storeNewOwners() {
         for new in newOwners {
             let (customer, order) = (fields.bytes(new.customer), fields.bytes(new.order))
             if let time = new.updatedAt {
-                owners.update(owner: customer, of: order, source: mapping.shop, at: time)
+                let shop = new.isProvisional ? pendingShop : mapping.shop
+                owners.update(owner: customer, of: order, source: shop, at: time)
             } else if !new.isProvisional {
                 owners.remember(owner: customer, of: order, source: mapping.shop)
             }
@@ -67,6 +69,15 @@ extension RecordMapper {
         let start = fields.buffer.count
         fields.buffer.append(contentsOf: owner)
         return start..<fields.buffer.count
+    }
+
+    /// Returns the time that was stored with the order's owner, or nil if there is none.
+    func lastUpdateTime(of order: Range<Int>, isProvisional: Bool) -> Int64? {
+        let own = newOwners.last {
+            $0.isProvisional == isProvisional && fields.bytes($0.order).hasSameBytes(as: fields.bytes(order))
+        }
+        return own?.updatedAt
+            ?? owners.updateTime(of: fields.bytes(order), source: isProvisional ? pendingShop : mapping.shop)
     }
 
     /// Returns false if it is certain that no earlier record of the order was passed on.

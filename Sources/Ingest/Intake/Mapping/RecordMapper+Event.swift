@@ -12,6 +12,8 @@ extension RecordMapper {
         package var isBackfill: Bool
         /// True if a purchase is an additional line of a known order, rather than a duplicate.
         package var addsToOrder = false
+        /// True for an order update whose `updated_at` comes from the mapper, because the record has none.
+        package var isUndated = false
         /// The event time, in ms since 1970. It is nil for a request without one, and for an unsubscribe, which must not be
         /// rejected for its time.
         package var time: Int64?

@@ -270,7 +270,8 @@ package final class RecordMapper {
         if rule.isOptional && view.record.timestamp > CivilTime.millisecondsPerDay {
             occurredAt = min(occurredAt, view.record.timestamp)
         }
-        let updatedAt = rule.kind == .order ? try fields.time(rule, .updatedAt) : nil
+        let statedUpdateTime = rule.kind == .order ? try fields.time(rule, .updatedAt) : nil
+        let updatedAt = try updateTime(rule, order, status, stated: statedUpdateTime, occurredAt: occurredAt)
         let isOrder = rule.kind == .purchase || status == "counts"
         if router?.erased[fields.bytes(customer)]?.drops(at: occurredAt, isOrder: isOrder) == true {
             ignoreRefunds(of: order)
@@ -293,7 +294,7 @@ package final class RecordMapper {
         json.append(contentsOf: "{\"type\":\"")
         json.append(text: rule.kind.rawValue)
         json.append(contentsOf: "\",\"event_id\":")
-        try writeEventID(rule, order, updatedAt, index, of: count)
+        try writeEventID(rule, order, statedUpdateTime, index, of: count)
         json.append(contentsOf: ",\"customer_id\":")
         json.appendJSON(fields.bytes(customer))
         if let order {
@@ -314,7 +315,7 @@ package final class RecordMapper {
         }
         json.append(UInt8(ascii: "}"))
         var event = Event(rule.kind, index: index, isBackfill: isBackfill)
-        (event.time, event.isOrder) = (occurredAt, isOrder)
+        (event.time, event.isOrder, event.isUndated) = (occurredAt, isOrder, updatedAt != statedUpdateTime)
         event.isOnlyLink = rule.kind == .profile && mapping.schema.attributes.isEmpty
         event.addsToOrder = rule.addsToOrder || rule.kind == .purchase && hasHeader("rfm-adds-to-order")
         // If the order's owner overrules the record, its further ids and attributes may be someone else's.

@@ -15,6 +15,10 @@ package struct SourceRecord {
     package var headers: [Header]
     /// The caller rejects the record if one of its events is later than this, in ms.
     package var latestEventTime = Int64.max
+    /// An order update with a later `updated_at` than this is rejected, in ms.
+    package var latestUpdateTime = Int64.max
+    /// The time for an order update that has no `updated_at`, in ms. If it is nil, the engine dates such an update.
+    package var defaultUpdateTime: Int64?
 
     package init(
         topic: String, partition: Int32, offset: Int64, timestamp: Int64, key: UnsafeRawBufferPointer?,

@@ -18,6 +18,8 @@ struct IntakeBatch: @unchecked Sendable {
         var addsToOrder: Bool
         /// True for backfill that an import may have sent before.
         var isReimported = false
+        /// True for an order update whose `updated_at` the intake has supplied.
+        var isUndated = false
     }
 
     let bytes = ByteBuffer(capacity: 1 << 16)
@@ -49,9 +51,11 @@ final class IntakeWriter: TransactionWriter {
     private static let backfill = RecordHeader(name: "rfm-backfill", value: Array("true".utf8))
     private static let addsToOrder = RecordHeader(name: "rfm-adds-to-order", value: Array("true".utf8))
     private static let reimported = RecordHeader(name: "rfm-backfill", value: Array("told".utf8))
-    /// These header lists have the indexes 1 to 5 in `messageWriter`.
+    private static let undated = RecordHeader(name: RecordContext.undatedHeader, value: Array("true".utf8))
+    /// These header lists have the indexes 1 to 8 in `messageWriter`.
     private static let headers = [
-        [backfill], [reimported], [addsToOrder], [backfill, addsToOrder], [reimported, addsToOrder],
+        [backfill], [reimported], [addsToOrder], [backfill, addsToOrder], [reimported, addsToOrder], [undated],
+        [backfill, undated], [reimported, undated],
     ]
 
     /// `partitions` is the partition count of both the events topic and the dead-letter topic.
@@ -107,7 +111,8 @@ final class IntakeWriter: TransactionWriter {
             try messageWriter.add(
                 topic: messageWriter.topicIndex(topics.events), partition: event.partition, keyStart: keyStart,
                 valueStart: valueStart,
-                headers: (event.isReimported ? 2 : event.isBackfill ? 1 : 0) + (event.addsToOrder ? 3 : 0),
+                headers: (event.isReimported ? 2 : event.isBackfill ? 1 : 0)
+                    + (event.isUndated ? 6 : event.addsToOrder ? 3 : 0),
                 timestamp: event.timestamp)
         }
         for deadLetter in batch.deadLetters {

@@ -97,6 +97,8 @@ final class IntakeMapper {
         // record.
         let latest = usesWallClock ? min(timestamp, wallTime + RecordApplier.clockTolerance) : timestamp
         source.latestEventTime = latest + maxFuture
+        if usesWallClock { source.latestUpdateTime = wallTime + RecordApplier.clockTolerance + maxFuture }
+        source.defaultUpdateTime = min(timestamp, wallTime)
         let outcome: RecordMapper.Outcome
         if headers.isEmpty {
             outcome = mapper.read(source)
@@ -166,7 +168,8 @@ final class IntakeMapper {
                 IntakeBatch.Event(
                     partition: partition, keyStart: keyStart, valueStart: valueStart, end: bytes.count,
                     timestamp: timestamp,
-                    isBackfill: event.isBackfill, addsToOrder: event.addsToOrder, isReimported: isReimported))
+                    isBackfill: event.isBackfill, addsToOrder: event.addsToOrder, isReimported: isReimported,
+                    isUndated: event.isUndated))
         }
     }
 }

@@ -1,6 +1,6 @@
 // The partitioners with which Kafka clients map a key to a partition.
 
-package enum KeyPartitioner: String, CaseIterable {
+package enum KeyPartitioner: String, CaseIterable, Sendable {
     /// The Java client's default, and librdkafka's `partitioner=murmur2`.
     case murmur2
     /// librdkafka's default, and therefore that of most clients in other languages.

@@ -47,7 +47,9 @@ final class OrderOwnerIndex: OrderOwners {
     func replace(owner: UnsafeRawBufferPointer?, of order: UnsafeRawBufferPointer, source: String) {
         let customer = owner.map { Array($0) }
         if customer == self.owner(of: order, source: source) { return }
-        owners[OrderOwnerIndex.hash(order, source)] = customer.map(intern)
+        // The record has no time, so a later session would not know one either.
+        let hash = OrderOwnerIndex.hash(order, source)
+        (owners[hash], updateTimes[hash]) = (customer.map(intern), nil)
         pendingRecords.append(.owner(source: source, order: Array(order), customer: customer))
     }
 
@@ -89,11 +91,11 @@ final class OrderOwnerIndex: OrderOwners {
     func load(_ customer: [UInt8]?, of order: [UInt8], source: String, updatedAt: Int64? = nil, at: Int64, now: Int64) {
         let hash = order.withUnsafeBytes { OrderOwnerIndex.hash($0, source) }
         guard let customer else {
-            owners[hash] = nil
+            (owners[hash], updateTimes[hash]) = (nil, nil)
             return
         }
         if at < now - OrderOwnerIndex.retentionMilliseconds {
-            owners[hash] = nil
+            (owners[hash], updateTimes[hash]) = (nil, nil)
             pendingRecords.append(.owner(source: source, order: order, customer: nil))
         } else {
             (owners[hash], updateTimes[hash]) = (intern(customer), updatedAt)

@@ -23,8 +23,13 @@ package struct RecordContext {
     /// True if the record has the `rfm-adds-to-order` header. The purchase is then another line of a known order,
     /// regardless of how its input is configured.
     package var addsToOrder = false
+    /// True if the record has the `undatedHeader`.
+    package var isUndated = false
     /// The CloudEvents attributes from the record's headers, if it has any and its input is configured to read them.
     package var attributes: CloudEventAttributes?
+
+    /// Marks an order update whose `updated_at` comes from the intake, and not from the shop.
+    package static let undatedHeader = "rfm-undated"
 
     package init(input: Int, key: UnsafeRawBufferPointer?, timestamp: Int64?, wallTime: Int64) {
         self.input = input
@@ -41,6 +46,7 @@ package struct RecordContext {
                 isBackfill = true
                 isReimported = header.value?.elementsEqual("told".utf8) == true
             case "rfm-adds-to-order": addsToOrder = true
+            case RecordContext.undatedHeader: isUndated = true
             case let name where name.hasPrefix("ce_") && mapping.readsCloudEventHeaders:
                 var attributes = self.attributes ?? CloudEventAttributes()
                 attributes.addHeader(name, header.value)
@@ -126,7 +132,7 @@ package final class RecordApplier {
             return .rejected(Rejection(.tooFarInFuture, field: Field.occurredAt.name))
         }
         if usesWallClock && isUpdated(decoder, after: context.wallTime + RecordApplier.clockTolerance + maxFuture) {
-            return .rejected(RecordApplier.updatedInFuture)
+            return .rejected(.updatedInFuture)
         }
         let isBackfill = timestamp < engine.emitFrom || context.isBackfill || event.pointee.isBackfill
         let mute: Mute = isBackfill ? .backfill : context.wasSentBefore ? .rebuild : .none
@@ -163,6 +169,8 @@ package final class RecordApplier {
 
         func apply(isPending: Bool) -> Disposition {
             let event = decoder.event
+            // A view of the past must not take the time at which old data was loaded for the time of the update.
+            if context.isUndated && (collector != nil || cutoff != nil) { decoder.removeUpdateTime() }
             if collector?.backdatesImportedOrders == true || cutoff.map({ isUpdated(decoder, after: $0) }) == true {
                 decoder.backdateImportedOrder()
             }
@@ -177,7 +185,7 @@ package final class RecordApplier {
             if event.pointee.occurredAt > latest {
                 return .rejected(Rejection(.tooFarInFuture, field: Field.occurredAt.name))
             }
-            if isUpdated(decoder, after: latest) { return .rejected(RecordApplier.updatedInFuture) }
+            if isUpdated(decoder, after: latest) { return .rejected(.updatedInFuture) }
             let isMuted = mutesBackfill && (context.isBackfill || event.pointee.isBackfill)
             let input = input(decoder, isPending: isPending, mute: isMuted ? .backfill : .none, context)
             guard let collector else { return self.apply(input, at: event.pointee.occurredAt) }
@@ -186,9 +194,6 @@ package final class RecordApplier {
             return .accepted
         }
     }
-
-    private static let updatedInFuture = Rejection(
-        .tooFarInFuture, field: Field.updatedAt.name, expected: "a time that is not in the future")
 
     /// Returns true if the decoded record is an order update dated after `latest`. Such an update must be rejected,
     /// because it would override every other update of the order until that time.

@@ -25,6 +25,8 @@ struct CustomerAction {
     var also: [String] = []
     var into = ""
     var isWholePerson = false
+    /// True for an order update without `updated_at`.
+    var isUndated = false
 
     static let alsoFields = ["also_1", "also_2"]
 
@@ -35,7 +37,8 @@ struct CustomerAction {
             let amount = "\(kind == .refund ? 1 : order.units).00"
             fields += [("order_id", order.id), ("amount", amount), ("currency", order.currency)]
         }
-        if kind == .order { fields += [("status", "counts"), ("updated_at", CivilTime.text(time))] }
+        if kind == .order { fields.append(("status", "counts")) }
+        if kind == .order && !isUndated { fields.append(("updated_at", CivilTime.text(time))) }
         if kind == .merge { fields.append(("into", into)) }
         if isWholePerson { fields.append(("person", "true")) }
         for (name, id) in zip(CustomerAction.alsoFields, also) { fields.append((name, id)) }
@@ -125,9 +128,10 @@ final class IdentityWorkload {
         if updates.isEmpty || random.one(in: 3) {
             let placedAt = now - random.int64(1...60) * CivilTime.millisecondsPerDay
             action.order = CustomerAction.Order(id: "o\(count)", placedAt: placedAt, units: random.int64(50...300))
+            action.isUndated = count % 2 == 0
         } else {
             let last = updates.remove(at: random.int(0...updates.count - 1))
-            (action.order, action.time) = (last.order, max(now, last.time + 1))
+            (action.order, action.time, action.isUndated) = (last.order, max(now, last.time + 1), last.isUndated)
         }
         updates.append(action)
         return action

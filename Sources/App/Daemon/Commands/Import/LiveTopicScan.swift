@@ -80,7 +80,10 @@ final class LiveTopicScan {
             return records.addRemoval(of: id, from: customer)
         }
         let order = (id, decoder.event.pointee.occurredAt)
-        if !isImported, decoder.event.pointee.kind == .order, let updatedAt = decoder.orderState.pointee.updatedAt {
+        let isUndated = headers.contains { $0.name == RecordContext.undatedHeader }
+        if !isImported, !isUndated, decoder.event.pointee.kind == .order,
+            let updatedAt = decoder.orderState.pointee.updatedAt
+        {
             records.addOrderUpdate(of: id, at: updatedAt)
         }
         let isInFiles = records.add(customer: customer, order: order, isImported: isImported)

@@ -40,6 +40,8 @@ final class OfflineMapper {
     let mapper: RecordMapper
     /// The caller rejects events that are later than this, in ms.
     var latestEventTime = Int64.max
+    /// The time for order updates that have none, in ms. If it is nil, they stay without one.
+    var defaultUpdateTime: Int64?
     private let bytes = ByteBuffer(capacity: 1_024)
     /// How long to wait for a schema registry, in milliseconds.
     private static let timeoutMilliseconds: Int64 = 10_000
@@ -52,7 +54,8 @@ final class OfflineMapper {
     /// Maps one record. `now` is used as the timestamp if the record has none.
     func read(_ record: OfflineRecord, now: Int64) throws(CommandFailure) -> RecordMapper.Outcome {
         var source = source(record, now)
-        source.latestEventTime = latestEventTime
+        (source.latestEventTime, source.latestUpdateTime) = (latestEventTime, latestEventTime)
+        source.defaultUpdateTime = defaultUpdateTime
         let until = TrustedClock.monotonic() + OfflineMapper.timeoutMilliseconds
         while true {
             let outcome = mapper.read(source)

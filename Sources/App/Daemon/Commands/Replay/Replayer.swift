@@ -92,6 +92,7 @@ final class Replayer {
             }
             return process(disposition, record)
         }
+        if collector == nil && cutoff == nil { mapper.defaultUpdateTime = engine.clock ?? .min }
         switch try mapper.read(record, now: now) {
         case .events:
             func apply(_ event: RecordMapper.Event, _ json: UnsafeRawBufferPointer) {
