@@ -7,7 +7,8 @@ let strict: [SwiftSetting] = [
     .treatAllWarnings(as: .error),
     .enableUpcomingFeature("ExistentialAny"),
     .enableUpcomingFeature("MemberImportVisibility"),
-    // A hot path crosses targets: docs/development/decisions/0003-inlining-across-targets.md.
+    // The hot path spans several targets, so release builds optimise across modules
+    // (docs/development/decisions/0003-inlining-across-targets.md).
     .unsafeFlags(["-cross-module-optimization", "-enforce-exclusivity=unchecked"], .when(configuration: .release)),
 ]
 
@@ -58,7 +59,7 @@ let fixtures: [String: [String]] = [
 let package = Package(
     name: "rfmd",
     targets: [
-        // Core: pure and deterministic. It decides tiers and warnings.
+        // Core: the pure, deterministic code that decides customers' tiers and churn warnings.
         library("Core/Model", ["CXXHash"], optimised),
         library("Core/Rules", ["Model"], optimised),
         library("Core/Engine", ["Model", "Rules", "CXXHash", "CMemory"], optimised),
@@ -91,7 +92,7 @@ let package = Package(
             ["CCrypto", "CSodium", "Model", "Rules", "Codec", "Intake", "Worker", "HTTPClient", "History"],
             optimised),
 
-        // Support: logs, metrics, HTTP and embedded files. It knows nothing about customers.
+        // Support: logs, metrics, HTTP and embedded files. This layer knows nothing about customers.
         library("Support/Assets", ["CAssets"]),
         library("Support/Telemetry", ["CSystemd", "Model"]),
         library("Support/HTTPServer", ["CMicroHTTPD"]),
@@ -121,7 +122,7 @@ let package = Package(
             "Tools/Simulator", ["CFiber", "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "SnapshotStore"]),
         executable("Tools/rfmd-simulate", ["Simulator"]),
 
-        // C: module maps for Debian's libraries, and the little C and C++ that rfmd has of its own.
+        // C: module maps for Debian's libraries, and rfmd's own small amount of C and C++.
         debianLibrary("CRDKafka", pkgConfig: "rdkafka", package: "librdkafka-dev"),
         debianLibrary("CCurl", pkgConfig: "libcurl", package: "libcurl4-openssl-dev"),
         debianLibrary("CMicroHTTPD", pkgConfig: "libmicrohttpd", package: "libmicrohttpd-dev"),
@@ -146,7 +147,8 @@ let package = Package(
             linkerSettings: [.linkedLibrary("simdjson")]),
 
         .target(name: "TestSupport", dependencies: ["Model"], path: "Tests/TestSupport", swiftSettings: strict),
-        // The contract that the real ports and the simulated ones must both fulfil.
+        // The contract that the real and the simulated ports (a worker's interfaces to Kafka and to disk) must both
+        // fulfil.
         .target(
             name: "PortContract", dependencies: ["Model", "Worker"], path: "Tests/PortContract", swiftSettings: strict),
         // A slow and obviously correct reference implementation of the rules.

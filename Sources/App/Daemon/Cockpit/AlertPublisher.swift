@@ -1,5 +1,6 @@
-// Evaluates the cockpit's alerts once an hour on a thread of its own, and publishes those that were raised or resolved.
-// Each event is stored before it is produced, so an event that is resent after a crash or an outage is identical.
+// Evaluates the alerts (unusual changes in the shop's metrics) of the cockpit (rfmd's web UI and query server) once an
+// hour on a thread of its own, and publishes those that were raised or resolved. Each event is stored in an outbox
+// before it is produced, so an event that is resent after a crash or an outage is identical.
 import Cockpit
 import Codec
 import Glibc
@@ -30,7 +31,8 @@ final class AlertPublisher: Sendable {
         var dueAt = TrustedClock.monotonic()
     }
 
-    /// Starts the thread. `knowsFits` returns true once the status of the latest refit is available.
+    /// Starts the thread. `knowsFits` returns true once the published fits (churn models) have been read. The alert
+    /// about a refit that was held back depends on them.
     init(
         _ cockpit: Cockpit, _ configuration: Configuration, _ logger: Logger, knowsFits: @escaping @Sendable () -> Bool
     ) {
@@ -85,7 +87,7 @@ final class AlertPublisher: Sendable {
                     .alertsEvaluated, "alerts evaluated",
                     [("open", String(decision.open.count)), ("events", String(decision.records.count))])
             }
-            // The topic is checked at the start too, so that a missing permission shows before the first alert.
+            // The topic is also checked at start-up, so that a missing permission shows before the first alert.
             if try store.oldestUnconfirmed() != nil || !progress.hasCheckedTopic {
                 try createTopicIfMissing()
                 progress.hasCheckedTopic = true

@@ -1,5 +1,6 @@
 // Reads the costs and margins of campaigns again when the configuration file changes. A reload of the daemon can add a
-// playbook, and the cockpit must not judge it without its costs.
+// playbook (an automated campaign), and the cockpit (rfmd's web UI) must not evaluate its results without knowing its
+// costs.
 import Analysis
 import Glibc
 

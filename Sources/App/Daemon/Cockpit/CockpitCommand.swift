@@ -14,7 +14,7 @@ struct CockpitCommand {
     private let signals: StopSignals
 
     static func run(_ invocation: Invocation) -> Int32 {
-        // The subcommands use only the socket, so they need no secrets.
+        // The subcommands use only the running cockpit's Unix socket, so they need no secrets.
         guard let configuration = invocation.loadedConfiguration(isForKafka: invocation.operands.isEmpty) else {
             return ExitCode.configuration
         }
@@ -77,16 +77,17 @@ struct CockpitCommand {
         }
         pathAdvice.map(printError)
         notifier.ready()
-        // The link admits anyone who reads it, so it must not reach a log file or the journal.
-        var owesLink = isatty(STDERR_FILENO) == 1 && !ProcessSetup.isSystemdService
-        // The link waits for the log lines of the start, which would otherwise bury it.
+        // Anyone who has the sign-in link can sign in, so it must not reach a log file or the systemd journal.
+        var shouldPrintLink = isatty(STDERR_FILENO) == 1 && !ProcessSetup.isSystemdService
+        // Print the link after the start-up log lines, which would otherwise bury it.
         let linkDueAt = TrustedClock.monotonic() + 5_000
         var nextNotifyAt: Int64 = 0
         var watcher = CampaignSettingsWatcher(invocation.configPath)
         while !signals.wait(milliseconds: 200) {
             service.poll()
-            if owesLink, service.hasLoadedState || TrustedClock.monotonic() >= linkDueAt, let link = service.link {
-                owesLink = false
+            if shouldPrintLink, service.hasLoadedState || TrustedClock.monotonic() >= linkDueAt, let link = service.link
+            {
+                shouldPrintLink = false
                 NextStep.print("open this link in a browser to sign in:\n  \(link)")
             }
             if TrustedClock.monotonic() < nextNotifyAt { continue }

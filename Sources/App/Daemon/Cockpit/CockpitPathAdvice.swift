@@ -1,5 +1,5 @@
-// Explains which paths to configure when the cockpit is started by hand. The default paths are those that systemd
-// creates for the service, and an ordinary user cannot use them.
+// Explains which paths to configure when the cockpit (rfmd's web UI) is started by hand. The default paths are those
+// that systemd creates for the service, and an ordinary user cannot use them.
 import Glibc
 import Settings
 

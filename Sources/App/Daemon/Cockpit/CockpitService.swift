@@ -19,17 +19,18 @@ final class CockpitService {
     private var stores: CockpitStores
     private let cockpit: Cockpit
     private let monitor: DaemonMonitor
-    /// It is nil if a `PageServer` serves the cockpit.
+    /// The HTTP listeners, or nil if a `PageServer` serves the cockpit.
     private let listeners: CockpitListeners?
     private let starter: FollowerStarter
     private let history: HistorySetup
     private let fitWatcher: FitWatcher?
     private var alerts: AlertPublisher?
     private var feed: HistoryFeed?
-    /// It is nil if the cockpit's folder is not writable.
+    /// Starts the consumer of the trials topic, which records each customer's entry into an automated campaign. This is
+    /// nil if the cockpit's folder is not writable.
     private let trials: TrialFeedSetup?
     private var trialFeed: TrialFeed?
-    /// It is nil unless erasure is configured.
+    /// Removes erased customers from the cockpit's files. This is nil unless erasure is configured.
     private let eraser: StoreEraser?
     /// When the trial feed first caught up, on the monotonic clock.
     private var trialsCaughtUpAt: Int64?
@@ -96,10 +97,12 @@ final class CockpitService {
     /// Returns whether every shard is available and at most `milliseconds` behind the daemon.
     func isCaughtUp(within milliseconds: Int64) -> Bool { shards.isCaughtUp(within: milliseconds) }
 
-    /// Returns whether the history has the daily counts of a ladder, from which the page draws its trend.
+    /// Returns whether the history has the daily counts of a ladder (a segmentation of customers), from which the page
+    /// draws its trend.
     func hasTrend(of ladder: String) -> Bool { (try? stores.history?.firstDayWithRungCounts(on: ladder)) != nil }
 
-    /// Whether the trials topic has been read to its end, and the customers who were due have been measured since.
+    /// Whether the trials topic has been read to its end, and the campaign results that were due have been computed
+    /// since then.
     var hasCampaignResults: Bool {
         guard let campaigns = stores.campaigns, trials?.isNeeded == true else { return true }
         return trialsCaughtUpAt.map(campaigns.hasUpdated) ?? false
@@ -107,8 +110,9 @@ final class CockpitService {
 
     func apply(_ settings: CampaignSettings) { stores.campaigns?.apply(settings) }
 
-    /// Follows the daemon, but keeps no history. Call it instead of `poll` while the event clock races ahead: the
-    /// history derives each day's counts once, from a scan that must see all shards on the same day.
+    /// Keeps the copy of the daemon's state current, but records no history. Call it instead of `poll` while event time
+    /// advances much faster than real time, as in the demo: the history derives each day's counts once, from a scan
+    /// that must see all shards on the same day.
     func follow() { starter.poll(shards) }
 
     func poll() {
@@ -119,9 +123,10 @@ final class CockpitService {
             stores.replaceHistory(damage: damage)
             if let store = stores.history { eraser?.attach(store) }
         }
-        // Until it is known who was erased, the history could show them, and campaigns would measure them as zeros.
-        let knowsErasures = eraser?.erased.isLoaded ?? true
-        if feed == nil, knowsErasures, let store = stores.history, let partitions = starter.partitions {
+        // Wait for the list of erased customers. Without it, the history could show them, and campaign results would
+        // count them as customers who spent nothing.
+        let hasLoadedErasures = eraser?.erased.isLoaded ?? true
+        if feed == nil, hasLoadedErasures, let store = stores.history, let partitions = starter.partitions {
             (feed, cockpit.history) = history.start(store, partitions, eraser?.erased)
         }
         if trialFeed == nil, starter.hasStarted, let trials, trials.isNeeded {
@@ -135,7 +140,7 @@ final class CockpitService {
         cockpit.refreshDisplayFitIfDue()
         cockpit.saveDailyAggregatesIfDue()
         cockpit.reconstructPastIfDue()
-        if knowsErasures { cockpit.updateCampaignsIfDue() }
+        if hasLoadedErasures { cockpit.updateCampaignsIfDue() }
         eraser?.updateInBackground()
     }
 

@@ -1,4 +1,5 @@
-// Connects the cockpit's stores to the topic of erased ids.
+// Connects the stores of the cockpit (rfmd's web UI) to the topic of erased customer ids, so that those customers are
+// removed from the cockpit's files.
 import Cockpit
 import Codec
 import Glibc
@@ -23,7 +24,8 @@ extension StoreEraser {
         let erased = ErasedIDs(
             topic: configuration.outputs.erased, zone: configuration.version.zone,
             reader: { [client] () throws(TransportFailure) in try PartitionReader(client, name: client.instance) })
-        // Marks and notes remain in their file after `cockpit.ticks` has been turned off.
+        // Follow-up marks and notes remain in their file after `cockpit.ticks` has turned the feature off, so open the
+        // file even then to erase from it.
         var followUps = stores.followUps
         let path = "\(configuration.settings.cockpit.folder.value)/ticks.db"
         if followUps == nil, access(path, F_OK) == 0 {

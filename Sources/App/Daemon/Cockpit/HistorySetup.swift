@@ -25,7 +25,8 @@ struct HistorySetup {
         let topics = configuration.version.ladders.map { outputs.topic(ofLadder: $0.name) } + [outputs.warnings]
         var events = topics.flatMap(allPartitions)
         if configuration.identity != nil || configuration.erasure != nil {
-            // The topic has one partition for each shard. If the daemon has not created it yet, the feed waits for it.
+            // The identity topic has one partition for each shard. If the daemon has not created it yet, the feed waits
+            // for it.
             events += allPartitions(outputs.journal).map {
                 TopicPartition(topic: outputs.identity, partition: $0.partition)
             }

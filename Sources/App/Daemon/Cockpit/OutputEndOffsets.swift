@@ -19,7 +19,8 @@ struct OutputEndOffsets {
         func partitions(_ topic: String) -> [TopicPartition] {
             (0..<(counts[topic] ?? 0)).map { TopicPartition(topic: topic, partition: $0) }
         }
-        // An optional topic exists once a version has needed it. It is still written when its last rule is removed.
+        // Include every optional topic that exists, even if the current rules do not need it. Removing the last rule
+        // that uses such a topic still emits events to it.
         let names = topics.eventTopics(ladders: ladders, using: .all).filter { counts[$0] != nil }
         let events = try reader.lastStableOffsets(of: names.flatMap(partitions))
         let journal = try reader.highWatermarks(of: partitions(topics.journal))

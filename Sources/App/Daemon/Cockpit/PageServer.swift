@@ -1,5 +1,5 @@
-// Serves a cockpit to whoever has its sign-in link, for `rfmd demo` and `rfmd explore`. It has no users, no Unix socket
-// and no files.
+// Serves the cockpit (rfmd's web UI and query server) to whoever has its sign-in link, for `rfmd demo` and
+// `rfmd explore`. This server has no user accounts, no Unix socket and no files.
 import Cockpit
 import HTTPServer
 import Options
@@ -25,8 +25,8 @@ final class PageServer {
     /// A sign-in link that stays valid as long as the process runs.
     let link: String
 
-    /// Validates `--listen` and binds at once, so that a taken port fails before any long work. Requests get 503 until
-    /// `serve` is called.
+    /// Validates `--listen` and binds at once, so that a port that is in use fails before any long work. Requests get
+    /// 503 until `serve` is called.
     init(_ invocation: Invocation) throws(CommandExit) {
         let text = invocation.value("listen") ?? "0"
         guard let address = ListenAddress(text) ?? ListenAddress("127.0.0.1:\(text.drop { $0 == ":" })") else {

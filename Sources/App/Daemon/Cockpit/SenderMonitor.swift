@@ -1,4 +1,5 @@
-// Fetches the state of the destinations from the local sender (`rfmd deliver`), for the cockpit's operations view.
+// Fetches the status of the destinations (webhooks, chats and marketing systems) from the local sender
+// (`rfmd deliver`), for the operations view of the cockpit (rfmd's web UI).
 import Cockpit
 import HTTPClient
 import HTTPServer

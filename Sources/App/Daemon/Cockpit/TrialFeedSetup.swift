@@ -1,4 +1,5 @@
-// Starts consuming the trials topic into the cockpit's campaign store.
+// Starts consuming the trials topic into the campaign store of the cockpit (rfmd's web UI). A trial is one customer's
+// entry into a playbook (an automated campaign).
 import Cockpit
 import Codec
 import History

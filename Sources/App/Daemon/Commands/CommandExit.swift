@@ -29,7 +29,8 @@ extension Configuration {
         throw CommandExit(code: ExitCode.configuration)
     }
 
-    /// Loads the configuration for a `CustomerQueryRunner`. It needs the secrets only if there is no cockpit to ask.
+    /// Loads the configuration for a `CustomerQueryRunner`. The secrets are read only if no cockpit (rfmd's query
+    /// server) is reachable, because the runner must then load the state from Kafka itself.
     static func forQueries(_ path: String) throws(CommandExit) -> Configuration {
         let withoutSecrets = try required(path, isForKafka: false)
         if CockpitClient(withoutSecrets).isReachable { return withoutSecrets }

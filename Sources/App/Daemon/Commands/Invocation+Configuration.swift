@@ -25,7 +25,8 @@ extension Invocation {
         let isHere = access("rfmd.yaml", F_OK) == 0
         var choices = [["--config \(isHere ? "./rfmd.yaml" : "FILE")", "names \(subject)"]]
         let options = OptionTable.commands.first { $0.name == command }?.options.map(\.name) ?? []
-        // Saved lists and published fits exist only in a configuration, and replay writes its state file.
+        // Suggest --state only where it can replace a configuration. Saved lists and published fits (churn models) need
+        // a configuration, and for `rfmd replay` --state names an output file.
         let needsConfiguration = !givenOptions.isDisjoint(with: ["list", "deliver", "apply", "restore"])
         if options.contains("state"), !["replay", "deliver"].contains(command), !needsConfiguration {
             choices.append(["--state FILE", "reads a file of events, or one from 'rfmd replay --state NAME.snapshot'"])

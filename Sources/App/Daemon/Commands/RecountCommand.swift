@@ -124,12 +124,14 @@ struct RecountCommand {
         printOut("deleted: the committed offsets of the group '\(client.group)'\n")
     }
 
-    /// The topic of erased ids is never deleted, because it keeps the inputs from bringing those people back.
+    /// Deletes the topics that hold state. The topic of erased ids is never deleted, because erased customers would
+    /// otherwise reappear when the inputs are read again.
     private func deleteTopics(_ admin: KafkaAdmin, includingRequests: Bool) throws(TransportFailure) {
         let existing = try admin.topics()
         let requests = includingRequests ? [outputs.requests, outputs.relay] : []
         let topics = ([outputs.journal, outputs.events, outputs.intake] + requests).filter { name in
-            // Without an intake, topics with these names may belong to another application.
+            // Without an intake (the mapping and repartition stage), topics with these names may belong to another
+            // application.
             existing[name] != nil && (name == outputs.journal || !configuration.sources.isEmpty)
         }
         try admin.delete(topics)
@@ -144,8 +146,8 @@ struct RecountCommand {
         for topic in topics { printOut("deleted: the topic '\(topic)'\n") }
     }
 
-    /// Marks the existing dead letters, whose records the next start reads again. This comes last, because a start
-    /// after an interrupted recount may continue with the old state.
+    /// Marks the existing dead letters as superseded, because the next start reads their records again. This step comes
+    /// last, because a start after an interrupted recount may continue with the old state.
     private func supersedeDeadLetters() throws(TransportFailure) {
         let admin = try KafkaAdmin(client)
         defer { admin.close() }

@@ -1,5 +1,5 @@
-// `rfmd reload` makes a running daemon and a running sender apply their changed configuration file. It exits once they
-// have applied or rejected it.
+// `rfmd reload` makes a running daemon and a running sender (`rfmd deliver`) apply their changed configuration file. It
+// exits once they have applied or rejected it.
 import Glibc
 import Options
 import Telemetry
@@ -37,7 +37,8 @@ enum ReloadCommand {
             NextStep("watch the deliveries", invocation.suggestedCommand(["deliver", "status"]))
                 .show(afterMachineOutput: !invocation.operands.isEmpty)
         } else if let path = invocation.value("config") ?? RunningService(process)?.configurationPath {
-            // systemd passes a process id, and writes the output to the journal.
+            // A process id suggests that systemd is the caller and logs the output, so in that case the step is shown
+            // only at a terminal.
             NextStep(
                 "list the customers under the new rules",
                 invocation.suggestedCommand(["query", "--config", path], keeping: [])

@@ -1,4 +1,6 @@
-// Converts the `destinations` section into what the sender uses. Only this step reads the destinations' secrets.
+// Converts the configuration's `destinations` section into the types that the sender (`rfmd deliver`) uses. A
+// destination is a webhook, chat or marketing system that receives events. Only this step reads the destinations'
+// secrets.
 import Codec
 import Delivery
 import Glibc
@@ -16,7 +18,8 @@ extension Configuration {
     /// A problem with a secret or a file. `isUnavailable` means that this process cannot read it, though another might.
     typealias DestinationProblem = (problem: SettingsProblem, isUnavailable: Bool)
 
-    /// Reads the destinations' secrets, which no other command needs. With `name`, only that destination's.
+    /// Returns the destinations with their secrets, which only `rfmd deliver` needs. If `name` is given, only that
+    /// destination is read.
     func destinations(named name: String? = nil) throws(SettingsProblems) -> [ConfiguredDestination] {
         var problems: [DestinationProblem] = []
         let destinations = settings.destinations.filter { name == nil || $0.name.value == name }.map {

@@ -1,4 +1,6 @@
-// The parts of a configuration that concern the merging and the erasure of customers.
+// The parts of a configuration that concern the merging and the erasure of customers. Both features are carried out by
+// the intake (the mapping and repartition stage), which also reads the merge and erase requests that commands write to
+// a requests topic.
 import Codec
 import Intake
 import Model
@@ -36,7 +38,7 @@ extension Settings {
 }
 
 extension Configuration {
-    /// Returns the mapping of the requests topic, which is a shop of its own.
+    /// Returns the mapping of the requests topic, which is treated as a separate shop.
     static func requestsSource(_ settings: Settings, _ money: MoneyRules, _ zone: ZoneTable, _ problems: Problems)
         -> SourceMapping?
     {
@@ -53,7 +55,7 @@ extension Configuration {
     /// The sources that `inputs` lists, which excludes the requests topic.
     var inputSources: [SourceMapping] { settings.routesCustomers ? Array(sources.dropLast()) : sources }
 
-    /// The first topic from which shards read native events without any override.
+    /// The first topic that is read directly in rfmd's native event format, with no changes to the mapping.
     var directNativeInput: String? {
         version.mappings.first { mapping in
             let native = Mapping.native(topic: mapping.topic).readingNativePortraits(version.schema)
@@ -65,14 +67,15 @@ extension Configuration {
 }
 
 extension SourceMapping {
-    /// Applies `identity` and `erasure`.
+    /// Returns this mapping with the `identity` and `erasure` settings applied.
     func routingCustomers(_ settings: Settings) -> SourceMapping {
         var source = self
         (source.identity, source.erases) = (settings.identityPolicy, settings.erasure != nil)
         source.movesOrders =
             settings.identity != nil && topic != settings.requestsTopic && events.contains { $0.kind == .order }
         guard settings.schema.dimensions.contains("also") else { return source }
-        // A record's member `also` then holds the dimension, and no ids.
+        // The configuration declares a dimension named `also`. A record's member `also` therefore holds that dimension,
+        // and must not be read as additional customer ids.
         for index in events.indices where events[index].kind != .erase {
             source.events[index].also.removeAll { also in
                 guard case .at(let paths, _) = also else { return false }
@@ -84,8 +87,9 @@ extension SourceMapping {
 }
 
 extension Mapping {
-    /// Returns this mapping of a directly read input with the format's name for erase requests, which a shard rejects. If
-    /// the input uses that name for another kind, or has its own names for erase requests, it stays as it is.
+    /// Makes this mapping of a directly read input recognise the format's event type for erase requests, so that such a
+    /// request is rejected instead of skipped. The mapping stays unchanged if the input uses that type name for another
+    /// kind of event, or has its own names for erase requests.
     func rejectingErasures(of input: InputSettings) -> Mapping {
         var mapping = self
         if [.native, .cloudevents].contains(input.format), input.kinds["erase"] == nil, kinds["erase"] == nil {

@@ -26,7 +26,8 @@ extension Configuration {
 
     /// Groups the sources into shops. Orders and refunds may arrive in separate topics, so the sources of one shop
     /// share the index of which customer placed which order. That customer is the order's owner. Each source also gets
-    /// the declared names of portraits, and skips feedback unless that is read.
+    /// the declared attributes, dimensions and actions, and skips campaign feedback events unless `campaigns.feedback`
+    /// is set.
     static func connectShops(_ sources: [SourceMapping], _ settings: Settings, _ problems: Problems) -> [SourceMapping]
     {
         let sources = sources.map { $0.routingCustomers(settings) }

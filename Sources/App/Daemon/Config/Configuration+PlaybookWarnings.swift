@@ -1,4 +1,6 @@
-// Warns of playbooks that run, but may contact the wrong customers or give results that cannot be trusted.
+// Warns of playbooks that are valid, but may contact the wrong customers or give results that cannot be trusted. A
+// playbook is an automated campaign: when its trigger fires for a customer, rfmd assigns the customer to one of its
+// arms (variants) or to its holdout (control group).
 import Codec
 import Delivery
 import Model
@@ -35,7 +37,7 @@ extension Configuration {
             guard source.holdout > 0 else {
                 warn(
                     "holdout",
-                    "'\(source.name)' holds nobody out, so rfmd cannot judge whether it pays: set holdout: 20%")
+                    "'\(source.name)' has no control group, so rfmd cannot judge whether it pays off: set holdout: 20%")
                 continue
             }
             for destination in settings.destinations
@@ -67,7 +69,7 @@ extension Configuration {
             guard chosen.ladders.contains(name), passes(.ladders, name), passes(.types, "rfm.\(name).changed.v1") else {
                 return false
             }
-            // A new customer comes from no rung.
+            // The empty name stands for a new customer, who has no previous rung (segment).
             return (rungs + [""]).enumerated().contains { before, from in
                 rungs.enumerated().contains { after, to in
                     playbook.isTriggered(on: index, from: UInt8(before), to: after) && passes(.from, from)

@@ -1,5 +1,6 @@
-// Converts the configured playbooks into what the engine decides by, what the cockpit measures by, and the routes of
-// their actions.
+// Converts the configured playbooks into the engine's rules, the settings for measuring their results, and the
+// destinations of their actions. A playbook is an automated campaign: when its trigger fires for a customer, rfmd
+// assigns the customer to one of its arms (variants) or to its holdout (control group).
 import Analysis
 import Codec
 import Model
@@ -13,7 +14,8 @@ extension PlaybookSource {
             case .warning(let name)?: .warning(name.value)
             case .tag(let name)?: .tag(name.value)
             case .ladder(let name, let from, let to)?: .ladder(name.value, from: from.map(\.value), to: to.map(\.value))
-            // The file has been refused already, and only the playbook's rule is still checked.
+            // A missing trigger has already been reported as a problem. This placeholder lets the playbook's rule be
+            // checked too.
             case nil: .warning("")
             }
         self.init(name: playbook.name.value, trigger: trigger)
@@ -43,7 +45,7 @@ extension Configuration {
     /// The margins, costs and defaults by which campaigns are measured.
     var campaigns: CampaignSettings {
         let exponent = version.money.exponent
-        // Shifting the point in the text keeps an amount such as 0.07 exact.
+        // Shifting the decimal point in the text keeps an amount such as 0.07 exact.
         func minorUnits(_ amount: Decimal?) -> Double {
             amount.flatMap { Double("\($0.coefficient)e\(exponent - $0.scale)") } ?? 0
         }

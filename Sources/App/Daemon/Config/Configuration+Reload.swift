@@ -31,10 +31,11 @@ extension Configuration {
             [$0.directInputs.sorted(), $0.sources.map(\.topic).sorted()]
         }
         compare("identity (whether it is set)") { $0.identity != nil }
-        // The settings of the topics depend on `within`.
+        // The retention settings of rfmd's topics depend on `erasure.within`.
         compare("erasure (whether it is set, and its key within)") { $0.erasure?.within }
         let ladders = version.ladders + running.version.ladders
-        // A version that removes the last tag or playbook still writes to their topics.
+        // Compare the optional topics of both configurations, because removing the last tag or playbook still emits
+        // events to its topic.
         let optional = version.optionalOutputs.union(running.version.optionalOutputs)
         func topics(_ outputs: OutputTopics) -> [String] {
             outputs.allOutputs(ladders: ladders, using: optional, hasIntake: true).map(\.topic)

@@ -25,7 +25,7 @@ package struct Configuration {
     /// The inputs that the intake (the mapping and repartition stage) converts to native events. The inputs in
     /// `version` are read directly. With `identity` or `erasure`, the last source is the requests topic.
     package let sources: [SourceMapping]
-    /// With either of these, every input goes through the intake.
+    /// The policy for merging customer ids. If this or `erasure` is set, every input goes through the intake.
     package private(set) var identity: IdentityPolicy?
     package private(set) var erasure: ErasurePolicy?
     /// The time from which events are emitted, in milliseconds. It is `.min` for "earliest" and nil for "first-start".

@@ -1,4 +1,5 @@
-// Finds the problems of a configuration that the Settings target cannot detect by itself.
+// Finds the problems of a configuration that the Settings target cannot detect by itself. A ladder is a segmentation of
+// customers, and its rungs are the segments.
 import Codec
 import Model
 import Rules
@@ -105,8 +106,9 @@ struct ConfigurationValidator {
     }
 
     func topics(_ settings: Settings, _ ladders: [LadderSource]) {
-        // Without an intake, a grace period, tags, playbooks, alerts, identity or erasure, these keys are free to be used as
-        // ladder names. They are harmless if no such ladder exists.
+        // These keys of `outputs.topics` belong to optional features: the intake, grace periods, tags, playbooks,
+        // alerts, identity and erasure. While its feature is off, such a key may name a ladder's topic. It is harmless,
+        // and is not reported, if no such ladder exists.
         let optionalKeys = [
             "events", "intake", "downgrades", "tags", "actions", "trials", "alerts", "identity", "requests", "relay",
             "erased",

@@ -1,4 +1,6 @@
-// Checks each destination's events, filters and contact against the names that the configuration declares.
+// Checks each destination's events, filters and contact against the names that the configuration declares. A
+// destination is a webhook, chat or marketing system to which the sender (`rfmd deliver`) passes events. A ladder is a
+// segmentation of customers, and its rungs are the segments.
 import Delivery
 import HTTPServer
 import Model
@@ -12,19 +14,21 @@ struct ChosenEvents {
     var hasTags = false
     var hasAlerts = false
     var hasIdentity = false
-    /// The arms whose actions the destination receives.
+    /// The arms (variants) of playbooks (automated campaigns) whose actions the destination receives.
     var routes: Set<ActionPolicy.Route>
 
     init(_ destination: DestinationSettings, _ settings: Settings) {
         let (names, words) = (settings.ladders.map(\.name.value), destination.events.map(\.value))
         let routed = settings.actionRoutes.filter { $0.destination == destination.name.value }
         routes = Set(routed.map { ActionPolicy.Route(playbook: $0.playbook, arm: $0.arm) })
-        // A destination of actions has no default events, because those would also be about the holdout.
+        // A destination that receives a playbook's actions gets no events by default, because those events would
+        // include the customers in the playbook's control group.
         let usesDefault = words.isEmpty && routed.isEmpty
         ladders = usesDefault ? Array(names.prefix(1)) : names.filter(words.contains)
         if usesDefault { return }
         hasWarnings = words.contains("warnings")
-        // Without a grace period, a ladder may have this name.
+        // If no ladder has a grace period, a ladder may itself be named `downgrades`, and the word then selects that
+        // ladder.
         hasDowngrades = words.contains("downgrades") && !names.contains("downgrades")
         hasTags = words.contains("tags") && !names.contains("tags")
         hasAlerts = words.contains("alerts")
@@ -74,7 +78,8 @@ struct DestinationCheck {
         if settings.destinations.contains(where: \.kind.isMarketing) { checkLadderNames() }
     }
 
-    /// Reports each ladder whose name a marketing system needs for tags or consents, in a property or in a sync.
+    /// Reports each ladder whose name clashes with a name under which tags or consents are sent to a marketing system,
+    /// either as a profile property or by `rfmd deliver sync`.
     private func checkLadderNames() {
         var taken = tagNames.map { "tag_\($0)" }
         if !settings.schema.fields(of: .consent).isEmpty { taken.append("consents") }
@@ -189,7 +194,7 @@ struct DestinationCheck {
         let rungs = ladders.map { $0.rungs.map(\.name) }
         let reason = "the destination receives no ladder with this rung"
         guard require(.rungs, .from, .to, because: reason, rungs.joined().contains) else { return }
-        // The empty name stands for a new customer, who comes from no rung.
+        // The empty name stands for a new customer, who has no previous rung.
         let hasChange = rungs.contains { names in
             (names + [""]).contains { from in
                 names.contains { to in

@@ -1,4 +1,5 @@
-// The topic settings with which Kafka deletes an erased id within `erasure.within`.
+// Computes and checks the topic settings that make Kafka delete all records of an erased customer within the time that
+// `erasure.within` allows.
 import Intake
 import KafkaTransport
 import Model
@@ -9,7 +10,8 @@ struct ErasureRetention: Sendable {
     private let policy: ErasurePolicy
     private let outputs: OutputTopics
     private let bootstrap: String
-    /// How long a record stays in the events topic before rfmd trims it and a filler follows, in ms.
+    /// How long a record stays in the events topic before rfmd deletes it and a later no-op record lets the broker
+    /// close its segment, in ms.
     private let trimDelay: Int64
 
     /// Returns nil without `erasure`.
@@ -44,8 +46,8 @@ struct ErasureRetention: Sendable {
         return result
     }
 
-    /// Returns why existing topics keep an erased id for too long, or nil if none does. It takes their configurations by
-    /// name.
+    /// Returns why existing topics keep an erased id for too long, or nil if none does. `configurations` has each
+    /// topic's configuration by topic name.
     func problem(_ configurations: [String: [String: String]]) -> String? {
         let topics = configurations.filter { keepsTooLong($0.key, $0.value) }.keys.sorted()
         if topics.isEmpty { return nil }

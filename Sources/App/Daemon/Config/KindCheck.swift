@@ -1,13 +1,16 @@
-// Checks a destination's kind, and the keys whose meaning depends on it.
+// Checks a destination's `kind`, such as webhook or klaviyo, and the keys whose meaning depends on it. A destination is
+// a webhook, chat or marketing system to which the sender (`rfmd deliver`) passes events.
 import Delivery
 import Model
 import Settings
 
 extension DestinationSettings {
-    /// The kind. A configuration with an unknown kind does not load, so the fallback serves only further checks.
+    /// The destination's kind. A configuration with an unknown kind does not load, so the fallback to `webhook` only
+    /// lets the remaining checks run.
     var kind: KindName { kindName.flatMap { KindName(rawValue: $0.value) } ?? .webhook }
 
-    /// Returns the contact to look up through the cockpit's socket, if there is one.
+    /// Returns the contact attribute, such as an email address, to look up through the cockpit's socket, if there is
+    /// one.
     func contact(socket: String) -> Destination.Contact? { contact.map { .init($0.value, socket: socket) } }
 }
 
@@ -45,7 +48,7 @@ enum KindCheck {
         guard let rate = Double(text), (0.001...1_000_000).contains(rate) else {
             return "expected requests per second from 0.001 to 1000000, such as 50 or 0.2"
         }
-        // A marketing system's limit depends on the contract, so only a chat's is enforced.
+        // A marketing system's limit depends on the shop's contract with it, so only a chat's limit is enforced.
         guard let kind, kind.isChat, let limit = kind.implementation.traits.rate, rate > limit else { return nil }
         return "\(kind.rawValue) allows at most \((limit * 100).rounded(.down) / 100) requests per second: "
             + "lower the rate, or remove it"

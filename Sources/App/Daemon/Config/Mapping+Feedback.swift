@@ -1,10 +1,12 @@
-// Completes the mapping of a directly read input with the names and the paths of feedback events.
+// Completes the mapping of a directly read input with the names and the paths of feedback events. A feedback event
+// reports what happened to a campaign message: it was sent, opened or clicked, or the customer unsubscribed.
 import Codec
 import Model
 import Settings
 
 extension Mapping {
-    /// Returns this mapping of `input` with its feedback events, or without any unless `isEnabled`.
+    /// Returns this mapping of `input` extended to read feedback events. If `isEnabled` is false, the result reads
+    /// none.
     func readingFeedback(of input: InputSettings, isEnabled: Bool) -> Mapping {
         var mapping = self
         var (feedback, names) = (FeedbackMapping(), ["feedback"])

@@ -1,4 +1,5 @@
-// Completes the mapping of a directly read input with the places of the declared attributes, dimensions and action.
+// Completes the mapping of a directly read input with the JSON paths of its portrait data: the declared customer
+// attributes, order dimensions and click actions.
 import Codec
 import Model
 import Settings
@@ -34,7 +35,7 @@ extension Mapping {
 }
 
 extension PortraitMapping {
-    /// The traits and properties of Segment's specification that have another name than rfmd's usual one.
+    /// The traits and properties of Segment's specification whose names differ from rfmd's.
     private static let segmentTraits = [
         "region": "address/state", "city": "address/city", "country": "address/country", "born": "birthday",
         "joined": "createdAt",
@@ -53,8 +54,8 @@ extension PortraitMapping {
         for attribute in schema.attributes {
             let traits = [segmentTraits[attribute.name], attribute.name].compactMap(\.self)
             // The traits in the context are cached by the client, and may repeat a consent that has been withdrawn.
-            let places = attribute.type == .consent ? ["/traits"] : ["/traits", "/context/traits"]
-            mapping.attributes[attribute.name] = .pointers(traits.flatMap { trait in places.map { "\($0)/\(trait)" } })
+            let parents = attribute.type == .consent ? ["/traits"] : ["/traits", "/context/traits"]
+            mapping.attributes[attribute.name] = .pointers(traits.flatMap { trait in parents.map { "\($0)/\(trait)" } })
         }
         for name in schema.dimensions {
             mapping.dimensions[name] = .pointers(((segmentProperties[name] ?? []) + [name]).map { "/properties/\($0)" })

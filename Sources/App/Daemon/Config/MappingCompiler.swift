@@ -97,9 +97,9 @@ final class MappingCompiler {
         return event
     }
 
-    /// Builds a format's event for customer records. The input's own fields were written for orders, so its time does
-    /// not replace the time of the change. If it identifies customers in its own way, the format's ids would create a
-    /// second customer, so they are not used.
+    /// Builds a format's event for customer records. The input's own fields were written for orders, so their
+    /// `occurred_at` must not replace the format's time at which the customer changed. If the input identifies
+    /// customers in its own way, the format's ids would create a second customer, so they are not used.
     private func profile(_ written: Written.Event, of format: Written) -> SourceMapping.Event {
         let (time, customer) = (Field.occurredAt.name, Field.customerID.name)
         var layers = [own.fields, written.fields, format.fields]
@@ -192,8 +192,9 @@ final class MappingCompiler {
 
     // MARK: Fields
 
-    /// Adds `also`, `into` and `person`. A shop's format spells further ids like its own customer ids, so they link and
-    /// merge nobody if the input identifies customers in another way.
+    /// Adds the identity fields: `also` (other ids of the same customer), `into` (the target of a merge) and `person`
+    /// (whether to erase all of a person's ids). A format's paths for these ids match the format's own customer ids.
+    /// They are therefore not used to link or merge if the input identifies customers in another way.
     private func addingIDs(
         to event: SourceMapping.Event, _ layers: [[String: [Written.Source]]], _ location: FileLocation, _ key: String
     ) -> SourceMapping.Event {
@@ -202,7 +203,8 @@ final class MappingCompiler {
         let usesFormatIDs = isNative || ownID == nil || event.kind == .erase
         func ids(_ name: String) -> [SourceMapping.Source] {
             written(name).filter { usesFormatIDs || $0.isInConfiguration }.compactMap { written in
-                // Without the prefix of the input's own ids, this would be another shop's customer.
+                // Give this id the prefix of the input's own customer ids. Without it, the id could refer to another
+                // shop's customer.
                 var written = written
                 if !written.isLowercased { written.prefix = written.prefix ?? ownID?.prefix }
                 return source(written, .customerID)
@@ -233,7 +235,8 @@ final class MappingCompiler {
         return sources
     }
 
-    /// Returns the portrait sources of one layer. A source for one name precedes those for any name.
+    /// Returns one layer's sources of portrait data (customer attributes, order dimensions and click actions). Sources
+    /// for a specific name precede the catch-all ones.
     private func portraitSources(_ layer: [String: [Written.Source]]) -> [SourceMapping.PortraitSource] {
         let general = [Written.anyAttributeField, Written.anyDimensionField]
         let keys =
@@ -279,7 +282,7 @@ final class MappingCompiler {
             "the amount is in 'unit: minor': set 'unit: minor' or 'unit: major' here too")
     }
 
-    /// `field` is nil for portrait data and feedback.
+    /// Compiles one source of a field's value. `field` is nil for portrait data and feedback.
     private func source(_ written: Written.Source, _ field: Field?) -> SourceMapping.Source? {
         var options = SourceMapping.ReadOptions()
         options.timeUnit = written.unit.flatMap(TimeScale.init(rawValue:))

@@ -60,7 +60,8 @@ struct OwnTopics {
                     ("message.timestamp.type", "CreateTime"), ("cleanup.policy", "delete"), ("retention.ms", "-1"),
                     ("retention.bytes", "-1"),
                 ] + bounds.map { ($0, String(Int64.max)) }),
-            // A few records per second supersede earlier ones, so these settings make compaction run soon.
+            // The intake overwrites keys in this topic a few times a second, so these settings make compaction run
+            // soon.
             TopicSpecification(
                 name: outputs.intake, partitions: 1,
                 configuration: [

@@ -1,4 +1,6 @@
-// Checks the names that playbooks and the contact policy refer to against what the configuration declares.
+// Checks the names that playbooks and the contact policy refer to against what the configuration declares. A playbook
+// is an automated campaign: when its trigger fires for a customer, rfmd assigns the customer to one of its arms
+// (variants) or to its holdout (control group).
 import Model
 import Settings
 
@@ -24,7 +26,7 @@ struct PlaybookCheck {
             if let trigger = playbook.trigger { check(trigger) }
             check(playbook.consent, is: "consent", among: consents)
             check(playbook.favourite, is: "dimension", among: settings.schema.dimensions)
-            // Several arms can inherit the same `to`, which is reported once.
+            // Several arms can inherit the same destination (`to`), so check it only once.
             var keys: Set<String> = []
             for name in playbook.arms.compactMap(\.action.destination) where keys.insert(name.key).inserted {
                 check(name, is: "destination", among: settings.destinations.map(\.name.value))

@@ -1,4 +1,5 @@
-// The attributes, dimensions, actions, tags and playbooks of a rules version, and how they differ from those of another.
+// The names that a rules version declares (customer attributes, order dimensions, click actions, tags and playbooks),
+// and how they differ from those of another version. A playbook is an automated campaign.
 //
 // The daemon saves them in a text file beside its snapshots. Without contacting a broker, `rfmd validate` and the next
 // start can then warn that a configuration deletes stored values. No decision about a customer depends on the file.
@@ -15,7 +16,7 @@ struct PortraitNames: Equatable {
     private struct Entry: Equatable {
         var kind: Kind
         var name: String
-        /// The type of an attribute, or the phase of a playbook.
+        /// The type of an attribute, or the phase of a playbook. Each phase of a playbook is measured separately.
         var type: String?
 
         var text: String { "the \(kind == .attribute ? "\(type ?? "") " : "")\(kind) '\(name)'" }
@@ -37,7 +38,7 @@ struct PortraitNames: Equatable {
         entries += version.playbooks.map { Entry(kind: .playbook, name: $0.name, type: $0.phase) }
     }
 
-    /// The outputs that are written when these names are removed.
+    /// The optional output topics to which events are emitted when these names are removed.
     var optionalOutputs: OptionalOutputs {
         OptionalOutputs(
             hasTags: entries.contains { $0.kind == .tag }, hasPlaybooks: entries.contains { $0.kind == .playbook },

@@ -1,4 +1,6 @@
-// `rfmd deliver status` reads the counts from the queues, and asks a running sender for pauses and lag.
+// `rfmd deliver status` reads the message counts from each destination's queue, and fetches pauses and lag from the
+// sender if it is running. A destination is a webhook, chat or marketing system to which the sender (`rfmd deliver`)
+// passes events.
 import Delivery
 import HTTPClient
 import History

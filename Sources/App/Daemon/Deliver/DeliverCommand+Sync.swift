@@ -1,4 +1,4 @@
-// `rfmd deliver sync` queues every customer's present state for one destination.
+// `rfmd deliver sync` queues every customer's current profile for one destination (a webhook or marketing system).
 import Codec
 import Delivery
 import HTTPServer

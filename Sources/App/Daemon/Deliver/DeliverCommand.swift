@@ -1,4 +1,5 @@
-// `rfmd deliver` checks its command line, and runs the sender or a subcommand.
+// `rfmd deliver` checks its command line, and runs the sender or a subcommand. The sender is the process that passes
+// rfmd's events on to destinations: webhooks, chats and marketing systems.
 import Delivery
 import Glibc
 import Model
@@ -92,7 +93,7 @@ struct DeliverCommand {
         if let route = configuration.actionRoutes.first(where: { $0.destination == name }) {
             let arms = configuration.settings.playbooks.first { $0.name.value == route.playbook }?.arms ?? []
             let parameters = arms.first { ($0.name ?? route.arm) == route.arm }?.action.parameters ?? [:]
-            // A chat robot takes one message a second at most.
+            // A chat bot accepts at most one message a second.
             if destination.kind.isChat { TrustedClock().sleep(1_100) }
             let verdict = destination.sendSampleAction(
                 of: .init(playbook: route.playbook, arm: route.arm), parameters: parameters, now: now)

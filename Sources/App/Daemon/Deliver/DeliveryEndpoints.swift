@@ -1,10 +1,12 @@
-// The sender's HTTP endpoints. The metrics' names are a public interface, listed in docs/metrics.md.
+// The HTTP endpoints of the sender (`rfmd deliver`), which passes events on to webhooks, chats and marketing systems.
+// The metrics' names are a public interface, listed in docs/metrics.md.
 import Delivery
 import HTTPServer
 import Telemetry
 
 struct DeliveryEndpoints {
     var statuses: [DestinationStatus]
+    /// Whether every running destination has stored the offsets from which it reads.
     var hasStartingOffsets: Bool
 
     func respond(_ request: HTTPRequest) -> HTTPResponse {
@@ -68,7 +70,7 @@ struct DeliveryEndpoints {
         }
         add("rfmd_deliver_lag_records", .gauge, "Offsets in Kafka that have not been read yet.") { $0.lag }
         metrics.add(
-            "rfmd_deliver_queue_fill_ratio", .gauge, "Stored messages as a share of the queue's bound.",
+            "rfmd_deliver_queue_fill_ratio", .gauge, "Stored messages as a share of the queue's limit.",
             statuses.compactMap { status in
                 status.counts.map { _ in
                     (labels: [("destination", status.name)], value: Double(status.fill) / Double(status.queueLimit))

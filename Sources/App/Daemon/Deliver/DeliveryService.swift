@@ -1,4 +1,5 @@
-// Runs every configured destination, and replaces those that a reload changes. It listens nowhere.
+// Runs every configured destination, and replaces those that a reload changes. A destination is a webhook, chat or
+// marketing system to which the sender (`rfmd deliver`) passes events. This class opens no listening socket.
 import Delivery
 import History
 import Intake
@@ -33,13 +34,13 @@ final class DeliveryService: Sendable {
     private let client: ClientOptions
     private let logger: Logger
     private let lock: SenderLock
-    /// The values of the keys that are read only at the start.
+    /// The values of the keys that are read only at start-up.
     private let startupKeys: [String: [String]]
-    /// It is nil without erasure.
+    /// Follows the topic of erased customer ids. This is nil unless erasure is configured.
     private let watch: ErasureWatch?
     private let slots = Mutex<[Slot]>([])
 
-    /// In ms.
+    /// The delay before another attempt to open a queue, and the time limit for stopping, in ms.
     private static let (reopeningDelay, stopTimeout): (Int64, Int64) = (10_000, 20_000)
 
     convenience init(_ configuration: Configuration, _ logger: Logger) throws(CommandFailure) {
@@ -155,7 +156,8 @@ final class DeliveryService: Sendable {
         } catch {
             let problem = error.advice(forQueueAt: path)
             slot.openingProblem = problem
-            // A damaged file waits for a reload. Otherwise a new one could be created while a person is restoring it.
+            // Do not reopen a damaged file until the next reload. Otherwise a new one could be created while a person
+            // is restoring it.
             slot.opensAt = error.isCorrupt ? .max : TrustedClock.monotonic() + DeliveryService.reopeningDelay
             log.record(.stalled(problem))
         }
@@ -202,7 +204,7 @@ final class DeliveryService: Sendable {
 }
 
 extension DatabaseFailure {
-    /// Says what is wrong with a queue's file, and what to do about it.
+    /// Returns what is wrong with a queue's file, and what to do about it.
     func advice(forQueueAt path: String) -> String {
         isCorrupt
             ? "\(path) is damaged (\(text)): stop the sender, and restore the file from a backup, or move it away "

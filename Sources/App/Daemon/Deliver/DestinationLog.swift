@@ -1,4 +1,5 @@
-// Logs what happens to one destination, and counts its receiver's responses. It names the destination, never its URL.
+// Logs what happens to one destination, and counts its receiver's responses. A destination is a webhook, chat or
+// marketing system to which the sender (`rfmd deliver`) passes events. The log names the destination, never its URL.
 import Delivery
 import Synchronization
 import Telemetry

@@ -1,4 +1,5 @@
-// One destination's state and counts, as /status, /metrics and `rfmd deliver status` report them.
+// One destination's state and counts, as /status, /metrics and `rfmd deliver status` report them. A destination is a
+// webhook, chat or marketing system to which the sender (`rfmd deliver`) passes events.
 import Codec
 import Delivery
 import Model
@@ -9,12 +10,12 @@ struct DestinationStatus: Sendable {
     /// `ok`, `stalled`, or the name of a pause. `rfmd deliver status` also uses `stopped` and `unknown`.
     var state: String
     var reason: String?
-    /// It is nil if the queue cannot be read.
+    /// The queue's message counts, or nil if the queue cannot be read.
     var counts: QueueCounts?
     var lag: Int64?
-    /// The age of the oldest open message.
+    /// The age of the oldest message that still awaits delivery.
     var oldestSeconds: Int64?
-    /// The number of messages that count towards the limit.
+    /// The number of messages that count towards `queueLimit`.
     var fill: Int64 = 0
     var queueLimit = Int.max
     /// When events were last lost to retention, in ms.

@@ -1,4 +1,5 @@
-// Follows the topic of erased ids for all destinations, and sweeps the queues that no running destination has open.
+// Follows the topic of erased customer ids for the sender (`rfmd deliver`). It also sweeps each delivery queue that no
+// running destination has open. A sweep removes the erased customers' data from a queue.
 import Delivery
 import History
 import Intake
@@ -16,7 +17,7 @@ final class ErasureWatch: Sendable {
     private let running = Mutex<Set<String>>([])
     private let isStopping = Atomic(false)
 
-    /// In ms.
+    /// The polling interval in ms.
     private static let pollInterval: Int64 = 500
 
     init(_ policy: ErasurePolicy, folder: String, _ logger: Logger) {
@@ -26,7 +27,7 @@ final class ErasureWatch: Sendable {
 
     var known: KnownErasures { state.withLock { $0 } }
 
-    /// Starts two threads, so that a large sweep does not delay the list.
+    /// Starts two threads, so that a large sweep does not delay updates to the list of erased ids.
     func start(_ client: ClientOptions, topic: String) {
         SystemThread.detached("erased") { [self] in follow(client, topic: topic) }
         SystemThread.detached("sweeper") { [self] in
@@ -44,7 +45,8 @@ final class ErasureWatch: Sendable {
 
     func stop() { isStopping.store(true, ordering: .relaxed) }
 
-    /// Notes which destinations are running or about to start. Returns false, and notes nothing, during a sweep.
+    /// Records which destinations are running or about to start, so that their queues are not swept here. During a
+    /// sweep, it records nothing and returns false.
     func leaveAlone(_ names: Set<String>) -> Bool { running.withLockIfAvailable { $0 = names } != nil }
 
     private var shouldRun: Bool { !isStopping.load(ordering: .relaxed) }
@@ -76,7 +78,8 @@ final class ErasureWatch: Sendable {
         }
     }
 
-    /// A queue is recognised by its lock file, because the folder may also hold other databases.
+    /// Sweeps the queues that no destination has open. A queue is recognised by its lock file, because the folder may
+    /// also hold other databases.
     func sweepIdleQueues(_ known: KnownErasures, now: Int64) {
         let files = Set(DiskFile.names(inFolder: folder) ?? [])
         for file in files where file.hasSuffix(".db") && files.contains("\(file).lock") {

@@ -1,4 +1,6 @@
-// Connects a destination's feed to the brokers.
+// Creates the Kafka clients for a destination's feed, which copies events from rfmd's output topics into that
+// destination's queue. A destination is a webhook, chat or marketing system to which the sender (`rfmd deliver`) passes
+// events.
 import Delivery
 import KafkaTransport
 import Synchronization
@@ -16,7 +18,7 @@ extension FeedPorts {
     }
 }
 
-/// Keeps its connections between calls, and opens new ones after a failure.
+/// Fetches the offset ranges of topics. It keeps its connections between calls, and opens new ones after a failure.
 private final class TopicRanges: Sendable {
     typealias Ranges = [TopicPartition: (first: Int64, end: Int64)]
 
@@ -45,7 +47,8 @@ private final class TopicRanges: Sendable {
                 }
                 clients.admin?.poll()
                 clients.reader?.serveCallbacks()
-                // A request for all topics names none, so it cannot make a broker create one.
+                // Request the metadata of all topics. Such a request names no topic, so it cannot make a broker
+                // auto-create one.
                 let counts = try clients.admin?.topics() ?? [:]
                 var ranges = Ranges()
                 for topic in topics {

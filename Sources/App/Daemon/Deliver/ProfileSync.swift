@@ -1,4 +1,5 @@
-// Turns an export of all customers into profile events, and adds them to a destination's queue.
+// Turns an export of all customers into profile events, and adds them to the queue of a destination (a webhook or
+// marketing system), for `rfmd deliver sync`.
 import Codec
 import Delivery
 import History
@@ -10,13 +11,13 @@ struct ProfileSync {
     var ladders: [String]
     /// The topics that the destination reads once it is synced.
     var topics: [String]
-    /// In ms since 1970.
+    /// The current time in ms since the Unix epoch.
     var now: Int64
     /// Whether customers who have refused consent are left out, and whether the destination looks up a contact.
     var respectsConsent = false
     var looksUpContact = false
     private let document = Document()
-    /// It makes the ids of two syncs differ, whatever the clock says.
+    /// A random part of the event ids, which makes the ids of two syncs differ regardless of the clock.
     private let nonce = String(UInt64.random(in: 0...UInt64.max), radix: 16)
 
     private static let profilesPerTransaction = 2_000
@@ -25,15 +26,15 @@ struct ProfileSync {
         (self.ladders, self.topics, self.now) = (ladders, topics, now)
     }
 
-    /// Queues the profiles, and returns how many it queued and left out. `export` starts with its offsets and ends with its end line. The
-    /// queue's reading must have been paused since before the export began.
+    /// Queues the profiles, and returns how many it queued and left out. `export` starts with its offsets and ends with
+    /// an end marker line. Reading from Kafka into the queue must have been paused since before the export began.
     func add(_ export: [UInt8], to queue: DeliveryQueue) throws(CommandFailure) -> (queued: Int, skipped: Int) {
         let lines = export.split(separator: 0x0A)
         guard let first = lines.first, let offsets = offsets(in: first),
             lines.last?.elementsEqual(#"{"end":true,"customers":\#(lines.count - 2)}"#.utf8) == true
         else { throw CommandFailure(message: "the export of the customers is incomplete: try again") }
         try queue.explainingFailure { () throws(DatabaseFailure) in
-            // This comes first, so that later events update the profiles even if the sync is interrupted.
+            // Store the offsets first, so that later events update the profiles even if the sync is interrupted.
             try queue.beginSync(at: offsets, now: now)
         }
         if looksUpContact { try discardRefusedProfiles(in: queue) }
@@ -60,7 +61,8 @@ struct ProfileSync {
         return (queued, lines.count - 2 - queued)
     }
 
-    /// The new profiles replace these. Otherwise each sync would leave one more for every customer without the contact.
+    /// Discards the refused profiles of earlier syncs, which the new profiles replace. Otherwise each sync would add
+    /// another refused message for every customer who lacks the contact attribute.
     private func discardRefusedProfiles(in queue: DeliveryQueue) throws(CommandFailure) {
         try queue.explainingFailure { () throws(DatabaseFailure) in
             var numbers: [Int64] = []

@@ -1,4 +1,5 @@
-// Opens the destinations' queues for the subcommands of `rfmd deliver`, whether or not the sender is running.
+// Opens the destinations' queues for the subcommands of `rfmd deliver`, whether or not the sender is running. A
+// destination is a webhook, chat or marketing system to which the sender (`rfmd deliver`) passes events.
 import Delivery
 import Glibc
 import History
@@ -8,15 +9,17 @@ struct QueueFolder {
     let path: String
     private let hasErasure: Bool
 
-    /// If root runs the command, the process becomes the sender's user. SQLite creates files next to a queue, and the
-    /// sender could not open them if they belonged to root. Secrets must therefore be read before this.
+    /// Switches the process to the sender's user if root runs the command. SQLite creates files next to a queue, and
+    /// the sender could not open them if they belonged to root. Secrets must be read before this call, while the
+    /// process is still root.
     init(_ configuration: Configuration) throws(CommandFailure) {
         path = configuration.settings.deliver.folder.value
         hasErasure = configuration.erasure != nil
         var owner = stat()
         guard geteuid() == 0, stat(SenderLock.path(in: path), &owner) == 0 || stat(path, &owner) == 0, owner.st_uid != 0
         else { return }
-        // A user namespace may forbid dropping the supplementary groups, which do not decide who owns a file.
+        // Ignore a failure to drop the supplementary groups, which a user namespace may forbid. They do not affect who
+        // owns a new file.
         _ = setgroups(0, nil)
         guard setgid(owner.st_gid) == 0, setuid(owner.st_uid) == 0 else {
             throw CommandFailure(message: "cannot become the owner of \(path): run this command as that user")

@@ -1,4 +1,5 @@
-// `rfmd deliver list`, `show`, `retry` and `discard` let a person look at stored messages and decide about them.
+// `rfmd deliver list`, `show`, `retry` and `discard` let a person inspect the messages in a destination's queue, and
+// resend or discard those that were refused or are in doubt (may or may not have arrived).
 import Codec
 import Delivery
 import History
@@ -66,7 +67,7 @@ struct QueueReview {
             guard let queue = try folder.existingQueue(name) else {
                 throw CommandFailure(message: "\(name) has no queue yet, because the sender has not run with it")
             }
-            if subcommand == "show" { try show(name, queue) } else { try decide(subcommand, name, queue) }
+            if subcommand == "show" { try show(name, queue) } else { try retryOrDiscard(subcommand, name, queue) }
         }
     }
 
@@ -126,7 +127,7 @@ struct QueueReview {
     }
 
     /// Retries or discards the selected messages.
-    private func decide(_ subcommand: String, _ name: String, _ queue: DeliveryQueue) throws(CommandFailure) {
+    private func retryOrDiscard(_ subcommand: String, _ name: String, _ queue: DeliveryQueue) throws(CommandFailure) {
         let selects = !numbers.isEmpty || !invocation.givenOptions.isDisjoint(with: ["all", "state", "since"])
         var selected: [Int64] = []
         if selects { try forEachMatch(in: queue, includesOpen: false) { selected.append($0.number) } }
@@ -161,7 +162,7 @@ struct QueueReview {
         }
         guard isDryRun else { return command.senderStep.show() }
         NextStep(
-            "do it",
+            "run it without --dry-run",
             invocation.suggestedCommand(
                 ["deliver"], keeping: ["config", "all", "state", "since"], operands: invocation.operands)
         ).show()

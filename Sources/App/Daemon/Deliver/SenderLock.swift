@@ -1,4 +1,4 @@
-// Keeps a second sender out of a folder of queues, where it would send every message again.
+// Keeps a second sender (`rfmd deliver`) out of a folder of delivery queues, where it would send every message again.
 import Glibc
 
 final class SenderLock: Sendable {
@@ -11,7 +11,8 @@ final class SenderLock: Sendable {
         try SenderLock.createFolder(folder)
         let descriptor = open(SenderLock.path(in: folder), O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else { throw SenderLock.unwritable(folder) }
-        // `isHeld` takes the lock for an instant, which must not look like another sender.
+        // Retry a few times, because `isHeld` takes the lock for an instant and must not be mistaken for another
+        // sender.
         var attempts = 0
         while flock(descriptor, LOCK_EX | LOCK_NB) != 0 {
             attempts += 1

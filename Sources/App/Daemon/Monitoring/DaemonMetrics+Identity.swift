@@ -4,7 +4,8 @@ import Telemetry
 import Worker
 
 extension DaemonMetrics {
-    /// Only the process that runs the intake reports the gauges.
+    /// Adds the merge and erasure metrics. Only the process that runs the intake (the mapping and repartition stage)
+    /// reports the gauges.
     func addIdentity(to metrics: inout MetricsText) {
         let status = intake?.intake ?? IntakeStatus()
         let counts = status.identity ?? CustomerRouter.Counts()

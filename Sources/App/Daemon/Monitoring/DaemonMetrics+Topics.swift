@@ -97,7 +97,8 @@ extension DaemonMetrics {
         let shards = workers.flatMap(\.shards)
         var customers = Series("tier")
         for (tier, count) in shards.flatMap({ $0.tiers ?? [:] }) { customers.add(count, to: tier) }
-        // A sum over only some shards would look as if customers had left.
+        // Omit the metric until every shard (one partition's customer state) has its counts. A partial sum would look
+        // as if customers had left.
         if shards.allSatisfy({ $0.tiers != nil }) {
             metrics.add("rfmd_tier_customers", .gauge, "Customers in this process, by tier.", customers.samples)
         }

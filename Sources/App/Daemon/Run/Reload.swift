@@ -21,7 +21,8 @@ final class Reload {
     /// The processes that are waiting for the result.
     private var requesters: [pid_t] = []
     private var attempt: Attempt?
-    /// Whether the `PortraitNames` of the running configuration have been saved.
+    /// Whether the running configuration's `PortraitNames` (its declared attributes, tags and so on) have been saved to
+    /// their file, which `rfmd validate` uses to warn that a change deletes stored values.
     private var hasSavedNames = false
 
     /// A new configuration that is waiting for the brokers.
@@ -61,7 +62,8 @@ final class Reload {
             closeAttempt()
             loadAndValidate()
         }
-        // Wait until the shards have accepted the rules, because a start that is refused deletes no values.
+        // Save the names only once the workers have accepted the rules. A start that is refused deletes no stored
+        // values, so the previous names still apply.
         if !hasSavedNames && target?.service.isReady == true { saveNames() }
         guard let attempt else { return }
         let isOverdue = TrustedClock.monotonic() >= attempt.deadline

@@ -1,4 +1,4 @@
-// Finds the daemons and senders of this machine in /proc, and the configuration file of each.
+// Finds this machine's daemons (`rfmd run`) and senders (`rfmd deliver`) in /proc, and the configuration file of each.
 import Glibc
 import Options
 
@@ -7,10 +7,11 @@ struct RunningService {
 
     let process: pid_t
     let role: Role
-    /// The path of the configuration, as it stands on the process's command line.
+    /// The path of the configuration, as given on the process's command line.
     private let path: String
 
-    /// Returns nil unless the process is `rfmd run` or `rfmd deliver`. Its program may also have the same name as this one.
+    /// Returns nil unless the process is `rfmd run` or `rfmd deliver`. Its executable must be named rfmd, or have the
+    /// same name as this process's executable.
     init?(_ process: pid_t) {
         guard let name = MemoryLimit.contents(of: "/proc/\(process)/comm"),
             name == "rfmd\n" || name == MemoryLimit.contents(of: "/proc/self/comm"),
@@ -42,9 +43,9 @@ struct RunningService {
         return found.sorted { $0.process < $1.process }
     }
 
-    /// Returns whether the process's configuration is the file at `file`. Its path is resolved in its own root
-    /// and working directory, because the same path may name another file there, as in a container. Only the process's
-    /// user and root may look into those.
+    /// Returns whether the process's configuration is the file at `file`. Its path is resolved in its own root and
+    /// working directory, because the same path may name another file there, as in a container. Only the process's user
+    /// and root may access those directories.
     func reads(_ file: String) -> Bool {
         isSameFile(file, "/proc/\(process)/\(path.hasPrefix("/") ? "root" : "cwd")/\(path)")
     }

@@ -1,5 +1,5 @@
 // `rfmd backtest` and `rfmd suggest` analyse a shop's order history, to evaluate rules and to propose them. They read
-// event files, a state file or the running daemon's state.
+// event files, a state file or the running daemon's state. The proposed rules are ladders (segmentations of customers).
 import Analysis
 import Cockpit
 import Codec
@@ -55,7 +55,8 @@ struct BacktestCommand {
         let configuration = try invocation.configurationForFiles()
         let replayer = Replayer(configuration, try invocation.replayPlan(configuration))
         var sample = EventSample(cut: cutoffDay.map(configuration.version.zone.end(of:)))
-        // Any id may still be merged into a sampled customer, so with merges the sample is drawn at the end.
+        // Any id may still be merged into a sampled customer, so if merges or erasures are configured, the sample is
+        // drawn at the end.
         var log = EventLog()
         let samplesAtEnd = configuration.settings.routesCustomers
         replayer.collector = EventCollector(

@@ -1,4 +1,4 @@
-// Reads the JSON responses of the cockpit's campaign routes.
+// Helpers for reading the JSON that the campaign routes of the cockpit (rfmd's web UI and query server) return.
 import Intake
 
 extension Document {

@@ -68,7 +68,8 @@ struct CampaignOptions {
         return campaign
     }
 
-    /// Reads a list, and says on standard error how it was read. `zone` applies unless --zone names another.
+    /// Reads a file of recipients, and reports on standard error how it was interpreted. `zone` applies unless --zone
+    /// names another.
     func recipients(in file: DiskFile, zone shopZone: ZoneTable) throws(CommandExit) -> [ListedRecipient] {
         var zone = shopZone
         if let name = invocation.value("zone") {

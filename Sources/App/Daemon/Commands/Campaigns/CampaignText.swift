@@ -1,4 +1,5 @@
-// Lays out the JSON of campaign results for a terminal.
+// Lays out the JSON of campaign results for a terminal. A campaign's customers are split into arms (the variants that
+// are tested) and a holdout (the control group). The results can be broken down by rung (customer segment).
 import Analysis
 import Codec
 import Intake
@@ -8,7 +9,8 @@ struct CampaignText {
     private let zone: ZoneTable
     private let currency: String
     private let showsRungs: Bool
-    /// The time in ms. It is nil for files, on which nobody is measured later.
+    /// The current time in ms. It is nil for results that were computed from files, because no later measurements
+    /// follow.
     private let now: Int64?
 
     init(_ version: Version, showsRungs: Bool, now: Int64?) {
@@ -140,7 +142,8 @@ struct CampaignText {
             ("conversion, in points", uplift(arm, "conversion_uplift", hundredfold)),
             ("revenue per customer", uplift(arm, "revenue_uplift")),
             ("profit per customer", uplift(arm, "profit")),
-            // A total would pass for what the campaign earned, which only a holdout can show.
+            // Omit the total if there is no holdout. Readers would mistake it for what the campaign earned, which only
+            // a holdout can show.
             (
                 "total profit",
                 hasHoldout

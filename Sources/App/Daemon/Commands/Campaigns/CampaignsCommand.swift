@@ -1,4 +1,5 @@
-// `rfmd campaigns` shows the cockpit's campaign results, adds and removes external campaigns, and measures one on files.
+// `rfmd campaigns` shows the campaign results that the cockpit (rfmd's web UI and query server) has recorded. It also
+// adds and removes campaigns that were sent outside rfmd, and can measure such a campaign on exported order files.
 import Analysis
 import Cockpit
 import Codec
@@ -13,7 +14,8 @@ struct CampaignsCommand {
     private let options: CampaignOptions
     private var isJSON: Bool { invocation.flags.contains("json") }
 
-    /// A request ends after the recipient that makes its body longer than this. The cockpit accepts 2 MiB.
+    /// Recipients are sent in batches, and a batch is closed once its body reaches this many bytes. The cockpit accepts
+    /// requests of up to 2 MiB.
     private static let requestBytes = 256 << 10
 
     static func run(_ invocation: Invocation) -> Int32 {
@@ -145,13 +147,13 @@ struct CampaignsCommand {
         if let keptFrom, recipients.contains(where: { $0.sentAt < keptFrom }) {
             printError(
                 "rfmd keeps single orders since \(CivilTime.text(day: zone.day(of: keptFrom))), so it can never measure an earlier "
-                    + "sending. Measure it on an order export with 'rfmd campaigns measure'\n")
+                    + "campaign. Measure it on an order export with 'rfmd campaigns measure'\n")
         } else if let first = firstOrder.map(zone.day(of:)),
             recipients.contains(where: { zone.day(of: $0.sentAt) < first })
         {
             printError(
                 "rfmd's orders begin on \(CivilTime.text(day: first)), after the sending. Import the earlier orders, and add "
-                    + "the campaign anew\n")
+                    + "the campaign again\n")
         }
         NextStep("see its results", invocation.suggestedCommand(["campaigns", "show"], operands: [name])).show()
     }
@@ -171,7 +173,7 @@ struct CampaignsCommand {
             exponent: version.money.exponent)
         let known = campaign.add(recipients, events, version: version, until: files.end)
         func date(_ time: Int64) -> String { CivilTime.text(day: version.zone.day(of: time)) }
-        let advice = "check the date of sending, or export the orders of that time"
+        let advice = "check the send date, or export the orders of that time"
         if let sent = campaign.firstEntryAt, files.end < sent {
             throw failure("the files end on \(date(files.end)), before the sending on \(date(sent)): \(advice)")
         }

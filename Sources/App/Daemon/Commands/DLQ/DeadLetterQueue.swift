@@ -1,4 +1,5 @@
-// Reads the dead-letter topic, which holds dead letters and the markers of replays and recounts.
+// Reads the dead-letter topic, which holds dead letters and the markers of replays and recounts. A replay resends a
+// dead letter to its input. A recount (`rfmd recount`) deletes all state, so that the inputs are read again.
 import Codec
 import KafkaTransport
 import Model
@@ -63,7 +64,7 @@ package struct StoredDeadLetter {
     var offset: Int64
     /// Whether the record has been resent to its input.
     var isReplayed: Bool
-    /// Why the dead letter should not be replayed although it never was, if there is a reason.
+    /// Set if the dead letter has not been replayed, but should not be, because rfmd has since read its record again.
     var supersededBy: Supersession.Cause?
 
     /// Returns nil if the record is not one of rfmd's dead letters.
@@ -135,7 +136,7 @@ final class DeadLetterQueue {
         }
         do throws(TransportFailure) {
             for shard in 0..<(topics[outputs.journal] ?? 0) {
-                try noteRebuild(TopicPartition(topic: outputs.journal, partition: shard))
+                try loadRebuiltOffsets(TopicPartition(topic: outputs.journal, partition: shard))
             }
         } catch {
             guard case .denied(let text) = error else { throw error }
@@ -146,8 +147,9 @@ final class DeadLetterQueue {
     /// How many offsets at the end of a journal are searched first for its last record.
     private static let journalTail: Int64 = 100
 
-    /// Finds out from a shard's last journal record which input records a rebuild has read again.
-    private func noteRebuild(_ journal: TopicPartition) throws(TransportFailure) {
+    /// Loads the input offsets that `rfmd run --rebuild` has read again. They are in the last record of this partition
+    /// of the journal, the topic that records each committed batch.
+    private func loadRebuiltOffsets(_ journal: TopicPartition) throws(TransportFailure) {
         let end = try reader.range(of: journal).end
         var last: JournalRecord?
         for start in [end - DeadLetterQueue.journalTail, 0] where last == nil {

@@ -33,13 +33,13 @@ final class DeadLetterReplay {
     private let queue: DeadLetterQueue
     /// The partition count of each input topic.
     private let inputs: [String: Int32]
-    /// The inputs that the intake reads.
+    /// The inputs that the intake (the mapping and repartition stage) reads.
     private let sources: [String]
     /// The intake's events topic, and the topic that commands write to in its place.
     private let events: (topic: String, replacement: String)
     private let erased: ErasedDeadLetters
     private let isForced: Bool
-    private var pending: [(letter: StoredDeadLetter, record: CopiedRecord)] = []
+    private var pending: [(deadLetter: StoredDeadLetter, record: CopiedRecord)] = []
     private var pendingBytes = 0
     private(set) var replayed = 0
     private(set) var skipped: [Skipped: Int] = [:]
@@ -85,7 +85,9 @@ final class DeadLetterReplay {
         case skip(Skipped)
     }
 
-    /// With `identity` or `erasure`, an event must pass the intake again, which knows who has been merged or erased since.
+    /// Returns the partition to resend a dead letter to. If `identity` or `erasure` is configured, a record from the
+    /// intake's events topic must go through the intake again, because its customer may have been merged or erased
+    /// since.
     private func destination(of deadLetter: StoredDeadLetter) -> TopicPartition {
         guard deadLetter.source.topic == events.topic, events.replacement != events.topic else {
             return deadLetter.source
@@ -165,8 +167,8 @@ final class DeadLetterReplay {
         }
         // One oversized record makes the broker reject a whole batch. Retry one by one, so that only that record is
         // skipped.
-        for letter in deadLetters {
-            if try commitWithRetries([letter], producer) { replayed += 1 } else { skip(letter.letter, .tooLarge) }
+        for entry in deadLetters {
+            if try commitWithRetries([entry], producer) { replayed += 1 } else { skip(entry.deadLetter, .tooLarge) }
         }
         try producer.abortAbandonedTransaction()
     }
@@ -174,7 +176,7 @@ final class DeadLetterReplay {
     /// Commits the dead letters in one transaction, retrying if needed. Returns false if a broker rejects one as too
     /// large.
     private func commitWithRetries(
-        _ deadLetters: [(letter: StoredDeadLetter, record: CopiedRecord)], _ producer: TransactionalProducer
+        _ deadLetters: [(deadLetter: StoredDeadLetter, record: CopiedRecord)], _ producer: TransactionalProducer
     ) throws(TransportFailure) -> Bool {
         while true {
             switch try commit(deadLetters, producer) {
@@ -186,20 +188,20 @@ final class DeadLetterReplay {
     }
 
     private func commit(
-        _ deadLetters: [(letter: StoredDeadLetter, record: CopiedRecord)], _ producer: TransactionalProducer
+        _ deadLetters: [(deadLetter: StoredDeadLetter, record: CopiedRecord)], _ producer: TransactionalProducer
     ) throws(TransportFailure) -> CommitOutcome {
-        let run = MessageWriter(producer)
-        for (letter, record) in deadLetters {
-            let target = destination(of: letter)
-            try run.add(
-                topic: run.topicIndex(target.topic), partition: target.partition, key: record.key,
-                value: record.value, headers: run.addHeaders(record.headers), timestamp: record.timestamp)
+        let writer = MessageWriter(producer)
+        for (deadLetter, record) in deadLetters {
+            let target = destination(of: deadLetter)
+            try writer.add(
+                topic: writer.topicIndex(target.topic), partition: target.partition, key: record.key,
+                value: record.value, headers: writer.addHeaders(record.headers), timestamp: record.timestamp)
             let marker = RecordHeader(
-                name: DeadLetterQueue.replayedHeader, value: Array(String(letter.id.offset).utf8))
-            try run.add(
-                topic: run.topicIndex(queue.topic), partition: letter.id.partition, key: nil, value: nil,
-                headers: run.addHeaders([marker]))
+                name: DeadLetterQueue.replayedHeader, value: Array(String(deadLetter.id.offset).utf8))
+            try writer.add(
+                topic: writer.topicIndex(queue.topic), partition: deadLetter.id.partition, key: nil, value: nil,
+                headers: writer.addHeaders([marker]))
         }
-        return try run.commit(.none)
+        return try writer.commit(.none)
     }
 }

@@ -10,9 +10,11 @@ struct ErasedDeadLetters {
     private let prefixes: [String: Set<String>]
     private let document = Document()
 
-    /// A member names a customer if its name contains one of these, or if it is the `id` of such a member.
+    /// A JSON member may identify a customer if its name contains one of these words, or if it is the `id` inside such
+    /// a member.
     private static let customerWords = ["customer", "user", "mail", "anonymous"]
-    /// Such a dead letter is an erase request that still has to be carried out, perhaps for a further id.
+    /// A dead letter with one of these reasons is an erase request that still has to be carried out, perhaps for
+    /// another id of the same person. It therefore stays visible until it is replayed.
     private static let erasureReasons = ["erasure_off", "erases_alias", "limit_erasures"]
 
     init(_ erased: ErasedList, _ outputs: OutputTopics, sources: [SourceMapping] = []) {
@@ -40,7 +42,8 @@ struct ErasedDeadLetters {
             guard child.isString || child.isNumber, name.hasSuffix("id") || name.hasSuffix("mail"),
                 ErasedDeadLetters.customerWords.contains(where: { subject.contains($0) })
             else { return [] }
-            // Mappings put addresses in lower case, and take the last part of an id such as gid://shopify/Customer/17.
+            // Also match the forms that an input's mapping may produce. Mappings put email addresses in lower case, and
+            // take the last part of an id such as gid://shopify/Customer/17.
             let text = child.asText
             return [text, text.lowercased(), String(text.split(separator: "/").last ?? "")].map { Array($0.utf8) }
         }

@@ -1,14 +1,17 @@
 // Decides which dead letters are superseded, because rfmd has read their records again since it rejected them.
-// Replaying such a dead letter could count its record twice (docs/development/decisions/0014).
+// Replaying such a dead letter could count its record twice (docs/development/decisions/0014). Records are read again
+// after `rfmd recount`, which deletes all state, and by `rfmd run --rebuild`, which rebuilds state that cannot be
+// recovered.
 import KafkaTransport
 import Model
 import Worker
 
-/// The record that `rfmd recount` writes to each partition of the dead-letter topic, behind the existing dead letters.
+/// The record that `rfmd recount` writes to each partition of the dead-letter topic, after the existing dead letters.
 struct RecountMarker {
     static let headerName = DeadLetter.headerPrefix + "recounted"
 
-    /// The first offset of each input partition that had lost records. The recount cannot read those again.
+    /// The log start offset of each input partition whose oldest records had been deleted. The recount cannot read the
+    /// deleted records again.
     var firstOffsets: [TopicPartition: Int64] = [:]
 
     /// The marker's only header. Its value has a TOPIC:PARTITION:OFFSET for each of `firstOffsets`.
@@ -47,7 +50,8 @@ struct Supersession {
         var source: TopicPartition
         var offset: Int64
         var timestamp: Int64?
-        /// For a topic that each recount deletes, the offset of the recount marker that it follows.
+        /// The offset of the last recount marker before the dead letter. It is set only if the record came from a topic
+        /// that each recount deletes, because that topic's offsets are then reused.
         var recount: Int64?
     }
 
@@ -60,7 +64,7 @@ struct Supersession {
 
     init(intakeOutput: String, requests: String? = nil) { recreatedTopics = [intakeOutput, requests] }
 
-    /// Takes note of a record of the dead-letter topic. Call it for all records of each partition, in order.
+    /// Indexes a record of the dead-letter topic. Call it for all records of each partition, in order.
     mutating func add(_ record: CopiedRecord, at id: DeadLetterID) {
         if let deadLetter = StoredDeadLetter(record, at: id, isReplayed: false) {
             let original = original(of: deadLetter)
@@ -77,7 +81,7 @@ struct Supersession {
             recount: recreatedTopics.contains(deadLetter.source.topic) ? recount?.offset : nil)
     }
 
-    /// Returns why a dead letter is superseded, or nil if it is the only way to count its record.
+    /// Returns why a dead letter is superseded, or nil if replaying it is the only way to count its record.
     func cause(for deadLetter: StoredDeadLetter, replayed: Set<DeadLetterID>) -> Cause? {
         if let recount = recounts[deadLetter.id.partition]?.last, deadLetter.id.offset < recount.offset,
             deadLetter.offset >= recount.marker.firstOffsets[deadLetter.source] ?? 0

@@ -1,5 +1,5 @@
-// Runs the cockpit (rfmd's web UI) and the sender for `rfmd demo`. It follows the simulation, and then shows the shop
-// until the user stops it.
+// Runs the cockpit (rfmd's web UI) and the sender (which delivers events to a webhook) for `rfmd demo`. The cockpit
+// follows the simulation, and then shows the shop until the user stops it.
 import Cockpit
 import Codec
 import Demo
@@ -19,7 +19,8 @@ struct DemoCockpit {
     private let ladders: [String]
     /// How long to wait for the history before the link is shown without it.
     private static let maxWaitMilliseconds: Int64 = 30_000
-    /// The time between the visits that keep the shop's clock current. The page shows that clock to the minute.
+    /// The time between the simulated visits that keep the shop's event time current. The page shows that time to the
+    /// minute.
     private static let visitIntervalMilliseconds: Int64 = 60_000
 
     /// Starts a cockpit for `daemon`, which keeps running. `configuration` is the daemon's, and has `receiver` as its
@@ -55,14 +56,15 @@ struct DemoCockpit {
     /// Shows the shop as it is now, without a history. Call it a few times a second during the simulation.
     func follow() { service.follow() }
 
-    /// Looks after the sender, and shows the receiver's new receipts. Call it a few times a second during the simulation.
+    /// Polls the sender, and shows the webhook calls that the receiver has newly received. Call it a few times a second
+    /// during the simulation.
     func pollSender(show: (String) -> Void) {
         sender.poll()
         receiver.takeReceipts().forEach(show)
     }
 
-    /// Adds the history, and runs until `shouldStop` returns true. Calls `onReady` once the page has everything to
-    /// show, because the page keeps the first trend that it gets for some minutes.
+    /// Starts recording the history, and runs until `shouldStop` returns true. Calls `onReady` once the page has
+    /// everything to show, because the page caches the first trend that it gets for several minutes.
     func run(_ shop: DemoShop, shouldStop: () -> Bool, show: (String) -> Void, onReady: () -> Void) throws(DemoFailure)
     {
         let startedAt = TrustedClock.monotonic()

@@ -21,7 +21,8 @@ final class DemoCommand {
     private var stopRequested = false
     private static let input = "shop.events"
     private static let group = "rfmd-demo"
-    /// The playbook to which the shoppers respond. The other one has too few customers to be judged.
+    /// The playbook (automated campaign) to which the simulated shoppers respond. The demo's other playbook has too few
+    /// customers for a verdict.
     private static let reminder = "cart_reminder"
     private static let nextStep = "see your own customers with 'rfmd explore orders.csv'"
     /// The time limit for joining the group, in milliseconds. The embedded broker takes 3 s.
@@ -50,7 +51,7 @@ final class DemoCommand {
         if let problem = ProcessSetup.checkResourceLimits() { return fail(problem) }
         // A program that reads the summary waits for the process to exit, so the demo must not stay open.
         let staysOpen = !isJSON && (hasAddress || invocation.flags.contains("stay") || isatty(STDOUT_FILENO) == 1)
-        // The signals come first, because the server's threads inherit the signal mask.
+        // Set up signal handling before starting the server, because the server's threads inherit the signal mask.
         let signals = StopSignals()
         var page: PageServer?
         do throws(CommandExit) { if staysOpen { page = try PageServer(invocation) } } catch { return error.code }
@@ -244,11 +245,13 @@ final class DemoCommand {
             try shop.run(
                 isCancelled: { service.hasFailed || fitFailure != nil || isCancelled() }, show: show,
                 afterDay: { records in
-                    // A follower that finds an empty journal waits for seconds before it looks again.
+                    // Start following the daemon only once it has committed something. If the cockpit finds the
+                    // daemon's journal topic empty, it waits for seconds before it retries.
                     if shop.changes.tierChanges > 0 { cockpit?.follow() }
                     cockpit?.pollSender(show: show)
                     do throws(CommandFailure) { try fitter.endDay(records).map(show) } catch { fitFailure = error }
-                    // The topic of actions can be days behind the simulation, which would make the result depend on the machine.
+                    // Take the due actions from the fitter's copy of the state. The actions topic can lag by several
+                    // simulated days, so reading it would make the result depend on the machine's speed.
                     for action in fitter.dueActions where action.playbook == DemoCommand.reminder {
                         shop.mail(action.customer, from: action.playbook)
                     }

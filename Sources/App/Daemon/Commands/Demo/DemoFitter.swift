@@ -15,8 +15,8 @@ final class DemoFitter {
     private let engine: Engine
     private let applier: RecordApplier
     private var days: Int64 = 0
-    /// The actions that became due in the copy on the latest day. The copy has no fit, so they equal the daemon's only for
-    /// playbooks that need none.
+    /// The actions of playbooks (automated campaigns) that became due in the copied state on the latest day. The copy
+    /// has no fit, so they equal the daemon's only for playbooks that need none.
     private(set) var dueActions: [(customer: String, playbook: String)] = []
 
     init(_ configuration: Configuration) {
@@ -25,7 +25,8 @@ final class DemoFitter {
         applier = RecordApplier(engine: engine, version: configuration.version)
     }
 
-    /// Applies the records of the next day. If a fit is due, it publishes one. Returns a line about the first.
+    /// Applies the records of the next day. Publishes a fit if one is due. Returns a line to print for the first fit,
+    /// and otherwise nil.
     func endDay(_ records: [DemoRecord]) throws(CommandFailure) -> String? {
         for record in records {
             let context = RecordContext(input: 0, key: nil, timestamp: record.occurredAt, wallTime: record.occurredAt)

@@ -1,4 +1,5 @@
-// Finds out whether an event file needs `identity`, without parsing it.
+// Finds out, without parsing an event file, whether it links or merges customer ids. Such a file needs the `identity`
+// feature of the configuration.
 import Import
 
 extension DiskFile {
@@ -9,7 +10,7 @@ extension DiskFile {
         let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: step + overlap, alignment: 1)
         defer { buffer.deallocate() }
         for offset in stride(from: 0, to: size, by: step) {
-            // The replay reports a file that cannot be read.
+            // Ignore read errors here. They are reported later, when the events are replayed.
             let bytes = buffer[..<((try? read(at: offset, into: buffer)) ?? 0)]
             for index in bytes.indices.dropLast() where bytes[index] == UInt8(ascii: "\"") {
                 guard bytes[index + 1] == UInt8(ascii: "a") || bytes[index + 1] == UInt8(ascii: "m") else { continue }

@@ -1,4 +1,5 @@
-// Looks at the beginning of a file, to tell event files from a shop's exports and to find what their events contain.
+// Looks at the beginning of a file, to distinguish NDJSON event files from a shop's exported tables, and to find what
+// their events contain.
 import Import
 import Model
 
@@ -7,14 +8,14 @@ struct EventFileStart {
 
     init(_ file: DiskFile) {
         var start = [UInt8](repeating: 0, count: min(file.size, 1 << 20))
-        // A file that cannot be read is reported by its reader.
+        // Ignore read errors here. They are reported later, when the whole file is read.
         let count = start.withUnsafeMutableBytes { (try? file.read(at: 0, into: $0)) ?? 0 }
-        // Without its zero bytes, the ASCII part of UTF-16 reads as it does in UTF-8.
+        // Drop zero bytes, so that ASCII text in UTF-16 looks the same as in UTF-8.
         bytes = start.prefix(count).filter { $0 != 0 }
     }
 
-    /// Whether the first line is JSON, possibly after a key and a tab. Some of these files are not NDJSON, but the reader
-    /// of event files has the better advice for them.
+    /// Whether the first line is JSON, possibly after a key and a tab. This is also true for JSON files that are not
+    /// NDJSON, because the reader of event files gives the better error message for them.
     var isJSON: Bool {
         let byteOrderMark: [UInt8] = [0xEF, 0xBB, 0xBF, 0xFE, 0xFF]
         let line = bytes.drop { $0 <= 0x20 || byteOrderMark.contains($0) }.prefix { $0 != 0x0A && $0 != 0x0D }
@@ -23,7 +24,7 @@ struct EventFileStart {
         return compact.starts(with: "[{".utf8) || compact.firstRange(of: "\t{\"".utf8) != nil
     }
 
-    /// The usual attributes, dimensions and actions that the events name.
+    /// The well-known customer attributes, order dimensions and click actions that occur in the events.
     var usualNames: PortraitSchema {
         let compact = bytes.filter { $0 != 0x20 }
         func has(_ text: String) -> Bool { compact.firstRange(of: text.utf8) != nil }

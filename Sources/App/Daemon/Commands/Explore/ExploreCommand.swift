@@ -1,4 +1,5 @@
-// `rfmd explore` shows a shop's exports or event files in the cockpit. It needs no broker and writes no file.
+// `rfmd explore` shows a shop's exports or event files in the cockpit (rfmd's web UI). It needs no broker and writes no
+// file.
 import Cockpit
 import Codec
 import Glibc
@@ -54,7 +55,7 @@ enum ExploreCommand {
             let rates = files.locale.rates.map { "\($0): \"\($1)\"" }.joined(separator: ", ")
             commands.append("# In the configuration's money section, add: rates: { \(rates) }")
         }
-        commands.append("\(NextStep.program) run \(config)    # keeps running: go on in another terminal")
+        commands.append("\(NextStep.program) run \(config)    # keeps running: continue in another terminal")
         if files.hasEventFiles {
             commands.append(
                 "# Produce the event files to the topic, keyed by customer id (docs/tasks/connect-a-shop.md).")

@@ -1,4 +1,4 @@
-// Reads the files of `rfmd explore` into events, and settles the currency and the time zone in which they are shown.
+// Reads the files of `rfmd explore` into events, and determines the currency and the time zone in which they are shown.
 import Analysis
 import Codec
 import Engine
@@ -38,7 +38,8 @@ struct ExploredFiles {
             exports.isEmpty && customers.isEmpty
             ? nil : try ImportedFiles.read(exports, unread: unread, invocation, given, asking: terminal)
         locale = try ShopLocale(invocation, given.settings, imported, eventFiles, asking: terminal)
-        // Events that name no second id need not take the slower way through the intake's mapper.
+        // Enable `identity` only if the files link customer ids. It sends every event through the slower mapper of the
+        // intake (the mapping and repartition stage).
         let links =
             invocation.value("config") == nil
             && (imported?.importer.aliases.isEmpty == false || eventFiles.contains(where: \.mentionsLinks))
@@ -70,19 +71,19 @@ struct ExploredFiles {
         }
         events.applyDepartures()
         if links { report += "The ids of one person count as one customer, as with 'identity' in a configuration\n" }
-        try settleEnd(
+        try determineEnd(
             invocation, imported?.importer,
             sources: min(1, exports.count) + eventFiles.count + invocation.all("input").count { $0.contains("=") })
     }
 
-    /// Hands the events over, so that their memory is free once they have been played.
+    /// Hands the events over, so that their memory is free once they have been replayed.
     mutating func takeEvents() -> EventLog {
         defer { events = EventLog() }
         return events
     }
 
-    /// Loads the file that --config names, or else the preset `adaptive`. The default configuration is not used, so that
-    /// the same command shows the same on every machine.
+    /// Loads the file that --config names, or else the preset `adaptive`. The default configuration is not used, so
+    /// that the same command shows the same result on every machine.
     private static func configuration(
         _ invocation: Invocation, links: Bool = false, adjusting adjust: (Settings) -> Settings = { $0 }
     ) throws(CommandExit) -> Configuration {
@@ -176,7 +177,10 @@ struct ExploredFiles {
         }
     }
 
-    private mutating func settleEnd(_ invocation: Invocation, _ importer: Importer?, sources: Int) throws(CommandExit) {
+    /// Sorts the events, removes those with outlying dates, adds the customer profiles, and sets `end`.
+    private mutating func determineEnd(_ invocation: Invocation, _ importer: Importer?, sources: Int)
+        throws(CommandExit)
+    {
         let given = try ImportedFiles.choices(invocation).exportTime
         let strays = given == nil ? events.removeStrayEvents() : []
         if let first = strays.first {
@@ -188,7 +192,8 @@ struct ExploredFiles {
         if events.sortIfDisordered(tolerance: sources > 1 ? 0 : events.count / 100) && sources == 1 {
             report += "The events were not in time order, and have been sorted\n"
         }
-        // The profiles come after the stray events are removed, so that they cannot move the end.
+        // Add the customer profiles only after the events with outlying dates are removed, and no later than the last
+        // remaining event, so that they cannot change the end time.
         if let importer, importer.profileCount > 0 {
             let limit = events.lastTime ?? .max
             add(areProfiles: true) { importer.forEachProfile(notAfter: limit, $0) }
@@ -198,7 +203,8 @@ struct ExploredFiles {
             throw CommandExit(code: ExitCode.failure)
         }
         let zone = configuration.version.zone
-        // A much later date in a file's name is that of an export which covers an earlier period.
+        // Ignore an export date in a file's name that is a week or more after the last event. Such an export covers an
+        // earlier period.
         var stated =
             given ?? importer?.statedExportTime.flatMap { $0 - last < 7 * CivilTime.millisecondsPerDay ? $0 : nil }
         if stated == nil && events.endsMidDay(in: zone) {

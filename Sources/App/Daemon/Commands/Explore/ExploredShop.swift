@@ -1,5 +1,6 @@
-// Computes what `rfmd explore` shows: it fits the rules to the events, and replays them with that fit while it records
-// the past. The result equals `rfmd fit` followed by `rfmd replay --fit`.
+// Computes what `rfmd explore` shows: it computes a fit (a churn model and population statistics) from the events, and
+// then replays them with that fit while it records the history for the cockpit (rfmd's web UI). The result equals
+// `rfmd fit` followed by `rfmd replay --fit`.
 import Analysis
 import Cockpit
 import Codec
@@ -13,18 +14,18 @@ import Worker
 struct ExploredShop {
     /// The time as of which the shop is shown, in ms.
     let time: Int64
-    /// Says what is shown, and with which fit.
+    /// A description of what is shown, and with which fit.
     private(set) var report = "\n"
     private var engines: [Engine] = []
     private var version: Version
     private let history: HistoryStore
 
-    /// The number of days for which the past is kept.
+    /// The number of days of history to keep.
     private static let historyDays: Int64 = 3_660
     /// The number of changes that a thread collects before it writes them.
     private static let changesPerWrite = 20_000
 
-    /// The replay of some of the customers. One thread has it until that thread is joined.
+    /// The replay of some of the customers. Only one thread uses a part until that thread is joined.
     private final class Part: @unchecked Sendable {
         let engine: Engine
         var recorder: PastRecorder?
@@ -43,14 +44,14 @@ struct ExploredShop {
         version.clockMode = .event
         do throws(DatabaseFailure) {
             history = try HistoryStore(Database.inMemory, .init(days: ExploredShop.historyDays, bytes: .max))
-        } catch { throw CommandFailure(message: "cannot store the past: \(error.text)") }
+        } catch { throw CommandFailure(message: "cannot store the history: \(error.text)") }
         if configuration.rules.needsFit { fit(events, configuration) }
         do throws(DatabaseFailure) { try replay(events) } catch {
-            throw CommandFailure(message: "cannot store the past: \(error.text)")
+            throw CommandFailure(message: "cannot store the history: \(error.text)")
         }
     }
 
-    /// Plays the events on several processors, each with its own customers. Returns the parts that have customers.
+    /// Replays the events on several processors, each with its own customers. Returns the parts that have customers.
     private func play(_ events: EventLog, _ version: Version, _ title: String, prepare: (Part) -> Void = { _ in })
         -> [Part]
     {
@@ -80,7 +81,8 @@ struct ExploredShop {
     }
 
     private mutating func fit(_ events: EventLog, _ configuration: Configuration) {
-        // The fit needs no playbooks, unless one of them makes the engine retain orders for longer.
+        // Leave out the playbooks (automated campaigns), which the fit does not need, unless one of them makes the
+        // engine retain orders for longer.
         let lean = version.withoutPlaybooks
         let retainsEnough = lean.ruleset(with: lean.fit).retentionDays == configuration.rules.retentionDays
         let fit = Fit(
@@ -106,7 +108,8 @@ struct ExploredShop {
         if let failure = parts.compactMap(\.failure).first { throw failure }
         let recorder = newRecorder(version.ruleset(with: version.fit))
         for other in parts.compactMap(\.recorder) { recorder.addCounts(of: other) }
-        // The last day has no stored counts, because reports take them from the state. It is reconstructed too.
+        // The last day has no stored counts, because reports take them from the state. Include it in the range of
+        // reconstructed days nevertheless.
         try recorder.finish(history, end: time + 1) { $0.lastDay = today }
         engines = parts.map(\.engine)
         describe(refused: parts.reduce(0) { $0 + $1.refused })
@@ -126,7 +129,7 @@ struct ExploredShop {
         if waiting > 0 {
             report +=
                 "\(waiting.counted("customer is", "customers are")) in the grace period before a downgrade. A daemon that imports "
-                + "these orders grants none, so it starts with fewer customers in the higher tiers (docs/past.md)\n"
+                + "these orders grants no grace period, so it starts with fewer customers in the higher tiers (docs/past.md)\n"
         }
         if refused > 0 {
             report += "Left out: \(refused.counted("event")) beyond a limit of the state (docs/limits.md)\n"

@@ -24,7 +24,8 @@ struct ShopLocale {
         isZoneChosen = settings.time.zone.isExplicit || choices.zone != nil || isZoneAnswered
         if !settings.time.zone.isExplicit {
             zone = importer?.zoneName ?? choices.zone
-            // The times have several offsets, as they do across daylight saving time.
+            // If the files have orders but no zone was inferred, their times have several UTC offsets, as they do
+            // across daylight saving time. Prompt for the zone.
             if zone == nil, importer?.eventCounts.orders ?? 0 > 0, let answer = terminal.flatMap(ShopLocale.askZone) {
                 (zone, isZoneChosen) = (answer, true)
             }
@@ -36,7 +37,7 @@ struct ShopLocale {
         for file in eventFiles { counts.merge(EventFileStart(file).currencyCounts, uniquingKeysWith: +) }
         let found = counts.sorted { ($1.value, $0.key) < ($0.value, $1.key) }.map(\.key)
         if !settings.money.currency.isExplicit {
-            // --currency is for amounts that name none, so it only applies if there can be such amounts.
+            // --currency is for amounts without a currency, so it only applies if there can be such amounts.
             let named = choices.currency.flatMap { found.isEmpty || found.contains($0) ? $0 : nil }
             currency = named ?? found.first ?? terminal.flatMap(ShopLocale.askCurrency)
         }
@@ -51,7 +52,8 @@ struct ShopLocale {
 
     func applied(to settings: Settings) -> Settings {
         var settings = settings
-        // These values have no place in the file, and are no defaults either.
+        // These values do not come from the configuration file, so they have no real location. Line 0 distinguishes
+        // them from defaults, which have line 1.
         let location = FileLocation(line: 0, column: 0)
         if let zone { settings.time.zone.value = zone }
         if let currency { settings.money.currency = Located(currency, location: location) }

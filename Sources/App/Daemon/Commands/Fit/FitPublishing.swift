@@ -35,7 +35,7 @@ struct FitPublishing {
             return NextStep("write a configuration", invocation.suggestedCommand(["init", path], keeping: []))
         }
         try invocation.requireConfigurationFile()
-        // This check reads no secrets, so that the systemd timer needs none unless the rules use a fit.
+        // This check reads no secrets, so that the systemd timer needs no secrets unless the rules use a fit.
         if action != "list", try !Configuration.required(path, isForKafka: false).rules.needsFit {
             printNothingToDo("no rule in \(path) needs a fit")
             return NextStep(

@@ -5,8 +5,9 @@ import Model
 
 struct DatabaseSearch {
     private let matcher: IDMatcher
-    /// The bytes around the id in longer ids that the tables hold, such as joann@example.com for ann@example.com. A match
-    /// in the raw bytes with the same surroundings is no copy of the id.
+    /// The tables may hold longer ids that contain the id, as joann@example.com contains ann@example.com. This set has
+    /// the bytes that surround the id in each of them. A match in the raw bytes with the same surroundings is not
+    /// counted.
     private var longerIDs: Set<Surroundings> = []
 
     private struct Surroundings: Hashable {
@@ -20,7 +21,8 @@ struct DatabaseSearch {
 
     private static func identifier(_ name: String) -> String { "\"\(name.replacing("\"", with: "\"\""))\"" }
 
-    /// Returns the number of rows that name the id. Numbers are never compared, because ids are stored as bytes or text.
+    /// Returns the number of rows that contain the id. Numbers are never compared, because ids are stored as bytes or
+    /// text.
     mutating func rows(in path: String) throws(DatabaseFailure) -> Int {
         let database = try Database(path)
         var tables: [String] = []

@@ -41,7 +41,8 @@ struct EraseCommand {
         let (aliases, before) = try CommandExit.reporting(invocation) { () throws(CommandFailure) in
             (try topics.aliases(), try topics.erased())
         }
-        // The formats lower an address, and a person who asks to be erased may write it in any case.
+        // Erase the lower-case spelling of an email address too. The input formats convert addresses to lower case, but
+        // a person who asks to be erased may have used upper-case letters.
         let spellings = id.contains("@") && id != id.lowercased() ? [id.lowercased(), id] : [id]
         let survivors = spellings.map { aliases.survivor(of: Array($0.utf8)) }
         let survivor = survivors[0]
@@ -74,7 +75,7 @@ struct EraseCommand {
         case .absent(let similar):
             let hint = similar.map { " Did you mean \(IDText.word($0.utf8))?" } ?? ""
             return
-                "No customer has the id \(IDText.word(id.utf8)).\(hint) Erasing it still keeps its past records out.\n"
+                "No customer has the id \(IDText.word(id.utf8)).\(hint) Erasing it still makes rfmd drop its past records.\n"
         }
     }
 

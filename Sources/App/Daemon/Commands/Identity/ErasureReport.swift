@@ -2,6 +2,7 @@
 import Model
 
 struct ErasureReport {
+    /// The result of searching one store, such as a topic or a file.
     struct Place {
         enum Kind: String {
             case state, snapshot, topic, database, segment
@@ -9,16 +10,18 @@ struct ErasureReport {
 
         var kind: Kind
         var name: String
-        /// The number of customers, records, rows or other copies that name the id.
+        /// The number of customers, records, rows or other copies that contain the id.
         var hits = 0
-        /// Why the place could not be searched to its end.
+        /// Why the store could not be searched completely.
         var failure: String?
     }
 
     var id: String
-    /// All times are in ms.
+    /// When the id was erased. This and the following times are in ms.
     var erasedAt: Int64?
+    /// The time by which all copies must be gone.
     var deadline: Int64?
+    /// When a later order started a new customer with the same id.
     var returnedAt: Int64?
     var places: [Place] = []
     var notSearched: [String] = []
@@ -42,7 +45,7 @@ struct ErasureReport {
         ]
         if let returnedAt {
             lines.append(
-                "An order at \(CivilTime.text(returnedAt)) began a new customer with this id, whose copies stay.")
+                "An order at \(CivilTime.text(returnedAt)) started a new customer with this id, whose data is kept.")
         }
         lines += [""] + TextTable.lines(rows)
         lines += ["", "Not searched:"] + notSearched.map { "- \($0)" }

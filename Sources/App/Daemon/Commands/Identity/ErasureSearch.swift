@@ -51,7 +51,8 @@ struct ErasureSearch {
         return report
     }
 
-    /// Returns the sorted names in a folder. If there are none to be had, it reports why.
+    /// Returns the sorted names in a folder. If the folder cannot be listed, it adds the reason to the report and
+    /// returns nil.
     private mutating func names(in folder: String, _ kind: ErasureReport.Place.Kind) -> [String]? {
         if let names = FileCalls.system.names(folder) { return names.sorted() }
         let code = errno
@@ -158,7 +159,8 @@ struct ErasureSearch {
 
     // MARK: Databases
 
-    /// A database comes before its WAL and its damaged copies, because their names begin with its name.
+    /// Searches the SQLite files in a folder. `DatabaseSearch` must see a database before its WAL and its damaged
+    /// copies. The sorted order ensures that, because their names begin with the database's name.
     private mutating func searchDatabases(in folder: String) {
         var search = DatabaseSearch(matcher)
         for name in names(in: folder, .database) ?? [] where name.contains(".db") && !name.hasSuffix("-shm") {
@@ -198,7 +200,7 @@ struct ErasureSearch {
         var files: [Place] = []
         for folder in folders {
             guard let topic = ErasureSearch.topic(ofFolder: folder), topics.contains(topic) else { continue }
-            // A segment that is being deleted or compacted has a further suffix.
+            // A segment that is being deleted or compacted has another suffix after .log.
             for name in names(in: "\(directory)/\(folder)", .segment) ?? [] where name.contains(".log") {
                 files.append(searchSegment("\(directory)/\(folder)/\(name)", of: topic))
             }

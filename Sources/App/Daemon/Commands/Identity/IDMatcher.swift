@@ -1,5 +1,5 @@
-// Decides whether stored bytes name a customer id. An id such as "7" must not match every amount and offset, so a short
-// id has to be a whole value. A long id is also found inside binary data.
+// Decides whether stored bytes contain a customer id. An id such as "7" must not match every amount and offset, so a
+// short id has to be a whole value. A long id is also found inside binary data.
 import Codec
 import Glibc
 import Model
@@ -9,7 +9,7 @@ struct IDMatcher {
     /// The id as rfmd writes it in JSON, with its quotes.
     let quoted: [UInt8]
 
-    /// An id of this many bytes does not occur by chance.
+    /// An id of at least this many bytes is assumed not to occur in other data by chance.
     static let distinctiveBytes = 8
     /// What precedes an id in rfmd's JSON. The last two are for the elements of an array.
     private static let idPrefixes = ["customer_id\":", "\"into\":", "\"subject\":", "[", ","].map { Array($0.utf8) }
@@ -50,7 +50,8 @@ struct IDMatcher {
         }
     }
 
-    /// Matches a shop's own record, in which the id may be a number, have capitals, or end a path.
+    /// Matches a shop's own record, in which the id may be a number, contain upper-case letters, or be the last part of
+    /// a path.
     func isInDeadLetter(_ bytes: UnsafeRawBufferPointer) -> Bool {
         if isInValue(bytes) || !IDMatcher.ranges(of: quoted, in: bytes).isEmpty { return true }
         // Avro begins with a zero byte, and has no delimiters.

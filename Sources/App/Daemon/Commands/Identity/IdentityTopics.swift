@@ -1,4 +1,5 @@
-// Reads who is merged or erased, and sends requests to the intake, for the commands that run beside the daemon.
+// Lets commands read which customer ids are merged or erased, and send merge and erase requests to the daemon's intake.
+// The intake is the stage that maps source records and repartitions them by customer.
 import Codec
 import Glibc
 import Intake
@@ -10,7 +11,8 @@ final class IdentityTopics {
     let outputs: OutputTopics
     /// The partition count of every visible topic.
     let partitions: [String: Int32]
-    /// It belongs to the intake's consumer group, whose offsets tell which requests have been read.
+    /// The reader uses the intake's consumer group id, because that group's committed offsets show which requests have
+    /// been read.
     private let reader: PartitionReader
     private let client: ClientOptions
 
@@ -36,7 +38,9 @@ final class IdentityTopics {
 
     private var requests: TopicPartition { TopicPartition(topic: outputs.requests, partition: 0) }
 
-    private func explaining<Result>(_ body: () throws(TransportFailure) -> Result) throws(CommandFailure) -> Result {
+    private func convertingFailure<Result>(_ body: () throws(TransportFailure) -> Result) throws(CommandFailure)
+        -> Result
+    {
         do { return try body() } catch { throw LiveTopics.failure(error, client.bootstrap) }
     }
 
@@ -44,7 +48,7 @@ final class IdentityTopics {
 
     func erased() throws(CommandFailure) -> ErasedList {
         if partitions[outputs.erased] == nil { return ErasedList() }
-        return try explaining { () throws(TransportFailure) -> ErasedList in
+        return try convertingFailure { () throws(TransportFailure) -> ErasedList in
             var topic = ErasedTopic(outputs.erased)
             try topic.refresh(reader)
             return topic.list
@@ -56,12 +60,12 @@ final class IdentityTopics {
     /// Returns true if a dead letter with this reason has not been replayed.
     func hasDeadLetter(_ reason: RejectionReason) throws(CommandFailure) -> Bool {
         if partitions[outputs.deadLetters] == nil { return false }
-        return try explaining { () throws(TransportFailure) -> Bool in
+        return try convertingFailure { () throws(TransportFailure) -> Bool in
             let queue = try DeadLetterQueue(client, outputs, topics: partitions) { printError("\($0)\n") }
             defer { queue.close() }
             var isFound = false
-            try queue.forEachDeadLetter { (letter) throws(TransportFailure) in
-                isFound = letter.reason == reason.name && !letter.isReplayed
+            try queue.forEachDeadLetter { (deadLetter) throws(TransportFailure) in
+                isFound = deadLetter.reason == reason.name && !deadLetter.isReplayed
                 return !isFound
             }
             return isFound
@@ -70,14 +74,15 @@ final class IdentityTopics {
 
     func aliasList() throws(CommandFailure) -> [AliasTable.Alias] {
         if partitions[outputs.intake] == nil { return [] }
-        return try explaining { () throws(TransportFailure) -> [AliasTable.Alias] in
+        return try convertingFailure { () throws(TransportFailure) -> [AliasTable.Alias] in
             try IntakeStateSearch.aliases(in: outputs.intake, reader)
         }
     }
 
     /// Returns the offset of the first request that the intake has not read.
     func firstUnreadRequest() throws(CommandFailure) -> Int64 {
-        try explaining { () throws(TransportFailure) -> Int64 in try reader.committed([requests])[requests] ?? 0 }
+        try convertingFailure { () throws(TransportFailure) -> Int64 in try reader.committed([requests])[requests] ?? 0
+        }
     }
 
     /// Calls `body` with each committed record of a topic, and its partition.
@@ -111,7 +116,7 @@ final class IdentityTopics {
     }
 
     private func endOffsets(of topic: String) throws(CommandFailure) -> [Int64] {
-        try explaining { () throws(TransportFailure) -> [Int64] in
+        try convertingFailure { () throws(TransportFailure) -> [Int64] in
             var ends: [Int64] = []
             for index in 0..<(partitions[topic] ?? 0) {
                 ends.append(try reader.range(of: TopicPartition(topic: topic, partition: index)).end)
@@ -122,7 +127,7 @@ final class IdentityTopics {
 
     // MARK: Sending
 
-    /// Sends a native event about `id` with further JSON `members`, and returns once the intake has accepted it.
+    /// Sends a native event about `id` with additional JSON `members`, and returns once the intake has accepted it.
     func request(_ type: String, about id: String, members: String) throws(CommandFailure) {
         guard partitions[outputs.requests] != nil else {
             throw CommandFailure(
@@ -134,7 +139,7 @@ final class IdentityTopics {
         let event = ByteBuffer()
         event.append(text: "{\"type\":\"\(type)\",\"event_id\":\"\(token)\",\"customer_id\":\(id.asJSON),\(members)}")
         let deadLetterEnds = try endOffsets(of: outputs.deadLetters)
-        try explaining { () throws(TransportFailure) -> Void in
+        try convertingFailure { () throws(TransportFailure) -> Void in
             let producer = try PlainProducer(client, name: client.instance)
             defer { producer.close() }
             try producer.send(
@@ -159,7 +164,7 @@ final class IdentityTopics {
     private func awaitIntake(until end: Int64) throws(CommandFailure) {
         let queued =
             "The request stays queued in '\(outputs.requests)', and the daemon carries it out when it reads it."
-        // A user who may not describe the group gets the timeout instead.
+        // If this user lacks the ACL to describe the group, the check is skipped and the wait below times out instead.
         if (try? GroupActivity.hasMembers(client)) == false {
             throw CommandFailure(message: "the daemon is not running. \(queued)")
         }

@@ -1,4 +1,5 @@
-// What `rfmd erase` and `rfmd merge` share on the command line: their operands, their confirmation and how they print ids.
+// The command-line code that `rfmd erase` and `rfmd merge` share: it checks their operands, prompts for confirmation
+// and formats customer ids.
 import Codec
 import Model
 import Options
@@ -13,7 +14,7 @@ extension Invocation {
         throw CommandExit.usage(self, "a customer id has 1 to \(Limits.customerIDBytes) bytes")
     }
 
-    /// Ends the command because the configuration lacks the key of its feature.
+    /// Ends the command because the configuration does not enable its feature.
     func missingFeature(_ example: String) -> CommandExit {
         printError(
             "rfmd \(command): this is turned off. Add '\(example)' to \(configPath), and restart all instances.\n")
@@ -24,7 +25,8 @@ extension Invocation {
     func confirm(_ question: String) throws(CommandExit) {
         if flags.contains("yes") { return }
         guard let prompt = Prompt() else {
-            throw CommandExit.usage(self, "this cannot be undone, and there is no terminal to ask at: add --yes")
+            throw CommandExit.usage(
+                self, "this cannot be undone, and there is no terminal for a confirmation prompt: add --yes")
         }
         let answer = prompt.ask("\(question) (yes/no)", suggestion: "no") {
             ["y", "yes", "n", "no"].contains($0.lowercased()) ? nil : "Answer yes or no."

@@ -1,4 +1,4 @@
-// Looks a customer up in the daemon's current state, through the cockpit on this machine.
+// Looks a customer up in the daemon's current state, through the cockpit (rfmd's query server) on this machine.
 import HTTPServer
 import Intake
 import Model
@@ -6,14 +6,14 @@ import Model
 struct LiveCustomer: Equatable {
     enum Lookup: Equatable {
         case found(LiveCustomer)
-        /// `similar` is the id of a customer that is only spelled differently.
+        /// `similar` is the id of a customer whose id differs only in spelling.
         case absent(similar: String?)
         case unknown(reason: String)
     }
 
-    /// The orders, the spend, the rungs and the consents as text, by their name.
+    /// The customer's scalar fields, such as orders, spend and segments, as text by field name.
     var facts: [String: String] = [:]
-    /// The answer to each consent that has one.
+    /// Whether each consent was granted or refused. Consents without a value are left out.
     var consents: [String: Bool] = [:]
 
     /// Finds the customer who has this id, now or as a former id.

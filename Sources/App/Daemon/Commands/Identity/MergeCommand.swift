@@ -43,7 +43,7 @@ struct MergeCommand {
         let (aliases, erased) = (try topics.aliases(), try topics.erased())
         for id in [old, new] {
             if policy.ignores(id) {
-                throw CommandFailure(message: "\(IDText.word(id)) matches identity.ignore, so it names nobody")
+                throw CommandFailure(message: "\(IDText.word(id)) matches identity.ignore, so it is not a customer")
             }
             if let erasure = erased[id], erasure.returnedAt == nil {
                 throw CommandFailure(message: "\(IDText.word(id)) has been erased, and cannot be merged")

@@ -1,4 +1,4 @@
-// Describes two customers side by side, and the customer that a merge would make of them.
+// Describes two customers side by side, and the customer that would result from merging them.
 
 struct MergePreview {
     struct Side {
@@ -12,6 +12,7 @@ struct MergePreview {
 
     var old: Side
     var new: Side
+    /// The names of the ladders (segmentations). The preview shows each customer's rung (segment) on each of them.
     var ladders: [String]
 
     var text: String {
@@ -50,7 +51,7 @@ struct MergePreview {
         }
         for ladder in ladders {
             let rungs: [String] = customers.map { $0?.facts[ladder] ?? "-" }
-            rows.append([ladder, rungs[0], rungs[1], "decided again"])
+            rows.append([ladder, rungs[0], rungs[1], "re-evaluated"])
         }
         let consents: [[String: Bool]] = customers.map { $0?.consents ?? [:] }
         for name in Set(consents[0].keys).union(consents[1].keys).sorted() {

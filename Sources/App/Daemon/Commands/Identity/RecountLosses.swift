@@ -1,16 +1,18 @@
-// Finds the erase requests and the merges that `rfmd recount` would lose by deleting the requests and the aliases.
+// Finds the erase requests and the merges that `rfmd recount` would lose. A recount deletes all state, including the
+// requests topic and the aliases (the ids that were merged into another customer).
 import Codec
 import Intake
 import Options
 import Worker
 
 struct RecountLosses {
-    /// The requests that are not in the topic of erased ids.
+    /// The erase requests that have not been carried out, according to the topic of erased ids.
     private var erasures: [(id: String, offset: Int64)] = []
     private var merges: [[String]] = []
-    /// True if a request was refused because it names an alias, and a recount may read it without that alias.
+    /// True if an erase request was rejected because its id is an alias. A recount may lose that merge, and then accept
+    /// the request when it reads it again.
     private var mayEraseAlias = false
-    /// Whether the requests and relay topics are this group's.
+    /// Whether the requests and relay topics belong to this consumer group, so that a recount may delete them.
     private(set) var ownsTopics: Bool
 
     init(_ configuration: Configuration) throws(CommandFailure) {

@@ -8,7 +8,7 @@ final class DiskFile: ImportFile {
     let name: String
     let size: Int
     private let descriptor: Int32
-    /// Whether the name does not lead to the contents.
+    /// Whether the contents came from standard input or a pipe, and so cannot be opened again by `name`.
     private let isCopy: Bool
 
     /// Returns the importable files in a folder, or the path itself if it is not a folder. `unread` has the folder's

@@ -1,7 +1,10 @@
-// Waits until records that are sent from now on will be evaluated with a published fit.
+// Waits until records that are sent from now on will be evaluated with a published fit (a churn model and population
+// statistics).
 //
-// That holds in two cases. Either the journal of every shard ends with a rules version that has a fit; a shard journals
-// the switch even if it has no customers. Or the group has no member; a daemon reads the fits after it has joined.
+// That holds in two cases. In the first, every partition of the journal (the topic that records each committed batch)
+// ends with a rules version that has a fit. A shard (one partition's customer state) records the switch there even if
+// it has no customers. In the second, the consumer group has no members. That is enough because a daemon reads the fits
+// after it joins.
 import Codec
 import Glibc
 import KafkaTransport
@@ -12,7 +15,8 @@ import Worker
 struct FitAdoption {
     private let client: ClientOptions
     private let topics: OutputTopics
-    /// This exceeds the default session timeout of 45 s, during which a stopped daemon remains a member of its group.
+    /// The timeout exceeds the default session timeout of 45 s, during which a stopped daemon remains a member of its
+    /// group.
     private static let timeoutMilliseconds: Int64 = 90_000
     private static let noticeMilliseconds: Int64 = 5_000
 
@@ -20,7 +24,7 @@ struct FitAdoption {
         (client, topics) = (ClientOptions(configuration, instance: "import"), configuration.outputs)
     }
 
-    /// Call this after the fit has been published.
+    /// Returns once the fit has been adopted, and throws on timeout. Call it after the fit has been published.
     func wait() throws(CommandFailure) {
         let isAdopted: Bool
         do throws(TransportFailure) { isAdopted = try poll() } catch {

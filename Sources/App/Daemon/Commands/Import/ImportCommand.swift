@@ -28,7 +28,7 @@ enum ImportCommand {
             let (files, unread, output) = try CommandExit.reporting(invocation) { () throws(CommandFailure) in
                 try openFiles(invocation)
             }
-            // The command never asks, because scripts depend on its refusals.
+            // This command never prompts for missing options, because scripts rely on it to fail instead.
             let imported = try ImportedFiles.read(files, unread: unread, invocation, configuration, asking: nil)
             try CommandExit.reporting(invocation) { () throws(CommandFailure) in
                 try deliver(imported, to: output, invocation, configuration)
@@ -60,7 +60,7 @@ enum ImportCommand {
         return (files, unreadPaths, output)
     }
 
-    /// Prints the report, writes or sends the events, and names the next step.
+    /// Prints the report, writes or sends the events, and suggests the next command.
     private static func deliver(
         _ imported: ImportedFiles, to file: AtomicFile?, _ invocation: Invocation, _ configuration: Configuration?
     ) throws(CommandFailure) {
@@ -103,7 +103,7 @@ enum ImportCommand {
                 throw CommandFailure(message: "nothing was sent: \(undecided)")
             }
             try ImportSender(configuration, invocation).send(importer, report: printReport)
-            // The orders have been sent, so it is no failure if this user may not read the fits.
+            // The orders have been sent, so do not fail if this user may not read the published fits (churn models).
             return next.printAfterSending(isFitMissing: (try? ImportFitter(configuration).isFitMissing()) == true)
         }
         if target == nil { printReport("Nothing was written: add --output FILE or --send\n") }

@@ -1,5 +1,6 @@
-// Implements `rfmd import --send --fit`: it publishes a group's first fit before the orders are sent. A first fit that
-// arrived after them would emit a tier change for most customers.
+// Implements `rfmd import --send --fit`: it publishes a consumer group's first fit (a churn model and population
+// statistics) before the orders are sent. A first fit that arrived after them would emit a tier change for most
+// customers.
 import Analysis
 import Codec
 import Engine
@@ -20,7 +21,7 @@ struct ImportFitter {
         return try FitTopic(configuration)?.read().inForce(for: configuration.compiled) == nil
     }
 
-    /// Publishes a fit on the imported events if one is missing, and waits until the group has it in force. `input` is
+    /// Publishes a fit on the imported events if one is missing, and waits until the group has activated it. `input` is
     /// the topic from which the shards will read the events. It passes what it has done to `report`.
     func putFitInForce(
         _ importer: Importer, input: String, configOption: String, report: (String) -> Void

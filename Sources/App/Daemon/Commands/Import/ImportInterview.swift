@@ -11,8 +11,8 @@ struct ImportInterview {
 
     init(_ terminal: Prompt) { self.terminal = terminal }
 
-    /// Asks all of a refusal's questions. Returns false at end of input, or if there is no new question. No question is
-    /// asked twice, so an answer that does not help ends the interview.
+    /// Prompts for the missing options that made the import refuse the files. Returns false at end of input, or if
+    /// there is no new question. No question is asked twice, so an answer that does not help ends the interview.
     mutating func settle(_ refusal: Refusal) -> Bool {
         let questions = refusal.questions.filter { !asked.contains($0) }
         if questions.isEmpty { return false }

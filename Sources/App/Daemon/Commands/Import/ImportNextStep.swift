@@ -1,9 +1,9 @@
-// Names the command that follows `rfmd import`, with the user's own files and options.
+// Suggests the command to run after `rfmd import`, with the user's own files and options.
 import Import
 import Options
 
 extension Invocation {
-    /// The option --config as it was given, after a space, or nothing if the default file applies.
+    /// The option --config as it was given, with a leading space, or an empty string if the default file applies.
     var configOption: String { value("config").map { " --config \($0.commandLineWord)" } ?? "" }
 }
 

@@ -17,7 +17,8 @@ struct ImportOwnerRegistration {
     private static let timeoutMilliseconds: Int64 = 30_000
     private static let messageBytes = 1 << 20
 
-    /// If so, an order is registered with its update time, so that an older update cannot move it.
+    /// Whether an order update can move an order to another customer. If it can, each order is registered with its
+    /// update time, so that an older update cannot move it.
     private let movesOrders: Bool
 
     init(_ configuration: Configuration, shop named: String?, _ client: ClientOptions) {

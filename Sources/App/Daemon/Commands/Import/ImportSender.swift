@@ -1,7 +1,7 @@
 // Produces imported orders to a topic that a running rfmd reads in its native event format. The records are keyed by
 // customer id and marked as backfill, so they update state without emitting events. If the configuration has an intake
 // (the mapping and repartition stage), they go to the intake's output topic. With `identity` or `erasure` they go to
-// the topic of requests, so that the intake can link and drop them.
+// the topic of requests, so that the intake can link their customer ids and drop the orders of erased customers.
 import Codec
 import Import
 import KafkaTransport
@@ -106,7 +106,8 @@ struct ImportSender {
         }
     }
 
-    /// Says how the topic comes to exist. The daemon creates the intake's topics, but never an input that it reads directly.
+    /// Returns advice on how to create a missing topic. The daemon creates the intake's topics, but never an input that
+    /// it reads directly.
     private func advice(onMissing topic: String, _ live: LiveTopics) -> String {
         if hasIntake { return "Start `rfmd run\(invocation.configOption)` first, which creates it" }
         // All inputs must have the same number of partitions.

@@ -12,8 +12,9 @@ struct ImportedFiles {
     /// The export options that were given or answered, as name and value (nil for a flag), for repeating the command.
     let options: [(name: String, value: String?)]
 
-    /// Reads `files`. Messages begin with the invocation's command. If `terminal` is not nil, it asks there for what
-    /// the files do not say. It prints the report only if no order counts, which is a failure.
+    /// Reads `files`. Messages begin with the invocation's command. If `terminal` is not nil, it prompts there for
+    /// options that cannot be inferred from the files. If no row is a usable order, it prints the import report and
+    /// fails. Otherwise the caller prints the report.
     static func read(
         _ files: [DiskFile], unread: [String], _ invocation: Invocation, _ configuration: Configuration?,
         asking terminal: Prompt?
@@ -168,8 +169,8 @@ extension Invocation {
 }
 
 extension Configuration {
-    /// Passes the declared names to the import, and the time zone and the currency if they are set explicitly. Their default
-    /// values are not passed, because they may not match the shop's files.
+    /// Passes the declared attributes, dimensions and actions to the import, and the time zone and the currency if they
+    /// are set explicitly. Their default values are not passed, because they may not match the shop's files.
     fileprivate func applyDefaults(_ environment: inout ImportEnvironment) {
         environment.schema = version.schema
         if settings.time.zone.isExplicit { environment.zone = version.zone }

@@ -74,7 +74,8 @@ final class LiveTopicScan {
             }
             return
         }
-        // The intake takes a moved order away with an update that has no amount and no event id of its own.
+        // When an order moves to another customer, the intake (the mapping and repartition stage) removes it from the
+        // previous one with an update whose amount is zero and whose event id is the order id.
         let update = decoder.event.pointee
         if movesOrders && update.kind == .order && purchase.amount == 0 && update.event.elementsEqual(update.order) {
             return records.addRemoval(of: id, from: customer)

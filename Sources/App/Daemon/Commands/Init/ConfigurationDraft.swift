@@ -110,7 +110,7 @@ struct ConfigurationDraft {
 
     private var moneyLines: [String] {
         let note = "# The base currency cannot change after the first start."
-        // A guess is not written as a setting, because `rfmd import` would apply it to amounts that name no currency.
+        // A guess is not written as a setting, because `rfmd import` would apply it to amounts without a currency.
         guard let currency else { return [note, "# money: { currency: USD }"] }
         let rates = foreignCurrencies.map { "\($0): RATE" }.joined(separator: ", ")
         return [note, "money:", "  currency: \(YAMLText.quoted(currency))"]

@@ -1,4 +1,5 @@
-// Chooses the built-in format and the input settings that read a sample of a topic best.
+// Chooses the built-in format and the input settings that read a sample of a topic best. The intake is the stage that
+// maps source records and repartitions them by customer. A topic that does not need it is read directly.
 import Codec
 import Intake
 import Model
@@ -19,9 +20,9 @@ enum FormatDetection {
         var trial: FormatTrial
         /// Why native events need the intake. It is nil for other formats, and if they are read directly.
         var intakeReason: String?
-        /// The formats of other named systems that read the records too.
+        /// The formats of other specific systems that read the records too.
         var alternatives: [String] = []
-        /// The usual attributes, dimensions and actions that the format finds in the records.
+        /// The well-known customer attributes, order dimensions and click actions that the format finds in the records.
         var schema = PortraitSchema()
 
         /// The currencies of the records, the most frequent first.
@@ -34,7 +35,7 @@ enum FormatDetection {
     /// The formats that win a tie. Adyen's two formats tie if there is a capture for each payment.
     private static let preferredFormats = ["native", "cloudevents", "adyen-captures"]
 
-    /// `currency` and `zone` are the shop's. They apply to amounts and times that name none.
+    /// `currency` and `zone` are the shop's. They apply to amounts and times that do not state their own.
     init(_ sample: TopicSample, currency: String, zone: String) throws(CommandFailure) {
         let values = sample.records.filter { $0.value?.isEmpty == false }
         if values.isEmpty {
@@ -51,7 +52,8 @@ enum FormatDetection {
         let rowTrials = try trials(FormatDetection.rowFormats)
         let debezium = try FormatDetection.debeziumFormat(of: sample)
         let rows = rowTrials.first { $0.input.format == debezium } ?? FormatTrial.best(rowTrials)
-        // A named system's format skips records on purpose, so it wins even if it understands only half as many.
+        // The format of a specific system, such as Shopify, skips some records on purpose. It therefore wins over a
+        // format for database rows even if it understands only half as many.
         let leading = FormatTrial.best(named.filter { 2 * $0.understood >= rows?.understood ?? 0 })
         guard let trial = leading ?? rows else {
             self = 2 * values.count(where: FormatDetection.needsRegistry) > values.count ? .needsRegistry : .unknown
@@ -69,7 +71,7 @@ enum FormatDetection {
         self = .found(match)
     }
 
-    /// Tries a format, and adds each further setting that makes it read more records.
+    /// Tries a format, and adds each extra setting that makes it read more records.
     private static func trial(
         of format: String, _ sample: TopicSample, currency: String, zone: String
     ) throws(CommandFailure) -> FormatTrial {
@@ -80,7 +82,8 @@ enum FormatDetection {
             let trial = try FormatTrial(input, sample, currency: currency)
             if trial.understood > best.understood { best = trial }
         }
-        // The zone is kept even if no more records are read with it, because it may reveal their next fault.
+        // The zone is kept even if no more records are read with it, because it may reveal the next reason why they are
+        // rejected.
         if best.rejections.contains(where: { $0.message.contains("zone") }) {
             var input = best.input
             input.zone = zone
@@ -89,7 +92,8 @@ enum FormatDetection {
         }
         for path in best.binaryAmountPaths where best.input.binaryAmountPath == nil {
             try attempt { $0.binaryAmountPath = path }
-            // A record is rejected for its first fault only, so the two faults can hide each other.
+            // A record is rejected only for its first problem, so a missing zone and a base64 amount can hide each
+            // other. Try both settings together.
             if best.input.zone == nil { try attempt { ($0.binaryAmountPath, $0.zone) = (path, zone) } }
         }
         return best

@@ -1,4 +1,5 @@
-// Reads sampled records with one built-in format through the intake, and counts the outcomes.
+// Reads sampled records with one built-in format through the intake (the mapping and repartition stage), and counts the
+// outcomes.
 import Codec
 import Import
 import Intake
@@ -51,6 +52,7 @@ struct FormatTrial {
     private(set) var binaryAmountPaths: [String] = []
 
     var understood: Int { events + uncounted }
+    /// Whether the format suits the sample: it understands some records, and at least as many as it rejects.
     var fits: Bool { understood > 0 && understood >= rejections.count }
 
     private static let currencyCodes: [String] = {
@@ -59,7 +61,7 @@ struct FormatTrial {
         return pairs.flatMap { pair in letters.map { pair + $0 } }.filter { Currencies.exponent($0) != nil }
     }()
 
-    /// `currency` applies to amounts that name none.
+    /// `currency` applies to amounts without a currency.
     init(_ input: Input, _ sample: TopicSample, currency: String) throws(CommandFailure) {
         self.input = input
         let configuration = try input.configuration(currency: currency)
@@ -101,11 +103,12 @@ struct FormatTrial {
         }
     }
 
-    /// The names for which the built-in formats know paths.
-    private static let usualSchema = PortraitSchema.usual.adding(
+    /// The well-known customer attributes, order dimensions and click actions, for which the built-in formats know
+    /// paths.
+    private static let wellKnownSchema = PortraitSchema.usual.adding(
         PortraitSchema(actions: ["view", "cart", "share", "review"]))
 
-    /// Returns the usual names for which `input` finds a usable value in the sample.
+    /// Returns the well-known names for which `input` finds a usable value in the sample.
     static func usualNames(_ input: Input, _ sample: TopicSample, currency: String) throws(CommandFailure)
         -> PortraitSchema
     {
@@ -113,11 +116,11 @@ struct FormatTrial {
         input.usesIntake = true
         let configuration = try input.configuration(currency: currency)
         var source = configuration.sources[0]
-        source.schema = usualSchema
+        source.schema = wellKnownSchema
         let mapper = OfflineMapper(source, owners: InMemoryOrderOwners(), nil)
         let decoder = RecordDecoder(
-            Mapping.native(topic: "sample").readingNativePortraits(usualSchema), money: configuration.version.money,
-            schema: usualSchema)
+            Mapping.native(topic: "sample").readingNativePortraits(wellKnownSchema), money: configuration.version.money,
+            schema: wellKnownSchema)
         var (attributes, dimensions, actions) = (Set<Int>(), Set<Int>(), Set<Int>())
         let now = TrustedClock().now()
         try sample.forEachRecord { record throws(CommandFailure) in
@@ -135,12 +138,12 @@ struct FormatTrial {
             }
         }
         return PortraitSchema(
-            attributes: attributes.sorted().map { usualSchema.attributes[$0] },
-            dimensions: dimensions.sorted().map { usualSchema.dimensions[$0] },
-            actions: actions.sorted().map { usualSchema.actions[$0] })
+            attributes: attributes.sorted().map { wellKnownSchema.attributes[$0] },
+            dimensions: dimensions.sorted().map { wellKnownSchema.dimensions[$0] },
+            actions: actions.sorted().map { wellKnownSchema.actions[$0] })
     }
 
-    /// Returns the trial that reads the most. Of equal ones, it returns the first.
+    /// Returns the trial that reads the most events. The first one wins a tie.
     static func best(_ trials: [FormatTrial]) -> FormatTrial? {
         trials.max { ($0.events, $0.uncounted, $1.rejections.count) < ($1.events, $1.uncounted, $0.rejections.count) }
     }

@@ -54,7 +54,8 @@ enum InitCommand {
         NextStep.print(nextSteps(draft, path: file.path ?? NewConfigurationFile.defaultName))
     }
 
-    /// Returns the usual attributes and dimensions that these files or folders have, or nil if there are no paths.
+    /// Returns the well-known customer attributes and order dimensions that these files or folders have, or nil if
+    /// there are no paths.
     private static func names(inExports paths: [String]) throws(CommandFailure) -> PortraitSchema? {
         var schema = PortraitSchema()
         for path in paths {

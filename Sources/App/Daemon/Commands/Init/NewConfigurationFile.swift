@@ -17,7 +17,8 @@ struct StatePaths {
         let prefix = folder.hasSuffix("/") ? folder : folder + "/"
         if prefix.hasPrefix(NewConfigurationFile.split(OptionTable.defaultConfig).folder) { return nil }
         let stem = prefix + name[..<(name.dropFirst().lastIndex(of: ".") ?? name.endIndex)]
-        // All of them are directly in the folder, because the cockpit creates no parent folders.
+        // The state folders are all directly in `folder`, because the cockpit (rfmd's web UI) creates no parent
+        // folders.
         (snapshots, cockpit, deliver) = ("\(stem)-snapshots", "\(stem)-cockpit", "\(stem)-deliver")
         let beside = "\(cockpit).socket"
         socket =

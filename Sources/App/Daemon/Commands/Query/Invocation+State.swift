@@ -37,7 +37,8 @@ extension Invocation {
     }
 
     private func replay(_ path: String, _ configuration: Configuration) throws(CommandExit) -> Replayer {
-        // Advice about the file names `rfmd replay`, because only that command reads converted events from a pipe.
+        // Make error messages about the file suggest `rfmd replay`, because only that command reads converted events
+        // from a pipe.
         var reading = self
         (reading.command, reading.operands) = ("replay", [path])
         let replayer = Replayer(configuration, try reading.replayPlan(configuration))
@@ -48,7 +49,8 @@ extension Invocation {
         return replayer
     }
 
-    /// Whether the path names a regular file of JSON that is not a dump of customers. A pipe cannot be read twice.
+    /// Whether the path names a regular file of JSON that is not a dump of customers. Pipes are excluded, because they
+    /// cannot be read twice.
     private static func holdsEvents(_ path: String) -> Bool {
         var status = stat()
         guard stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFREG, let file = try? DiskFile(path) else {

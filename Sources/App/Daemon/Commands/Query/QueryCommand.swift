@@ -104,7 +104,7 @@ enum QueryCommand {
         // The table shows a control character as a space, so a cell with a space may differ from the id.
         guard let id = ids.first(where: { !$0.contains(" ") }) ?? ids.first else { return invocation.topCustomersStep }
         return NextStep(
-            "see why a customer is where they are",
+            "see why a customer is in their segment",
             invocation.suggestedCommand(["explain"], keeping: ["config", "state"], operands: [id]))
     }
 

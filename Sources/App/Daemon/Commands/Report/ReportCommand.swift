@@ -1,4 +1,5 @@
-// `rfmd report` writes or mails the monthly report. It gets the report from the running cockpit, or makes it from files.
+// `rfmd report` writes or mails the monthly report. It gets the report from the running cockpit (rfmd's web UI and
+// query server), or computes it from order files.
 import Cockpit
 import Glibc
 import HTTPServer
@@ -53,7 +54,7 @@ struct ReportCommand {
         }
     }
 
-    /// Finds the mistakes that need no data, because reading files can take minutes.
+    /// Checks the options before any data is read, because reading files can take minutes.
     private func checkOptions() throws(CommandExit) {
         if let month = invocation.value("month"),
             month.utf8.count != 7 || CivilTime.parse(month + "-01T00:00:00Z") == nil
@@ -80,7 +81,8 @@ struct ReportCommand {
         return HTTPRequest("/v1/report", parameters)
     }
 
-    /// Only the cockpit has the history and the campaigns, so the daemon's state alone is no substitute for it.
+    /// Fetches the report from the running cockpit. There is no fallback to the daemon's state, because only the
+    /// cockpit has the history and the campaigns.
     private func fromCockpit() throws(CommandExit) -> (CockpitClient.Response, ReportSettings) {
         try invocation.requireConfigurationFile()
         let configuration = try Configuration.required(invocation.configPath, isForKafka: false)

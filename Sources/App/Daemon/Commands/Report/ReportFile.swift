@@ -1,4 +1,4 @@
-// The page of a monthly report, and the mail that carries it.
+// The HTML page of a monthly report, and the email that carries it.
 import Cockpit
 
 struct ReportFile {

@@ -1,4 +1,4 @@
-// Hands a mail to the machine's mail server through its sendmail program.
+// Hands an email to the machine's mail server through its sendmail program.
 import Glibc
 import Model
 

@@ -1,4 +1,5 @@
-// Builds the command lines that next steps suggest. They repeat the user's own options, so that they work as printed.
+// Builds the command lines that rfmd suggests as the user's next step. They repeat the user's own options, so that they
+// work as printed.
 import Glibc
 import Options
 
@@ -13,7 +14,8 @@ extension Invocation {
         return ([NextStep.program] + (words + kept + separator + operands).map(ShellText.word)).joined(separator: " ")
     }
 
-    /// The command that starts the daemon. The packaged configuration belongs to the systemd service.
+    /// The command that starts the daemon. For the default configuration path this is the systemd service, if the
+    /// machine runs systemd.
     var startCommand: String {
         configPath == OptionTable.defaultConfig && access("/run/systemd/system", F_OK) == 0
             ? "systemctl start rfmd" : suggestedCommand(["run"])

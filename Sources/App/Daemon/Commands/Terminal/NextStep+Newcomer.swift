@@ -1,9 +1,9 @@
-// The next steps for a user who has not found the command that shows their own files.
+// Suggests `rfmd explore` to a new user who is looking for the command that shows their own order files.
 import Glibc
 import Options
 
 extension NextStep {
-    /// Follows the list of all commands.
+    /// Prints the suggestions that follow the list of all commands.
     static func printFirstSteps() {
         NextStep.print(
             """

@@ -1,5 +1,5 @@
-// Names the command that a user will probably want next. It goes to standard error, so that it never mixes with a
-// command's result.
+// Suggests the command that a user will probably want next. The suggestion goes to standard error, so that it never
+// mixes with a command's result.
 import Glibc
 
 struct NextStep {
@@ -14,8 +14,8 @@ struct NextStep {
     /// build that is not installed.
     static let program = ShellText.word(CommandLine.arguments.first ?? "rfmd")
 
-    /// Prints the step, with the command on a line of its own. If the command's output was meant for programs, it does
-    /// so only at a terminal.
+    /// Prints the step, with the command on a line of its own. If the output of the current command was meant for
+    /// programs, the step is printed only at a terminal.
     func show(afterMachineOutput: Bool = false) {
         let text = "\(purpose):\n  \(command)"
         if afterMachineOutput { NextStep.printAtTerminal(text) } else { NextStep.print(text) }

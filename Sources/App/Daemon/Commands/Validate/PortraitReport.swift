@@ -1,4 +1,5 @@
-// Shows for `rfmd validate` which attributes, dimensions and action an event has, and where they were found.
+// Shows for `rfmd validate` the portrait data of an event, and where in the record each value was found. Portrait data
+// consists of customer attributes (such as region), order dimensions (such as category) and a click's action.
 import Intake
 import Model
 

@@ -59,8 +59,8 @@ final class RecordInspector {
     /// Decodes the input's records if they are read directly, and otherwise the native events that the mapper produces.
     private let decoder: RecordDecoder
     private let mapper: OfflineMapper?
-    /// Opens the records of an input that is read directly, only so that `patterns` can examine them.
-    private let opener: OfflineMapper
+    /// Parses and unwraps the records of an input that is read directly, only so that `patterns` can examine them.
+    private let envelopeReader: OfflineMapper
     private let finder = PointerFinder()
     private let now = TrustedClock().now()
 
@@ -92,7 +92,7 @@ final class RecordInspector {
         mapper?.mapper.recordsExplanations = true
         var unmapped = SourceMapping(topic: input.topic, events: [], money: money)
         unmapped.eventPaths = ["/after", "/payload/after", "record"].compactMap { try? RecordPath($0) }
-        opener = OfflineMapper(unmapped, owners: InMemoryOrderOwners(), nil)
+        envelopeReader = OfflineMapper(unmapped, owners: InMemoryOrderOwners(), nil)
         patterns.hasLocalNumericTimes = input.source?.hasLocalNumericTimes ?? false
         patterns.hidesAddresses = !schema.fields(of: .contact).isEmpty
     }
@@ -100,8 +100,8 @@ final class RecordInspector {
     /// Returns one report for each event in the record.
     func reports(of record: OfflineRecord) throws(CommandFailure) -> [RecordReport] {
         guard let mapper else {
-            _ = try opener.read(record, now: now)
-            return [noting(directReport(record), opener.mapper.probes.first)]
+            _ = try envelopeReader.read(record, now: now)
+            return [examiningPatterns(directReport(record), envelopeReader.mapper.probes.first)]
         }
         switch try mapper.read(record, now: now) {
         case .rejected(let rejection):
@@ -116,7 +116,7 @@ final class RecordInspector {
             let path = field.flatMap { finding?.paths[$0] }
             return [RecordReport(outcome: .rejected(rejection, at: path.map { "at \($0)" } ?? ""))]
         case .skipped(let reason):
-            return [noting(skipped(reason, mapper.mapper.explanations), mapper.mapper.probes.first)]
+            return [examiningPatterns(skipped(reason, mapper.mapper.explanations), mapper.mapper.probes.first)]
         case .waiting(let reason): throw CommandFailure(message: "cannot read \(record.location) yet: \(reason)")
         case .events:
             let (findings, probes) = (mapper.mapper.explanations, mapper.mapper.probes)
@@ -125,13 +125,13 @@ final class RecordInspector {
                 if event.kind == .erase || event.kind == .merge || event.isOnlyLink {
                     return identityReport(event, finding)
                 }
-                return noting(mappedReport(event, finding, record), probes[event.index])
+                return examiningPatterns(mappedReport(event, finding, record), probes[event.index])
             }
         }
     }
 
     /// Lets `patterns` examine the record that was just decoded, and returns its report.
-    private func noting(_ report: RecordReport, _ probe: RecordMapper.Probe?) -> RecordReport {
+    private func examiningPatterns(_ report: RecordReport, _ probe: RecordMapper.Probe?) -> RecordReport {
         guard let probe else { return report }
         switch report.outcome {
         case .event: patterns.noteEvent(decoder, probe, isDirect: mapper == nil)
@@ -320,7 +320,8 @@ final class RecordInspector {
             ? Rejection(.tooFarInFuture, field: Field.occurredAt.name) : nil
     }
 
-    /// Shows the campaign, the kind and the arm of a feedback event, and the consents that it withdraws.
+    /// Shows the campaign, the kind and the arm (campaign variant) of a feedback event (a customer's reaction to a
+    /// campaign message), and the consents that it withdraws.
     private func feedbackLines(_ path: (FeedbackField) -> String) -> [RecordReport.Line] {
         guard decoder.event.pointee.kind == .feedback else { return [] }
         var lines: [RecordReport.Line] = []

@@ -1,5 +1,5 @@
-// Notices the patterns in sample records whose meaning depends on the shop, and builds the advice that `rfmd validate`
-// prints about them. Each has a section in docs/mapping.md.
+// Detects patterns in sample records that only the shop can interpret, such as free orders or late payments, and builds
+// the advice that `rfmd validate` prints about them. Each pattern has a section in docs/mapping.md.
 import Codec
 import Intake
 import Model
@@ -23,9 +23,11 @@ struct ShopPatterns {
     /// A payment counts as late after this many days. An ordinary bank transfer takes fewer.
     private static let lateDays: Int64 = 7
 
-    /// True if the input already reads numbers as local times, so that a suggested time must be read alike.
+    /// True if the input already reads numbers as local times, in which case a suggested time field must be read the
+    /// same way.
     var hasLocalNumericTimes = false
-    /// True if the configuration declares contacts, which no message may show.
+    /// True if the configuration declares contact attributes (personal data), in which case no message may show an
+    /// email address.
     var hidesAddresses = false
     private var hasSkippedDeletion = false
     private var hasFreeOrder = false
@@ -58,12 +60,13 @@ struct ShopPatterns {
         for path in ShopPatterns.parentPaths {
             if let parent = record.text(at: path), parent != order { parentPathByOrder[parent] = path }
         }
-        noteAddress(of: String(decoding: event.customer, as: UTF8.self), record)
+        examineAddress(of: String(decoding: event.customer, as: UTF8.self), record)
     }
 
-    private mutating func noteAddress(of customer: String, _ record: RecordMapper.Probe) {
+    private mutating func examineAddress(of customer: String, _ record: RecordMapper.Probe) {
         for path in ShopPatterns.addressPaths where sharedAddress == nil {
-            // A guest who is known by their address and registers later is not the pattern.
+            // Ignore a customer whose id is the address itself. That is a guest who may register later, and not a
+            // checkout that creates a new id for each purchase.
             guard let address = record.text(at: path)?.lowercased(), address != customer.lowercased(),
                 !Array(address.utf8).withUnsafeBytes({ $0.isPlaceholderCustomer })
             else { continue }

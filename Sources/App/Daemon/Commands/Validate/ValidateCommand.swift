@@ -80,7 +80,8 @@ struct ValidateCommand {
         }
     }
 
-    /// Checks the destinations' secrets that this user can read, and names the others. Returns false if one is invalid.
+    /// Checks the destinations' secrets that this user can read, and warns about the unreadable ones. Returns false if
+    /// one is invalid.
     private static func checkDestinations(_ configuration: Configuration) -> Bool {
         let problems = configuration.destinationProblems()
         for (problem, isUnavailable) in problems {
