@@ -7,7 +7,7 @@ struct DemoEvent {
     let kind: Kind
     /// The line to print, or nil for an uninteresting event such as a new customer's first tier.
     let line: String?
-    /// Whether the line has a churn risk, which only warnings after the first fit do.
+    /// Whether the line shows a churn risk. Only warnings have one, and only after rfmd has fitted its churn model.
     private(set) var hasRisk = false
 
     /// Parses `value`, which is a CloudEvent in structured mode.

@@ -73,7 +73,8 @@ package final class DemoShop {
         try producer.finish()
     }
 
-    /// Sends an email that the shopper opens on the next simulated day. It may be called from `afterDay`.
+    /// Simulates an email from a playbook (an automated campaign), which reaches the shopper on the next simulated day.
+    /// It may be called from `afterDay`.
     package func mail(_ shopper: String, from playbook: String) { generator.mail(shopper, from: playbook) }
 
     /// Sends a few visits that happen now. After `run`, they advance event time to match the wall clock.

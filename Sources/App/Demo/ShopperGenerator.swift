@@ -17,9 +17,9 @@ package struct DemoRecord: Equatable, Sendable {
 
 /// A deterministic generator. The same seed, shopper count and first day produce the same records.
 ///
-/// The shop is established on its first day. From then on, newcomers arrive every day, a little faster than others
-/// leave. Some leave at once, some fade, and some come back. Every day therefore looks like the one before, however
-/// long the demo runs.
+/// The shop already has regular customers on its first day. From then on, newcomers arrive every day, a little faster
+/// than others leave. Some shoppers stop at once, some buy less and less, and some come back. Every day therefore looks
+/// like the one before, however long the demo runs.
 package struct ShopperGenerator: Sendable {
     private struct Shopper: Sendable {
         var name: String
@@ -36,8 +36,9 @@ package struct ShopperGenerator: Sendable {
         var stopDay = Int64.max
         /// The day on which the shopper starts buying again.
         var returnDay = Int64.max
-        /// The playbook whose mail reaches the shopper today, and the day of the extra order that a mail has won.
+        /// The playbook (automated campaign) whose email reaches the shopper today.
         var mail: String?
+        /// The day on which the shopper places an extra order because of an email.
         var extraOrderDay: Int64?
         var lastOrder: (id: String, amount: Int64)?
         var tastes: ShopperTastes
@@ -95,12 +96,13 @@ package struct ShopperGenerator: Sendable {
         return records.sorted { $0.occurredAt < $1.occurredAt }
     }
 
-    /// Lets a playbook's mail reach a shopper on the next day.
+    /// Schedules an email from a playbook, which reaches the shopper on the next day.
     package mutating func mail(_ name: String, from playbook: String) {
         if let index = shoppers.firstIndex(where: { $0.name == name }) { shoppers[index].mail = playbook }
     }
 
-    /// Returns a visit at `time` by one active shopper of each partition. They move every shard's event clock there.
+    /// Returns a visit at `time` by one active shopper of each partition. These visits advance the event clock of every
+    /// partition to `time`.
     package mutating func visits(at time: Int64, partitions: Int32) -> [DemoRecord] {
         var visits: [DemoRecord] = []
         var remaining = Set(0..<partitions)
@@ -147,7 +149,8 @@ package struct ShopperGenerator: Sendable {
         if random.chance(percent: 20) { shoppers[index].returnDay = stopDay + random.number(25...120) }
     }
 
-    /// The mail works far better than a real one, because the shop is too small to reveal a modest lift.
+    /// Simulates the shopper's reaction to an email: the feedback events, and an extra order a few days after a click.
+    /// These emails work far better than real ones, because the shop is too small for a modest effect to be measurable.
     private mutating func readMail(_ index: Int, _ records: inout [DemoRecord]) {
         let shopper = shoppers[index]
         if shopper.extraOrderDay == day {
@@ -209,8 +212,8 @@ package struct ShopperGenerator: Sendable {
         shoppers[index].remainingOrders -= 1
     }
 
-    /// Returns an invalid record on each of the first three days, such as a faulty till might send. They show what
-    /// happens to dead letters, and are too few to raise an alert.
+    /// Returns an invalid record on each of the first three days, such as a faulty cash register might send. They show
+    /// what happens to dead letters, and are too few to raise an alert.
     private mutating func invalidRecord() -> DemoRecord? {
         let (name, at) = ("till", start + day * CivilTime.millisecondsPerDay + CivilTime.millisecondsPerDay / 2)
         switch day {

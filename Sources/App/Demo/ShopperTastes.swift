@@ -1,4 +1,5 @@
-// Gives each of the demo's shoppers a region, an age and a favourite category, so that their portraits differ.
+// Gives each of the demo's shoppers a region, an age and a favourite category, so that their portraits (each customer's
+// attributes and preferences) differ.
 
 struct ShopperTastes: Sendable {
     private var random: ShopperRandom
@@ -42,10 +43,10 @@ struct ShopperTastes: Sendable {
         attributes = ",\"attributes\":{\(members.map { "\"\($0)\":\"\($1)\"" }.joined(separator: ","))}"
     }
 
-    /// Returns the attributes the first time, and nothing after that.
+    /// Returns the JSON member `attributes` on the first call, and an empty string after that.
     mutating func takeAttributes() -> String { attributes.take() ?? "" }
 
-    /// Returns the dimensions of a new order, as members of its JSON.
+    /// Returns the JSON members that describe a new order: its categories, products, channel and any coupon.
     mutating func basket() -> String {
         let lines = (0..<random.number(1...3)).map { _ in
             let category =
@@ -58,7 +59,8 @@ struct ShopperTastes: Sendable {
             + (random.chance(percent: couponPercent) ? ",\"coupon\":\"SAVE10\"" : "")
     }
 
-    /// Moves most purchases from a uniform time of day, in ms, to the four hours around the shopper's usual one.
+    /// Returns the time of day of a purchase, in ms. `uniform` is a uniformly distributed time of day. Most purchases
+    /// are moved into the four hours around the shopper's usual hour.
     mutating func timeOfDay(from uniform: Int64) -> Int64 {
         random.chance(percent: 85) ? (hour - 2) * 3_600_000 + uniform / 6 : uniform
     }

@@ -4,10 +4,11 @@ extension OptionTable {
     private static let yes = Option("yes", help: "do not ask for confirmation; this is required without a terminal")
 
     static let erase = CommandSpec(
-        "erase", "erase a person for good, or search for what remains of them", group: .operations,
+        "erase", "erase a person permanently, or search for their remaining data", group: .operations,
         details: """
-            Asks the running daemon to erase the customer with this id and all their former ids, and waits until it \
-            has. It prints the ids, and until when copies remain. The configuration needs 'erasure'.
+            Asks the running daemon to erase the customer with this id and all their former ids, and waits until \
+            that is done. It prints the ids, and how long copies of their data will remain. The configuration must \
+            have the section 'erasure'.
 
             With --verify, it erases nothing. It searches the current state, the snapshots, rfmd's topics, the \
             cockpit's databases and the sender's queues for the id. It exits with 0 only if it finds nothing, and \
@@ -15,7 +16,7 @@ extension OptionTable {
             """,
         options: [
             configOption(defaultText: defaultConfig), yes,
-            Option("verify", help: "search for the id, and print what remains and until when"),
+            Option("verify", help: "search for the id, and print which data remains and for how long"),
             Option(
                 "log-dir", "DIR",
                 help: "with --verify, also search the segment files in this data folder of a broker; may be repeated"),
@@ -26,8 +27,8 @@ extension OptionTable {
         "merge", "merge one customer into another", group: .operations,
         details: """
             First shows both customers, and what the merged customer will have. It then asks the running daemon to \
-            merge OLD into NEW, and waits until it has. Later events for OLD count for NEW. There is no unmerge. \
-            The configuration needs 'identity'.
+            merge OLD into NEW, and waits until that is done. Later events for OLD count for NEW. There is no \
+            unmerge. The configuration must have the section 'identity'.
             """,
         options: [
             configOption(defaultText: defaultConfig), yes,

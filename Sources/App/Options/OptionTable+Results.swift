@@ -22,7 +22,7 @@ extension OptionTable {
             Option("json", help: "print the results as JSON"),
             Option(
                 "sent", "DATE",
-                help: "the date or RFC 3339 time of sending for rows that have none, or the column that has it"),
+                help: "the column with the send time, or a date or RFC 3339 time for rows that have none"),
             Option("recipient", "COLUMN", help: "the list's column that identifies the customer"),
             Option("group", "COLUMN", help: "the list's column with the group or arm, or 'none'"),
             Option("control", "NAME", defaultText: "'control' or 'holdout'", help: "the control group"),
@@ -41,8 +41,8 @@ extension OptionTable {
     static let report = CommandSpec(
         "report", "write the monthly report as one HTML page, or mail it", group: .customers,
         details: """
-            Gets the report from the running cockpit. With files, it reads what 'rfmd explore' reads, and needs \
-            neither a broker nor a cockpit.
+            Gets the report from the running cockpit. If files are given, it reads them like 'rfmd explore', and \
+            needs neither a broker nor a cockpit.
 
             The page goes to standard output. If that is a terminal, it goes to a file such as \
             rfmd-report-2026-11.html in the current folder.

@@ -110,7 +110,7 @@ package enum OptionTable {
             details: """
                 Reads the files that 'rfmd import' reads, or NDJSON event files. It fits the rules to them, reconstructs \
                 the past, and serves the cockpit as of the day on which the files end, until Ctrl-C. It writes no file. \
-                At a terminal it asks for what the files do not say, such as the currency. Without --config, it \
+                At a terminal it prompts for any missing details, such as the currency. Without --config, it \
                 shows the usual attributes and dimensions that the files have.
                 """,
             options: [
@@ -122,7 +122,7 @@ package enum OptionTable {
         CommandSpec(
             "init", "write a commented configuration for your brokers and your topic", group: .data,
             details: """
-                With --brokers, it reads the topic's latest records, and picks the built-in format that reads them. \
+                With --brokers, it reads the topic's latest records, and picks the built-in format that matches them. \
                 Without --brokers, it contacts no broker. Unless FILE is in /etc/rfmd, rfmd will keep its state next \
                 to FILE.
 

@@ -19,7 +19,8 @@ package struct Settings: Sendable {
     package var inputs: [InputSettings] = []
     package var identity: IdentitySettings?
     package var erasure: ErasureSettings?
-    /// With `identity` or `erasure`, the native input to which commands write. The Daemon target names its topic.
+    /// The input to which rfmd's commands write merge and erasure requests. It exists only with `identity` or
+    /// `erasure`. The Daemon target sets its topic name.
     package var requests: InputSettings?
     package var time = TimeSettings()
     package var money = MoneySettings()
@@ -47,7 +48,7 @@ package struct Settings: Sendable {
     package var partitions: Int?
     package var emitFrom: EmitFrom?
 
-    /// Whether every input goes through the intake, which alone knows who is merged or erased.
+    /// Whether every input must go through the intake, because only the intake tracks merged and erased ids.
     package var routesCustomers: Bool { identity != nil || erasure != nil }
 
     package enum EmitFrom: Sendable, Equatable {
@@ -131,9 +132,11 @@ package struct WarningSettings: Sendable {
     package var name: Located<String>
     package var severity: String
     package var when: Located<String>
-    /// The cooldown and the hold in milliseconds.
+    /// How long after a raise the warning is not raised again, in milliseconds.
     package var cooldown: Int64?
+    /// How long an unpaid or refunded order holds back the warning, in milliseconds.
     package var hold: Int64?
+    /// Whether the warning is raised at most once between two orders.
     package var isOncePerSilence = false
 }
 

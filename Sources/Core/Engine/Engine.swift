@@ -28,7 +28,8 @@ package final class Engine {
     var portraits = PortraitStore()
     var playbookStates = PlaybookStore()
     var formerIDs = FormerIDs()
-    /// The customers who wait for the state of a merged id, by their own id.
+    /// The customers whose decisions are suspended until the state of an id that is merged into them arrives. The key
+    /// is the surviving customer's id.
     var suspensions: [[UInt8]: Suspension] = [:]
     var wheel = DeadlineWheel()
     var prefetchQueue = PrefetchQueue()
@@ -65,7 +66,7 @@ package final class Engine {
     package internal(set) var limits: StateLimits
     /// The size of the state as counted against `limits.bytes` (see StateSize).
     package var size: Int { tableSize + portraits.size + playbookStates.size + formerIDs.size }
-    /// The part that the customers' rows and entries take. It is updated with every change.
+    /// The part of `size` that the customers' rows and entries take. It is updated with every change.
     var tableSize = 0
 
     /// The effects written since the caller last cleared this buffer. Effect.swift describes the format.
@@ -79,7 +80,8 @@ package final class Engine {
     package internal(set) var overfullMerges: UInt64 = 0
     /// The number of customers that this process has removed. Each removal changes the ordinal of one other customer.
     package internal(set) var removedCustomers: UInt64 = 0
-    /// If set before the first event, it receives each order that is rolled up.
+    /// An optional archive that receives each order when it is rolled up (reduced to totals). It must be set before the
+    /// first event.
     package var archive: OrderArchive?
 
     /// The last two results of `day(at:)`. Two are cached because events and timers often fall on different days.
@@ -89,9 +91,10 @@ package final class Engine {
     let windowValues: UnsafeMutablePointer<WindowValues>
     let rungStringIDs: UnsafeMutablePointer<Int32>
     var dayScratch = DaySet()
-    /// A copy of the ruleset's scorer, if it has one.
+    /// A copy of the ruleset's scorer, which computes predictions and scores. It is nil if the ruleset has none.
     var scorer: UnsafeMutablePointer<Scorer>?
-    /// The view through which rules read a portrait. It is nil if none does.
+    /// The view through which rules read a customer's portrait (attributes, tags and preferences). It is nil if no rule
+    /// reads portraits.
     var portrait: Portrait?
     /// True while a customer is evaluated for the first time with a fit (the model and statistics learned from the
     /// shop's customers), or while a grace period that such an evaluation started is ending.
@@ -121,7 +124,7 @@ package final class Engine {
         var oldRules: Ruleset
         var oldNames: RuleNames
         var introducesFirstFit: Bool
-        /// It is nil if the portraits stay as they are.
+        /// Maps the indexes of portrait fields from the old rules to the new ones. It is nil if no index changes.
         var translation: FieldTranslation?
     }
 

@@ -33,8 +33,9 @@ struct StopSignals {
             + (__libc_current_sigrtmin()...__libc_current_sigrtmax())
     }
 
-    /// Returns whether another rfmd process has set up its signals. Until then, SIGHUP would terminate it. The sign is
-    /// that it ignores SIGPWR, because /proc does not show a signal as blocked while the process waits for it.
+    /// Returns whether another rfmd process has set up its signals. Until then, SIGHUP would terminate it. The test is
+    /// whether that process ignores SIGPWR. Its blocked signals cannot be used for this, because /proc does not show a
+    /// signal as blocked while the process waits for it.
     static func areHandled(by process: pid_t) -> Bool {
         let line = MemoryLimit.contents(of: "/proc/\(process)/status")?.firstMatch(of: /SigIgn:\s*([0-9a-f]+)/)
         let ignored = line.flatMap { UInt64($0.1, radix: 16) } ?? 0

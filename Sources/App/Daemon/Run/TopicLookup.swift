@@ -96,7 +96,8 @@ final class BrokerWaitReporter {
             .brokersUnreachable, "no broker can be reached: waiting", [("bootstrap", bootstrap), ("problem", problem)])
     }
 
-    /// Reports again. It prefers the connection error from librdkafka, if there was one, to a mere request timeout.
+    /// Reports that the wait continues. If a problem was reported earlier, such as a connection error from librdkafka,
+    /// it repeats that one, because `problem` may be a mere request timeout.
     func reportAgain(_ problem: String) { report(reason ?? problem) }
 
     func finish() { if reminder.end() { logger.notice(.brokersReachable, "brokers can be reached") } }

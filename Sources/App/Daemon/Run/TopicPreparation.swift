@@ -111,8 +111,9 @@ struct TopicPreparation: Sendable {
         }
         if inputs.isEmpty {
             // Keep the partition count of existing topics. The journal exists if these inputs used to be read directly,
-            // and the output topics remain even after the state is deleted.
-            // `identity` and `erasure` move direct inputs to the intake, and `partitions` has not applied to those.
+            // and the output topics remain even after the state is deleted. With `identity` or `erasure`, the journal's
+            // count also takes precedence over the `partitions` setting. These features move direct inputs to the
+            // intake, and the setting never applied to direct inputs.
             let routesCustomers = !optionalOutputs.isDisjoint(with: [.identity, .erasure])
             let counts: [Int32?] = [
                 existing[outputs.events], routesCustomers ? existing[outputs.journal] : nil, eventPartitions,

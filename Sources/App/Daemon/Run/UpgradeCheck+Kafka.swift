@@ -1,4 +1,6 @@
-// Runs the checks of the existing state, which precede a start, against the real brokers.
+// Connects two start-up checks to the real brokers. `UpgradeCheck` verifies that this release can take over the
+// existing state, and `IdentityCheck` that the state allows `identity` (merging customers) and `erasure` to be added or
+// removed.
 import Codec
 import KafkaTransport
 import SnapshotStore

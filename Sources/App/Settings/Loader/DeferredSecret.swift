@@ -1,17 +1,19 @@
-// A destination's secret as the configuration refers to it. Loading the configuration neither reads it nor expands its
-// environment variables, so that only the sender needs access to them.
+// A reference to a secret of a destination (a webhook, chat or marketing system that receives events). Loading the
+// configuration neither reads the secret nor expands its environment variables, so that only the sender process,
+// `rfmd deliver`, needs access to them.
 import Glibc
 
 package struct DeferredSecret: Sendable {
     package struct Failure: Error {
         package var message: String
-        /// Whether the secret is merely out of this process's reach, so that the service may well be able to read it.
+        /// Whether this process merely lacks access to the secret. The service may still be able to read it.
         package var isUnavailable = false
     }
 
     private enum Source: String { case string, file, credential }
 
     private let source: Source
+    /// The secret, file path or credential name as written, before environment variables are expanded.
     private let written: String
     package let location: FileLocation
     package let key: String
@@ -62,7 +64,8 @@ package struct DeferredSecret: Sendable {
     private func expanded() throws(Failure) -> String {
         let text = written
         do throws(Environment.Failure) { return try Environment.expand(text) } catch {
-            // The message quotes what follows a dollar sign, which may be a part of the secret.
+            // The original message quotes the text after a dollar sign, which may be part of the secret. It is
+            // therefore shown only for a path, a credential name or a value that is a single variable.
             let isSafe = source != .string || text.wholeMatch(of: /\$[A-Z_]+|\$\{\w+(:?\?[^}]*)?\}/) != nil
             throw Failure(
                 message: isSafe

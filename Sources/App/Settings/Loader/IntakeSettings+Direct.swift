@@ -1,12 +1,15 @@
-// Translates the simple overrides of an input (docs/inputs.md) into the mapping language. An input that goes through the
-// intake only because of `identity` or `erasure` is then read as it was before.
+// Translates the settings of a directly read input (docs/inputs.md) into the mapping language of the intake, the stage
+// that converts and repartitions records. With `identity` or `erasure`, every input goes through the intake, and this
+// translation ensures that its records are still interpreted as before.
 
 extension IntakeSettings {
+    /// Adjusts the input's own mapping and its format so that the intake reads records as a direct input would.
     mutating func keepDirectMeaning() {
         shareUnits()
         addAlternativeSpellings()
         let own = inlineMapping
-        // An override replaces the format's paths and names, while a mapping only precedes them.
+        // In a direct input, a configured path or kind name replaces the format's. The intake would only try it first
+        // and then fall back on the format's, so remove those from the format.
         editFormatFields { fields in
             for name in MappingSettings.fieldNames where own.fields[name] != nil {
                 let rest = (fields[name] ?? []).filter { if case .at = $0.origin { false } else { true } }
@@ -43,7 +46,7 @@ extension IntakeSettings {
         format = edited
     }
 
-    /// The unit of `amount` applies to all amounts, and that of `occurred_at` to all times.
+    /// Applies the unit of `amount` to all amounts, and the unit of `occurred_at` to all times, as a direct input does.
     private mutating func shareUnits() {
         for names in [["amount", "returned"], ["occurred_at", "updated_at"]] {
             guard let unit = inlineMapping.fields[names[0]]?.first?.unit else { continue }
@@ -92,7 +95,8 @@ extension IntakeSettings {
     private static func alternatives(of pointer: String, in format: String) -> [String] {
         switch InputSettings.Format(rawValue: format) {
         case .debezium?:
-            // A pointer starts at the record, and a path at the row. The intake removes an envelope that has a schema.
+            // A direct input's JSON pointer is relative to the whole record, whereas an intake path is relative to the
+            // database row. The intake also removes the `payload` envelope of a record that has a schema.
             let unwrapped = pointer.hasPrefix("/payload/") ? ["record\(pointer.dropFirst("/payload".count))"] : []
             return ["record\(pointer)"] + unwrapped
         case .cloudevents?:

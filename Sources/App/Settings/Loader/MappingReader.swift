@@ -146,7 +146,8 @@ struct MappingReader {
         for name in MappingSettings.fieldNames {
             if let node = section.node(name) { fields[name] = sources(node, section.fullKey(name), name, section) }
         }
-        // In a user's mapping, a declared dimension keeps its name.
+        // If the user has declared a dimension (a fact about an order) with the name of an identity field, that key in
+        // their own mapping refers to the dimension.
         let identityNames = MappingSettings.identityFields.filter {
             isBuiltIn || isRequest || !schema.dimensions.contains($0)
         }
@@ -157,7 +158,8 @@ struct MappingReader {
         readPortraitFields(&section, except: identityNames, into: &fields)
         for name in MappingSettings.feedbackFields {
             guard let node = section.node(name) else { continue }
-            // If a dimension has this name, the key has been read already, and its words need not be kinds of feedback.
+            // If a dimension has this name, the key has been read already, and its values need not be valid kinds of
+            // feedback.
             fields[MappingSettings.feedbackPrefix + name] = fields[name] ?? feedbackSources(node, name, section)
         }
         section.finish()
@@ -184,7 +186,7 @@ struct MappingReader {
         return found
     }
 
-    /// Reports a word in the key `feedback` of these `fields` that is not a kind of feedback.
+    /// Reports a problem at the key `feedback` of `fields` unless `word` is a valid kind of feedback.
     static func checkFeedbackKind(_ word: String, in fields: Section) {
         let kinds = FeedbackKind.allCases.map(\.rawValue)
         if kinds.contains(word) { return }
@@ -193,7 +195,9 @@ struct MappingReader {
             "'\(word)' is not one of \(kinds.joined(separator: ", "))\(Spelling.hint(word, among: kinds))")
     }
 
-    /// A user's mapping keeps only declared names, because a path that is never read must not stop the file from loading.
+    /// Reads the fields that supply a customer's attributes, an order's dimensions and a click's action. From a user's
+    /// mapping, it keeps a dimension or the action only if the configuration declares it, because a path that is never
+    /// read must not stop the file from loading.
     private func readPortraitFields(
         _ section: inout Section, except taken: [String], into fields: inout [String: [MappingSettings.Source]]
     ) {

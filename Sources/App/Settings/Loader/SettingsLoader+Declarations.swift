@@ -1,4 +1,6 @@
-// Reads `attributes`, `dimensions` and `actions`, which declare what rfmd collects for portraits (docs/portraits.md).
+// Reads `attributes`, `dimensions` and `actions`, which declare what rfmd collects for customer portraits
+// (docs/portraits.md). An attribute is a fact about a customer, a dimension is a fact about an order, and an action is
+// the purpose of a click, such as `cart`.
 import Model
 
 extension SettingsLoader {
@@ -73,7 +75,7 @@ extension SettingsLoader {
             } else if reserved.contains(name.value) {
                 file.problems.add(
                     name.location, name.key,
-                    "the name '\(name.value)' is taken by a field of events or a word of rules: choose another, such as 'order_\(name.value)'"
+                    "the name '\(name.value)' is taken by an event field or a rule keyword: choose another, such as 'order_\(name.value)'"
                 )
             } else if !seen.insert(name.value).inserted {
                 file.problems.add(name.location, name.key, "'\(name.value)' is already in the list")

@@ -30,7 +30,7 @@ extension SettingsLoader {
         if choice == .no && settings.routesCustomers {
             section.problems.add(
                 section.locationOfKey("intake"), section.fullKey("intake"),
-                "with 'identity' or 'erasure', every input goes through the intake, which alone knows who is merged or erased: "
+                "with 'identity' or 'erasure', every input goes through the intake, because only the intake tracks merged and erased ids: "
                     + "remove 'intake: false'")
         } else if choice == .no, let intakeKey {
             section.problems.add(
@@ -57,7 +57,7 @@ extension SettingsLoader {
         return intake
     }
 
-    /// Returns an input for native events that the file does not list.
+    /// Creates the settings for an input of native events that is not listed in the configuration file.
     static func nativeInput(_ topic: String, _ root: Section, _ settings: Settings) -> InputSettings {
         var input = InputSettings(topic: Located(topic, location: root.location, key: "inputs"))
         let node = YAMLNode(content: .mapping([]), location: root.location)

@@ -1,4 +1,6 @@
-// Reads `playbooks`, `contact` and `campaigns`. The Daemon target checks the names that they refer to.
+// Reads the sections `playbooks`, `contact` and `campaigns`. A playbook is an automated campaign that a warning, a tag
+// or a change of segment triggers. Its arms are the variants of its action, and its holdout is the control group. The
+// Daemon target checks the names that these sections refer to.
 import Model
 
 extension SettingsLoader {
@@ -73,14 +75,15 @@ extension SettingsLoader {
         case (_, _, nil, let rung?):
             problems.add(
                 rung.location, rung.key,
-                "here, 'from' and 'to' name rungs, and need 'ladder'; the 'to' that names a destination goes beside 'trigger'"
+                "inside 'trigger', 'from' and 'to' name rungs, and need 'ladder'; to name a destination, put 'to' beside 'trigger'"
             )
         default: problems.add(node.location, key, "expected exactly one of \(forms)")
         }
         return nil
     }
 
-    /// The playbook's own `to`, `with` and costs describe its only arm, or are the defaults of the arms that it lists.
+    /// Reads a playbook's arms. If it lists none, its own `to`, `with` and costs describe a single arm. Otherwise they
+    /// are the defaults for the listed arms.
     private static func arms(_ playbook: inout Section) -> [PlaybookSettings.Arm] {
         let (key, problems) = (playbook.fullKey("arms"), playbook.problems)
         let common = action(&playbook, defaults: .init())
@@ -115,7 +118,7 @@ extension SettingsLoader {
         action.costPerOrder = section.cost("cost_per_order") ?? defaults.costPerOrder
         guard var with = section.section("with") else { return action }
         for key in with.namesWithValue {
-            // A text for customers may well contain a dollar sign.
+            // Unset variables are left as they are, because a message to customers may contain a literal dollar sign.
             action.parameters[key] =
                 with.node(key).flatMap { with.text(of: $0, key: with.fullKey(key), keepsUnsetVariables: true) }?.value
             if key.isEmpty { with.problems.add(with.locationOfKey(key), with.path, "a key must not be empty") }
@@ -191,11 +194,15 @@ extension SettingsLoader {
 }
 
 extension Section {
-    /// Reads the required key `name`, and adds it to `names`. `taken` begins the message about a duplicate.
-    fileprivate mutating func uniqueName(among names: inout Set<String>, _ taken: String) -> Located<String>? {
+    /// Reads the required key `name`, and adds it to `names`. `duplicateMessage` is the start of the error message for
+    /// a name that is already in use.
+    fileprivate mutating func uniqueName(among names: inout Set<String>, _ duplicateMessage: String) -> Located<String>?
+    {
         guard let name = required("name", at: location) else { return nil }
         SettingsLoader.checkName(name, problems)
-        if !names.insert(name.value).inserted { problems.add(name.location, name.key, "\(taken) '\(name.value)'") }
+        if !names.insert(name.value).inserted {
+            problems.add(name.location, name.key, "\(duplicateMessage) '\(name.value)'")
+        }
         return name
     }
 
@@ -227,6 +234,6 @@ extension Section {
 }
 
 extension Decimal {
-    /// Also accepts a number without a zero before its point, as YAML does.
+    /// Parses a decimal number. Like YAML, it also accepts one without a leading zero, such as `.5`.
     fileprivate init?(written text: String) { try? self.init(text.hasPrefix(".") ? "0" + text : text) }
 }

@@ -1,9 +1,10 @@
 // Reads the `preset` key, which selects predefined ladders (customer segmentations), warnings, tags and declarations,
-// and merges the configuration's own into them.
+// and merges them with those that the configuration itself defines.
 import Model
 
 extension SettingsLoader {
-    /// Reads `preset`, `ladders`, `warnings`, `tags` and the declarations of portraits into `settings`.
+    /// Reads `preset`, `ladders`, `warnings`, `tags` and the declared attributes, dimensions and actions into
+    /// `settings`.
     static func readRules(_ root: inout Section, into settings: inout Settings) {
         let names = presetNames(&root)
         settings.preset = names.first
@@ -21,7 +22,7 @@ extension SettingsLoader {
         mergeRules(&root, into: &settings)
     }
 
-    /// Returns the known presets that `preset` names. It is one name, or a list of them.
+    /// Returns the known presets that `preset` names. Its value is one name or a list of names.
     private static func presetNames(_ root: inout Section) -> [Located<String>] {
         let names: [Located<String>]
         if let node = root.node("preset"), case .sequence(let items) = node.content {

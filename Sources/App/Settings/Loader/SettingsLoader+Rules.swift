@@ -66,7 +66,8 @@ extension SettingsLoader {
                 if kind.node(name) == nil { continue }
                 input.kinds[name] = kind.items(name).compactMap { kind.text(of: $0, key: kind.fullKey(name)) }
             }
-            // A constant kind must be one of the input's names, and the formats have none for these.
+            // A constant kind must be one of the input's kind names. The formats define no name for these three kinds,
+            // so add one.
             if case .constant(let name)? = input.kindAt, ["profile", "feedback", "erase"].contains(name.value),
                 input.kinds[name.value] == nil
             {
@@ -97,7 +98,7 @@ extension SettingsLoader {
                     MappingReader.checkFeedbackKind(kind.value, in: fields)
                 }
             }
-            // These take effect once `identity` or `erasure` is added.
+            // Accept the identity fields without reading them. They take effect once `identity` or `erasure` is added.
             for name in MappingSettings.identityFields { _ = fields.node(name) }
             fields.finish()
         }
@@ -116,8 +117,8 @@ extension SettingsLoader {
         _ fields: inout Section, _ schema: PortraitSchema, into input: inout InputSettings
     ) {
         // These names are accepted even if they are not declared.
-        let usual = ["channel", "region", "store", "category", "coupon", "action", "product"]
-        for name in Set(usual + schema.dimensions).sorted() { input.fields[name] = fieldSource(&fields, name) }
+        let alwaysAccepted = ["channel", "region", "store", "category", "coupon", "action", "product"]
+        for name in Set(alwaysAccepted + schema.dimensions).sorted() { input.fields[name] = fieldSource(&fields, name) }
         guard var attributes = fields.section("attributes") else { return }
         let declared = schema.attributes.map(\.name)
         for name in declared { input.fields["attributes.\(name)"] = fieldSource(&attributes, name) }

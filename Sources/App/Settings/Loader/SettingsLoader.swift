@@ -104,7 +104,7 @@ package enum SettingsLoader {
         settings.snapshots = snapshots(&root)
         settings.identity = identity(&root)
         settings.erasure = erasure(&root, settings.snapshots)
-        // The fields of an input depend on what is declared.
+        // Read the rules first, because an input's valid fields depend on the declared attributes and dimensions.
         readRules(&root, into: &settings)
         settings.inputs = inputs(&root, settings, isRequired: needsKafka)
         if settings.routesCustomers { settings.requests = nativeInput("requests", root, settings) }

@@ -5,20 +5,20 @@ package struct DeliverSettings: Sendable {
     package var folder = Located(
         "/var/lib/rfmd-deliver", location: FileLocation(line: 1, column: 1), key: "deliver.folder")
     package var listen = Located("127.0.0.1:9471", location: FileLocation(line: 1, column: 1), key: "deliver.listen")
-    /// The address of the cockpit that chat digests link to.
+    /// The address of the cockpit that chat digests (messages that summarise several events) link to.
     package var cockpitURL: Located<String>?
 }
 
 package struct DestinationSettings: Sendable {
     package var name: Located<String>
-    /// The kind as written. The Daemon target checks it, and whatever depends on it.
+    /// The kind as written. The Daemon target validates it, along with the settings that depend on the kind.
     package var kindName: Located<String>?
     /// The entry's path and location, and the location of each of its keys that has a value.
     package var entry: Located<[String: FileLocation]>
     package var identifier: Located<String>?
     package var contact: Located<String>?
     package var rate: Located<String>?
-    /// Each of these is nil if the default applies. The durations are in milliseconds.
+    /// Each of the following settings is nil if the default applies. The durations are in milliseconds.
     package var digestInterval: Int64?
     package var language: Language?
     package var keyword: String?

@@ -3,7 +3,7 @@ import Model
 
 package struct IdentitySettings: Sendable {
     package var maxIDs: Int?
-    /// The patterns of ids that name nobody.
+    /// Patterns for ids that do not identify a customer, such as a shared placeholder.
     package var ignored: [String] = []
 }
 
@@ -43,14 +43,16 @@ extension SettingsLoader {
         return erasure
     }
 
-    /// Returns a section whose key turns a feature on, even if it has no value.
+    /// Returns the section of an optional feature, or nil if its key is absent. The key alone turns the feature on,
+    /// even if it has no value.
     private static func featureSection(_ key: String, _ root: inout Section) -> Section? {
         let node = root.node(key)
         return root.names.contains(key) ? Section(node, path: key, problems: root.problems) : nil
     }
 
-    /// An erased id stays in Kafka until every kept snapshot has been replaced, and for four more intervals. A quiet
-    /// shard writes 30 snapshots in `within`.
+    /// Returns why the snapshot settings cannot meet the erasure deadline `within`, or nil if they can. An erased id
+    /// stays in Kafka until every kept snapshot has been replaced, and for four more snapshot intervals. An idle
+    /// partition gets only 30 snapshots during `within`.
     private static func snapshotProblem(within: Int64, _ snapshots: SnapshotSettings) -> String? {
         let intervals = Int64(snapshots.keep + 4)
         if intervals > 30 {

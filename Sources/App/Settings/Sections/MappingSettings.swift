@@ -1,5 +1,6 @@
 // The parsed form of a mapping, which describes where the fields of an event are in a topic's records
-// (docs/mapping.md). The intake stage uses it to convert those records to rfmd's native format.
+// (docs/mapping.md). The intake stage uses it to convert those records to rfmd's native format. Besides the standard
+// fields, it can supply attributes (facts about a customer) and dimensions (facts about an order).
 
 package struct MappingSettings: Sendable {
     /// The source of a field's value.
@@ -40,7 +41,8 @@ package struct MappingSettings: Sendable {
         package var statuses: [String: [Value]] = [:]
         /// Whether a value that `statuses` does not list falls through to the next source (`else: next`).
         package var fallsThrough = false
-        /// The record values for which each text of a portrait stands (`values`), in the order of the file.
+        /// The translation table `values`, in file order. Each element maps some record values to the string that rfmd
+        /// uses for them, such as an attribute's value.
         package var words: [(text: String, values: [Value])] = []
 
         package init(_ origin: Origin) { self.origin = origin }
@@ -79,7 +81,8 @@ package struct MappingSettings: Sendable {
         package var location: FileLocation
         package var key: String
 
-        /// Whether this is a profile whose only field is `also`. A built-in format has no use for it without `identity`.
+        /// Whether this is a profile event whose only field is `also`, which links further ids to the customer. Such an
+        /// event is dropped from a built-in format unless `identity` is configured.
         var isOnlyLink: Bool {
             kind == "profile"
                 && fields.filter { !$0.value.isEmpty }.map(\.key) == [MappingSettings.identityPrefix + "also"]
@@ -116,17 +119,19 @@ package struct MappingSettings: Sendable {
         "event_id", "customer_id", "order_id", "amount", "currency", "status", "occurred_at", "updated_at", "returned",
         excludedField,
     ]
-    /// The field for the part of an amount that is no sale. Only mappings have it, because the intake subtracts it.
+    /// The field for the part of an amount that is not a sale, such as a gift card. Native events do not have it,
+    /// because the intake subtracts it.
     package static let excludedField = "excluded"
-    /// In `fields`, an attribute has this prefix before its name. A dimension has its name alone.
+    /// The prefix of an attribute's key in `fields`. A dimension's key has no prefix.
     package static let attributePrefix = "attributes."
-    /// In `fields`, these have a prefix before their name, because a dimension may have the same name.
+    /// The fields of feedback events. Their keys in `fields` start with `feedbackPrefix`, because a dimension may have
+    /// the same name.
     package static let feedbackFields = ["campaign", "feedback", "arm"]
     package static let feedbackPrefix = "feedback."
-    /// These have a prefix for the same reason.
+    /// The fields for merging and erasing customers. Their keys start with `identityPrefix`, for the same reason.
     package static let identityFields = ["also", "into", "person"]
     package static let identityPrefix = "identity."
-    /// The fields that lead to an object with a member for each declared attribute or dimension.
+    /// The fields whose paths point to a JSON object with a member for each declared attribute or dimension.
     package static let anyAttributeField = "attributes_in"
     package static let anyDimensionField = "dimensions_in"
     /// The names that `fields` accepts even if they are not declared. Each supplies the dimension or the attribute of

@@ -1,5 +1,8 @@
 // The sections `playbooks`, `contact` and `campaigns` as written (docs/playbooks.md). A value is nil if its default
 // applies. Durations are in milliseconds, and amounts are in major units of the base currency.
+//
+// A playbook is an automated campaign that a warning, a tag or a change of segment triggers. Its arms are the variants
+// of its action, and its holdout is the control group, which is not contacted.
 import Model
 
 package struct PlaybookSettings: Sendable {
@@ -18,17 +21,18 @@ package struct PlaybookSettings: Sendable {
     }
 
     package struct Arm: Sendable {
-        /// It is nil for the only arm of a playbook that lists none.
+        /// The arm's name. It is nil for the implicit arm of a playbook that lists no arms.
         package var name: String?
         package var weight: Int?
         package var action: Action
     }
 
     package var name: Located<String>
-    /// It is nil only if a problem has been reported.
+    /// The trigger, which is nil only if a problem has been reported.
     package var trigger: Trigger?
     package var wait: Int64?
     package var when: Located<String>?
+    /// The minimum time before the same customer can enter the playbook again.
     package var again: Int64?
     package var expires: Int64?
     /// The held-out share, in ten-thousandths.
@@ -37,15 +41,16 @@ package struct PlaybookSettings: Sendable {
     package var favourite: Located<String>?
     package var consent: Located<String>?
     package var arms: [Arm] = []
-    /// The values of `measure`.
+    /// The next three properties are the keys `for`, `margin` and `limit` of the section `measure`.
     package var window: Int64?
     package var margin: Double?
     package var spendLimit: Located<String>?
 }
 
 package struct ContactSettings: Sendable {
+    /// The frequency cap (`at_most`): how many times a customer may enter playbooks within the period.
     package var cap: (times: Int, period: Int64)?
-    /// Local minutes since midnight.
+    /// The quiet hours, in which no customer enters a playbook, as minutes since local midnight.
     package var quiet: (start: Int, end: Int)?
     package var consent: Located<String>?
     /// The location of `requires_consent`, if it is true.

@@ -26,7 +26,7 @@ enum SecretMask {
         var start = index
         while true {
             let text = String(String.UnicodeScalarView(lines[start].prefix { $0 != "#" }))
-            // People also try `webhooks` and `alerts` for this section.
+            // Users sometimes name this section `webhooks` or `alerts` by mistake.
             if text.contains("destination") && text.contains(/(^|[\s{,"'])destinations?["']?\s*:/) { break }
             if text.hasPrefix("webhooks:") || text.hasPrefix("alerts:") { break }
             if start == 0 || otherSections.contains(String(text.prefix { $0 != ":" })) { return nil }
@@ -37,7 +37,8 @@ enum SecretMask {
         return masked(lines[index], &isUnderShownKey)
     }
 
-    /// Shows the keys, and the first word or the list items after a key in `shownKeys`.
+    /// Masks one line. It leaves visible only the keys, and the first word or the list items after a key in
+    /// `shownKeys`.
     private static func masked(_ line: [Unicode.Scalar], _ isUnderShownKey: inout Bool) -> [Unicode.Scalar] {
         let separators = Set(" \t,[]{}".unicodeScalars)
         var (result, position, expectsValue, isInList) = (line, 0, false, false)

@@ -44,7 +44,8 @@ package final class EventEncoder: Sendable {
     }
 
     /// Returns the index of the effect's ladder or warning, which is less than `templateCount`. Ladders come first,
-    /// then warnings, then `removedWarningsIndex`, then the ladders again for their pending downgrades, and last one index each for all departures, tags, actions and trials.
+    /// then warnings, then `removedWarningsIndex`, then the ladders again for their pending downgrades. The last four
+    /// indexes are for merged or erased customers, tags, campaign actions, and campaign trials with their feedback.
     package func templateIndex(of effect: Effect) -> Int {
         switch effect.kind {
         case .rungChanged: return ladderIndex(of: effect)

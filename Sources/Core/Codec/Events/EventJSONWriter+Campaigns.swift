@@ -1,15 +1,18 @@
-// Writes the fields that only the events about actions, trials and feedback have (docs/events.md).
+// Writes the fields that only the events about actions, trials and feedback have (docs/events.md). A playbook is an
+// automated campaign, and its arms are the variants of its action. A trial is one customer's entry into a playbook. An
+// effect is the engine's decision that an event reports.
 import Model
 import Rules
 
-/// The constant parts of these events.
+/// The constant parts of the events about actions, trials and feedback.
 struct CampaignTemplate {
     struct Playbook {
         var source: PlaybookSource
-        /// The members that an entry and a due action share, and those that only an entry has.
+        /// The JSON members that the events for an entry and for a due action share.
         var common: JSONFragments.Piece
+        /// The members `holdout` and `weights`, which only the event for an entry has.
         var shares: JSONFragments.Piece
-        /// For each arm, its member `with`.
+        /// The JSON member `with` of each arm, which holds the arm's parameters.
         var parameters: [JSONFragments.Piece]
     }
 
@@ -92,7 +95,7 @@ extension EventJSONWriter {
         append("expires_at", time: effect.decidedAt + playbook.source.expires)
     }
 
-    /// An empty text is written as null.
+    /// Appends a JSON member with a string value. A missing or empty string is written as null.
     private func append(_ key: String, _ text: UnsafeRawBufferPointer?) {
         out.append(text: ",\"\(key)\":")
         if let text, !text.isEmpty { out.appendJSON(text) } else { out.append(contentsOf: "null") }

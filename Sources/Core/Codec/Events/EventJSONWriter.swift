@@ -106,7 +106,7 @@ struct EventJSONWriter {
         out.append(contentsOf: "}")
     }
 
-    /// Such an event has no values and no cause.
+    /// Appends the fields of an event about a merged or erased customer. Such an event has no `values` and no `cause`.
     @inline(never)
     private func appendDeparture(_ effect: Effect) {
         if effect.kind == .customerMerged {
@@ -128,7 +128,7 @@ struct EventJSONWriter {
         out.append(contentsOf: "}")
     }
 
-    /// The expression is null for a tag that this rules version has removed.
+    /// Appends a tag's rule. Its expression is null if this rules version has removed the tag.
     private func appendRule(ofTag name: UnsafeRawBufferPointer) {
         out.append(contentsOf: "},\"rule\":{\"tag\":")
         out.appendJSON(name)

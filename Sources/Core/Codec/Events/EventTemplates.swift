@@ -99,7 +99,7 @@ struct EventTemplates {
     private(set) var tag = TagTemplate()
     private(set) var departure = DepartureTemplate()
     private(set) var campaign = CampaignTemplate()
-    /// The field and the JSON key of each consent. Each key includes the punctuation before it.
+    /// The attribute index and the JSON key of each consent attribute. Each key includes the punctuation before it.
     private(set) var consents: [(field: Int, key: JSONFragments.Piece)] = []
     /// The strings that rules compare, as JSON, by their index in `Ruleset.texts`.
     private(set) var comparedStrings: [JSONFragments.Piece] = []

@@ -24,7 +24,7 @@ package struct Genesis: Sendable, Equatable {
     /// genesis does that. A genesis in journal format 2 takes its key from its id.
     package var hasFixedHashKey = true
 
-    /// `rfmd replay` has always used this key, so its state files match.
+    /// The value is the key that `rfmd replay` has always used, so that its state files match the daemon's state.
     package static let fixedHashKey: UInt64 = 0
 
     package var hashKey: UInt64 { hasFixedHashKey ? Genesis.fixedHashKey : id.low }

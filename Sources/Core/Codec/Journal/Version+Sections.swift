@@ -10,17 +10,19 @@ extension Version {
         case ladders = 1
         case scores
         case fit
-        /// Marks `readsSignsOfLife`, and has no contents.
+        /// An empty section whose presence means that `readsSignsOfLife` is true.
         case signsOfLife
-        /// The hold of every ladder and warning, and which warnings are raised once per silence.
+        /// The hold of every ladder and warning, which is how long an unpaid or refunded order delays a downgrade or
+        /// the warning. It also lists which warnings are raised at most once between two orders.
         case holds
-        /// The declared attributes, dimensions and actions, the tags, and where each mapping finds portrait data.
+        /// The declared attributes, dimensions and actions, the tags, and where each mapping finds their values in a
+        /// record.
         case portraits
         /// The contact policy and the playbooks.
         case playbooks
         /// Where each mapping finds the fields of feedback.
         case feedback
-        /// These mark `mergesCustomers` and `erasesCustomers`, and have no contents.
+        /// Two empty sections whose presence means that `mergesCustomers` or `erasesCustomers` is true.
         case identity
         case erasure
     }

@@ -28,14 +28,16 @@ package struct Version: Sendable, Equatable {
     /// The fit (the learnt churn model and statistics) that is in force, or nil if there is none or the rules need
     /// none.
     package var fit: Fit?
-    /// True if a pending order of a known customer is a sign of life, and a refund is not. It is false only in the
-    /// versions of releases that had it the other way round, so that their batches replay unchanged.
+    /// True if an unpaid order of a known customer counts as customer activity (a "sign of life") and a refund does
+    /// not. It is false only in the versions of earlier releases, which did the opposite, so that their batches replay
+    /// unchanged.
     package var readsSignsOfLife = true
     package var schema = PortraitSchema()
     package var tags: [TagSource] = []
     package var playbooks: [PlaybookSource] = []
     package var contact = ContactPolicy()
-    /// Whether `identity` and `erasure` are configured. Their settings concern only the intake.
+    /// Whether `identity` and `erasure` are configured. Their other settings are not stored here, because only the
+    /// intake (the mapping and repartition stage) uses them.
     package var mergesCustomers = false
     package var erasesCustomers = false
 

@@ -1,33 +1,39 @@
-// The records with which the intake and the shards carry out erasures and merges (docs/development/formats/intake.md).
-// Their key is a customer id. Their value is never JSON, so no event can be taken for one.
+// The control records that carry out erasures and merges of customers (docs/development/formats/intake.md). They are
+// exchanged between the intake, the stage that routes records to partitions, and the shards, which each hold one
+// partition's customers. Their key is a customer id. Their value is never JSON, so an event cannot be mistaken for one.
 import Model
 
 package struct ControlRecord: Equatable, Sendable {
     package enum Kind: UInt8, Sendable {
+        /// Tells a shard to erase the customer.
         case erase = 1
-        /// The customer is merged into `survivor`. Their shard replies with `state` on the relay topic.
+        /// Tells a shard to remove a customer who is merged into `survivor`, and to reply with a `state` record.
         case leave
+        /// A shard's reply to `leave`, on the relay topic. It carries the removed customer's state.
         case state
-        /// The customer waits for a `join` that is marked as the last.
+        /// Tells a shard to decide nothing about the surviving customer until a `join` with `isLast` arrives.
         case suspend
+        /// Tells a shard to add a removed customer's state to the surviving customer.
         case join
-        /// It does nothing, but it makes a quiet shard write a snapshot and the broker close a segment.
+        /// A no-op record. It makes an idle shard write a snapshot, and makes the broker close a log segment.
         case filler
     }
 
     package var kind: Kind
     /// The event time in ms, if the request had one.
     package var time: Int64?
-    /// Whether an `erase` or a `leave` is announced even if the id is unknown.
+    /// Whether an `erase` or a `leave` emits an output event even if the shard does not know the id.
     package var announcesUnknown = false
+    /// Whether this `join` is the last one that the surviving customer is waiting for.
     package var isLast = false
-    /// The number that ties a `state` to its `leave`.
+    /// The merge's number, which matches a `state` reply to its `leave`.
     package var merge: Int64 = 0
+    /// In a `leave`, the id that the customer is merged into.
     package var survivor: [UInt8] = []
-    /// What `Engine.leave` returned.
+    /// In a `state` or a `join`, the removed customer's state as encoded by `Engine.leave`.
     package var state: [UInt8] = []
 
-    /// The last byte is the format.
+    /// The bytes that every control record starts with. The last one is the format version.
     private static let prefix = Array("\u{7F}rfmd\u{1}".utf8)
 
     package init(_ kind: Kind, time: Int64? = nil) { (self.kind, self.time) = (kind, time) }
@@ -44,7 +50,7 @@ package struct ControlRecord: Equatable, Sendable {
         return buffer.array
     }
 
-    /// Returns nil for any other value.
+    /// Decodes a record value. Returns nil if it is not a valid control record.
     package init?(_ value: UnsafeRawBufferPointer?) {
         guard let value, value.starts(with: ControlRecord.prefix) else { return nil }
         var reader = ByteReader(UnsafeRawBufferPointer(rebasing: value[ControlRecord.prefix.count...]))

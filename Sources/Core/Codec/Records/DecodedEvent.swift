@@ -12,7 +12,8 @@ package struct DecodedEvent {
     /// True if `RecordDecoder.paid` holds the amount in a foreign currency, or in the currency of the refunded order.
     package var isForeignCurrency: Bool
     package var isBackfill: Bool
-    /// The attributes, dimensions and action, or the contents of feedback, as a `PortraitUpdate`.
+    /// An encoded `PortraitUpdate` with the customer's attributes, the order's dimensions and the click's action. For
+    /// campaign feedback, it holds the feedback's fields instead.
     package var portrait = UnsafeRawBufferPointer(start: nil, count: 0)
 }
 

@@ -1,4 +1,6 @@
-// Turns the campaign, the kind and the arm of a parsed feedback record into a `PortraitUpdate`.
+// Decodes campaign feedback, which is a marketing system's report that a customer has, for example, opened a message or
+// unsubscribed. The campaign, the kind of feedback and the arm (the campaign's variant) are encoded as a
+// `PortraitUpdate`, the list of extra values that an event carries to the engine.
 import CSimdJSON
 import Model
 
@@ -7,7 +9,7 @@ final class FeedbackDecoder {
     private var slots: [FeedbackField: [Int]] = [:]
     private var constants: [FeedbackField: UnsafeRawBufferPointer] = [:]
     private let words: [(word: [UInt8], kind: FeedbackKind)]
-    /// The attributes that an unsubscribe sets to a refusal.
+    /// The indexes of the consent attributes that an unsubscribe sets to "refused".
     private let consentFields: [Int]
     private let update = ByteBuffer()
 

@@ -1,11 +1,13 @@
-// Describes where the feedback events of a topic hold their campaign, their kind and their arm (docs/inputs.md).
+// Describes where a topic's feedback events hold their campaign, their kind and their arm (the campaign's variant).
+// Feedback is a marketing system's report that a customer has, for example, opened a message (docs/inputs.md).
 import Model
 
 /// The fields that only feedback has.
 package enum FeedbackField: String, CaseIterable, Sendable {
     case campaign, feedback, arm
 
-    /// The rejection of a record that lacks this field or has an unusable value in it. `paths` follows the message.
+    /// Returns the rejection for a record that lacks this field or has an unusable value in it. `paths` is appended to
+    /// the message.
     package func rejection(isMissing: Bool, paths: String = "") -> Rejection {
         let expected =
             self == .feedback
@@ -24,10 +26,10 @@ extension FeedbackKind {
     }
 }
 
-/// It is empty for a topic whose feedback is not read.
+/// The sources of the feedback fields in one topic. The mapping is empty if the topic's feedback is not read.
 package struct FeedbackMapping: Sendable, Equatable {
     package var sources: [FeedbackField: Mapping.Source] = [:]
-    /// The kind that each of these lower-case words stands for. The name of a kind also stands for itself.
+    /// Maps lower-case record values to kinds of feedback. A kind's own name is accepted without being listed.
     package var words: [String: FeedbackKind] = [:]
 
     package init() {}

@@ -1,5 +1,5 @@
-// The spelling that the import gives to ids that spreadsheets or people have altered. A lookup uses it to find a
-// customer by the id that stands in the export.
+// Normalises customer ids that spreadsheets or people have reformatted. `rfmd import` stores customers under the
+// normalised id. Lookups apply the same rules, so that a customer can be found by the id as it appears in the export.
 
 package enum IDSpelling {
     /// Returns the ids under which the import may have stored the customer that `text` names, the likeliest first.

@@ -52,7 +52,8 @@ struct KindNames {
         var (kind, length) = (nil as Mapping.Kind?, -1)
         for index in names.indices where names[index].text.count > length {
             let prefixLength = type.count - names[index].text.count
-            // A type such as `com.shop.wishlist.erase` is not about the customer.
+            // The name `erase` must match the whole type, because a type such as `com.shop.wishlist.erase` does not ask
+            // to erase the customer.
             if prefixLength > 0 && names[index].kind == .erase && names[index].text.elementsEqual("erase".utf8) {
                 continue
             }

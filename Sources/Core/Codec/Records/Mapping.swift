@@ -38,9 +38,10 @@ package struct Mapping: Sendable, Equatable {
         case order
         /// An event that only carries attributes of the customer.
         case profile
-        /// What a marketing system reports about a customer and a campaign.
+        /// A marketing system's report about a customer and a campaign, such as an opened email or an unsubscribe.
         case feedback
-        /// A request to erase a customer. Only the intake carries it out, so a shard rejects it.
+        /// A request to erase a customer. Only the intake (the mapping and repartition stage) can carry it out, so it
+        /// is rejected in an input that is read directly.
         case erase
 
         package var name: String {
@@ -117,7 +118,8 @@ package struct Mapping: Sendable, Equatable {
         }
     }
 
-    /// Sets the names of the kinds. They are compared loosely, unless two kinds differ only in case or blanks.
+    /// Sets the names of the kinds. Case and surrounding blanks are ignored, unless the names of two kinds differ only
+    /// in those.
     package mutating func setKinds(_ names: [String: Kind]) {
         kindsIgnoreCase = true
         kinds = Dictionary(names.map { (normalisedKind($0.key), $0.value) }) { first, _ in first }

@@ -1,10 +1,11 @@
 // Recognises the email addresses that many orders share because they stand for a missing or erased address.
 
 extension UnsafeRawBufferPointer {
-    /// Returns true if `bytes` is an address that names nobody, in any letter case and with any blanks around it.
+    /// Returns true if `bytes` is a placeholder that identifies no customer, in any letter case and with any blanks
+    /// around it.
     ///
-    /// An address with a part of its own for each customer, such as a marketplace's relay address or
-    /// `5550123@noemail.com`, names that customer. The domains reserved for examples and tests count as real, too.
+    /// An address that is unique to one customer, such as a marketplace's relay address or `5550123@noemail.com`, is
+    /// not a placeholder. The domains reserved for examples and tests count as real, too.
     package static func isPlaceholderAddress(_ bytes: UnsafeRawBufferPointer) -> Bool {
         // No address ends with a digit, so most other ids are not searched at all.
         guard let last = bytes.last, last < 0x30 || last > 0x39 else { return false }
@@ -12,7 +13,7 @@ extension UnsafeRawBufferPointer {
         return isPlaceholder(mailbox: bytes[..<at], domain: bytes[(at + 1)...])
     }
 
-    /// True if the bytes name no customer, because they are a placeholder id or a placeholder address.
+    /// True if the bytes identify no customer, because they are a placeholder id or a placeholder address.
     package var isPlaceholderCustomer: Bool { isPlaceholderID || UnsafeRawBufferPointer.isPlaceholderAddress(self) }
 
     @inline(never)
@@ -35,7 +36,7 @@ private struct AddressWord: Equatable {
     /// What eBay writes instead of an address that it no longer discloses.
     static let withheld = AddressWord("Invalid Request".utf8)
 
-    /// Mailboxes that name nobody at any domain.
+    /// Mailbox names that are placeholders at any domain.
     static let nobody = words(
         """
         noemail nomail noemailaddress noemailprovided noaddress noreply donotreply none null nobody unknown undefined \
@@ -49,7 +50,8 @@ private struct AddressWord: Equatable {
 
     private var letters: UInt128 = 0
 
-    /// Ignores blanks and separators. Returns nil for a longer word, and for one with a digit or any other character.
+    /// Packs the letters of a word, ignoring blanks and separators. Returns nil if it has more than 16 letters, a digit
+    /// or any other character.
     init?(_ bytes: some Sequence<UInt8>) {
         for byte in bytes {
             switch byte {

@@ -1,5 +1,6 @@
-// Turns the portrait fields of a parsed record into a `PortraitUpdate`. It never rejects a record: it drops and counts a
-// value that it cannot use.
+// Encodes the portrait fields of a parsed record as a `PortraitUpdate`. These fields are the customer's attributes, the
+// order's dimensions (such as its category) and the click's action. The decoder never rejects a record: it drops and
+// counts any value that it cannot use.
 import CSimdJSON
 import Model
 
@@ -20,7 +21,8 @@ final class PortraitDecoder {
 
     private var attributes: [Source] = []
     private var dimensions: [Source] = []
-    /// The slots of all attributes. Most records have none of them, which this shows without reference counting.
+    /// The slots of all attributes, in raw memory. Most records have no attributes, and this list allows checking for
+    /// that without reference counting.
     private let attributeSlots: UnsafeMutableBufferPointer<Int>
     private let hasConstantAttribute: Bool
     private var action: Source?
@@ -160,7 +162,8 @@ final class PortraitDecoder {
         source.constant?.withUnsafeBytes { appendText(.dimension, source.field, $0) }
     }
 
-    /// Follows `members` from a node. Every element of a list on the way, or at the end, is followed.
+    /// Appends the values at the path `members` below `node`. Where the path meets a list, it continues in every
+    /// element.
     private func readValues(at members: ArraySlice<[UInt8]>, in node: UnsafePointer<csj_node>, _ field: Int) {
         guard node.pointee.type == CSJ_CONTAINER.rawValue else {
             guard members.isEmpty, node.pointee.type > CSJ_NULL.rawValue else { return }

@@ -1,14 +1,15 @@
-// Describes where the records of a topic hold the data of portraits (docs/portraits.md).
+// Describes where the records of a topic hold the data for customer portraits (docs/portraits.md): a customer's
+// attributes, an order's dimensions (such as its category) and a click's action (such as `cart`).
 import Model
 
-/// It lists only declared names, so that a configuration without portraits has an empty one.
+/// The mapping lists only the names that the configuration declares, so it is empty if portraits are not used.
 package struct PortraitMapping: Sendable, Equatable {
-    /// Each source is stored under the name that it supplies. A dimension's pointer may lead to a list. It may also have
-    /// one `*` for the elements of a list, followed by member names, as in /line_items/*/sku.
+    /// The source of each attribute and each dimension, by name. A dimension's pointer may lead to a list. It may also
+    /// have one `*` for the elements of a list, followed by member names, as in /line_items/*/sku.
     package var attributes: [String: Mapping.Source] = [:]
     package var dimensions: [String: Mapping.Source] = [:]
     package var action: Mapping.Source?
-    /// The action that each of these lower-case words stands for. A declared action also stands for itself.
+    /// Maps lower-case record values to actions. A declared action's own name is accepted without being listed.
     package var actionWords: [String: String] = [:]
 
     package init() {}
@@ -23,7 +24,7 @@ package struct PortraitMapping: Sendable, Equatable {
 
     package var isEmpty: Bool { self == PortraitMapping() }
 
-    /// The most pointers that a portrait mapping may have in all.
+    /// The maximum total number of JSON pointers in a portrait mapping.
     package static let maxPointers = 256
 
     package var pointers: [String] {

@@ -1,11 +1,13 @@
-// Decodes feedback events. An unsubscribe needs nothing but its customer, so that no other field can cause it to be lost.
+// Decodes feedback events, in which a marketing system reports a customer's reaction to a campaign. An unsubscribe
+// requires only a customer id, so that a problem in another field can never cause it to be lost.
 import CSimdJSON
 import Model
 
 extension RecordDecoder {
-    /// The time of an unsubscribe that has no usable one. It is too far in the future, so the caller has to replace it.
+    /// The time that is given to an unsubscribe without a usable time. It is too far in the future to be accepted, so
+    /// the caller has to replace it with `redateUnsubscribe`.
     package static let unknownTime = Limits.latestTime
-    /// The event id of an unsubscribe that has no usable one.
+    /// The event id that is given to an unsubscribe without a usable id.
     private static let unknownID: StaticString = "unknown"
 
     @inline(never)

@@ -67,8 +67,8 @@ package final class RecordDecoder {
     var isUnsubscribe = false
     private let slotCount: Int
 
-    /// The pointers in `mapping` must be valid JSON pointers. The configuration checks this. Portraits are read only as
-    /// far as `schema` declares them. `contact` selects the consents that an unsubscribe withdraws.
+    /// The pointers in `mapping` must be valid JSON pointers. The configuration checks this. Attributes, dimensions and
+    /// actions are read only if `schema` declares them. `contact` selects the consents that an unsubscribe withdraws.
     package init(
         _ mapping: Mapping, money: MoneyRules, schema: PortraitSchema = PortraitSchema(),
         contact: ContactPolicy = ContactPolicy()
@@ -304,7 +304,7 @@ package final class RecordDecoder {
         return nil
     }
 
-    /// Begins an event of this kind.
+    /// Starts a new event of this kind, and reads its customer id.
     @inline(__always)
     func readCustomer(_ kind: Mapping.Kind) throws(Rejection) {
         writableEvent.pointee.kind = kind
@@ -339,7 +339,7 @@ package final class RecordDecoder {
         writableEvent.pointee.occurredAt = occurredAt
     }
 
-    /// An unpaid basket may lack any field, so it is never rejected.
+    /// Reads an unpaid order. Such a record may lack any field, so an unusable one is skipped instead of rejected.
     @inline(never)
     private func readPendingOrder() -> Decoded {
         writableEvent.pointee.amount = nil

@@ -74,8 +74,9 @@ extension Engine {
         return outcome
     }
 
-    /// Returns true if a click changes a portrait that rules read, or follows only profiles. It can then change `idle` in
-    /// either direction.
+    /// Returns true if the rules must be evaluated after a click, because it changes portrait data (attributes or
+    /// counts of actions) that rules read, or because the customer has had only profile events so far. In the second
+    /// case, the click can move the feature `idle` in either direction.
     @inline(__always)
     private func needsPortraitDecision(
         _ input: EngineInput, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>
@@ -125,7 +126,7 @@ extension Engine {
     private func refusal(
         _ input: EngineInput, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at now: Int64
     ) -> Outcome.Refusal? {
-        // A profile adds no entry, and it may carry the refusal of a consent.
+        // A profile event is always accepted, because it adds no entry and may withdraw the customer's consent.
         if input.kind == .profile { return nil }
         if Int(row.pointee.entryCount) + Engine.maxEntriesPerEvent > Limits.entriesPerCustomer
             && requiredEntryCount(row, at: now) + 2 > Limits.entriesPerCustomer
@@ -147,7 +148,8 @@ extension Engine {
         return exceedsBudget(input, ordinal, at: now) ? .bytes : nil
     }
 
-    /// Lines up to this amount cannot exceed the limit for one order, even if they fill all of a customer's entries.
+    /// Order lines up to this amount cannot exceed the limit for one order, even if they fill all of a customer's
+    /// entries.
     private static let largeAmount = Limits.orderMinorUnits / Int64(2 * Limits.entriesPerCustomer)
 
     private func wouldExceedOrderLimit(

@@ -56,7 +56,8 @@ extension Engine {
             sum1: activity.sum1 * Exponential.exp2(-age / constants.halfLife1), at: now)
     }
 
-    /// Adds a click to activity(h). The update is incremental: both sums are stored as of the latest click.
+    /// Adds a click to the decayed click counts that rules read as `activity`. The update is incremental: both sums are
+    /// stored as of the latest click.
     @inline(__always)
     private func addClick(
         _ occurredAt: Int64, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at now: Int64

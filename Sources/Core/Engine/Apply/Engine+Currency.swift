@@ -122,7 +122,8 @@ extension Engine {
 }
 
 extension PendingAmount {
-    /// Like `Engine.units(_:at:)`. `own` is the rate to which this amount refers, and `places` belongs to the base currency.
+    /// Returns this amount in minor units of the currency that has `rate`, like `Engine.units(_:at:)`. `own` is the
+    /// rate of this amount's currency, and `places` is the number of decimal places of the base currency.
     func units(at rate: ExchangeRate?, own: ExchangeRate?, places: Int) -> Int64 {
         if case .order(let digits) = currency {
             return PaidAmount(units: units, digits: digits).minorUnits(places: rate.map { Int($0.exponent) } ?? places)

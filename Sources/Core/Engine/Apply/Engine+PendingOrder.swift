@@ -1,18 +1,20 @@
-// Remembers a customer's latest unpaid order, and finds the orders that show a sign of life although they do not count.
-// Such orders can hold back warnings and downgrades (see Hold.swift).
+// Remembers a customer's latest unpaid ("pending") order, and finds their recent unpaid or fully refunded orders. These
+// do not count towards orders or spend, but they show that the customer is active, so they can delay warnings and
+// downgrades (see Hold.swift).
 import Model
 import Rules
 
 extension Entry {
-    /// The key of the `downgrade` entry that stores a pending order. All others have the hash of a ladder's name.
+    /// A pending order is stored as an entry of kind `downgrade` with this key. The key of a real downgrade is the hash
+    /// of its segmentation's name.
     static let pendingOrderKey: UInt64 = 0
 
     var isPendingOrder: Bool { kind == .downgrade && key == Entry.pendingOrderKey }
 }
 
 extension Engine {
-    /// Stores an unpaid order in place of an earlier one. It adds nothing to the customer's orders, and it must not
-    /// override a record of the same order that does.
+    /// Stores an unpaid order in place of an earlier one. It does not count as one of the customer's orders. If the
+    /// same order is already stored as a real order, the event is a duplicate.
     func applyPendingOrder(_ input: EngineInput, _ row: UnsafeMutablePointer<CustomerRow>) -> Outcome {
         let key = orderKey(input)
         if find(.order, key, row) != nil { return .duplicate }
@@ -26,7 +28,8 @@ extension Engine {
         return .accepted
     }
 
-    /// `features` must hold the customer's lifetime totals.
+    /// Returns the times of the customer's pending order and latest fully refunded order, if they are later than the
+    /// last order that counts. `features` must hold the customer's lifetime totals.
     @inline(never)
     func uncountedOrders(_ row: UnsafeMutablePointer<CustomerRow>, _ features: Features) -> UncountedOrders {
         let lastCounted = features.ordersTotal == 0 ? Int64.min : features.lastOrder

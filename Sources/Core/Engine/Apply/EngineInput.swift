@@ -39,9 +39,11 @@ public struct EngineInput {
     /// True if an import found that the order was, or may have been, sent before. If the order is unknown, it is
     /// compared with the rolled-up orders with a day of slack, because only its date may be accurate.
     public var isReimported: Bool
-    /// True for a profile that is not marked as backfill. Only such an event can grant a consent that was refused.
+    /// True for a profile event that is not marked as backfill. Only such an event can grant a consent that was
+    /// refused.
     public var isLiveProfile: Bool
-    /// The event's attributes, dimensions and action, as a `PortraitUpdate`. It is empty if there are none.
+    /// The customer's attributes, the order's dimensions and the click's action, encoded as a `PortraitUpdate`. It is
+    /// empty if the event has none.
     public var portrait: UnsafeRawBufferPointer
 
     @inlinable

@@ -4,8 +4,8 @@ import Model
 import Rules
 
 extension Engine {
-    /// Evaluates all ladders, warnings, tags and playbooks for one customer at `now`, and sets the customer's next timer (`due`). The
-    /// customer's earlier timers must already have fired.
+    /// Evaluates all ladders, warnings, tags and playbooks (automated campaigns) for one customer at `now`, and sets
+    /// the customer's next timer (`due`). The customer's earlier timers must already have fired.
     func decide(
         _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at now: Int64, cause: Cause, mute: Mute,
         event: UnsafeRawBufferPointer?
@@ -58,7 +58,7 @@ extension Engine {
             let result = decideTags(features, decision, inheritedCauses)
             (nextTimer, dependsOnClicks) = (min(nextTimer, result.until), dependsOnClicks || result.dependsOnClicks)
         }
-        // A customer can still have a state after the last playbook was removed.
+        // A customer can still have playbook state after the last playbook was removed from the rules.
         if table.hasPlaybooks || playbookStates.hasState(ordinal) {
             nextTimer = min(nextTimer, decidePlaybooks(features, decision))
         }

@@ -83,7 +83,7 @@ extension Engine {
         var original = decision
         if pending.flags.contains(.causedByVersion) { original.cause = .version }
         if pending.flags.contains(.muted) { original.mute = .backfill }
-        // Only a timer ends a grace period, and `fireDeadline` resets this afterwards.
+        // A grace period ends only when a timer fires, and `fireDeadline` resets `isApplyingFirstFit` afterwards.
         if pending.flags.contains(.causedByFirstFit) && decision.cause != .event { isApplyingFirstFit = true }
         return original
     }

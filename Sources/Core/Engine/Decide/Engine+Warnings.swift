@@ -73,7 +73,8 @@ extension Entry {
     static let lastOrderMarkers: ClosedRange<Int64> = 0...1 << 21
 
     /// Returns true if the customer has not ordered on a later day since this warning was raised. A warning that was
-    /// raised before it was limited to one per silence has no `lastOrderMarker`, so its time is compared instead.
+    /// raised before it was limited to once between two orders has no `lastOrderMarker`, so its time is compared
+    /// instead.
     func wasRaised(sinceLastOrderOf features: Features) -> Bool {
         if value != 0 { return Entry.lastOrderMarker(of: features) <= value }
         return features.ordersTotal == 0 || features.lastOrder <= time

@@ -1,19 +1,24 @@
-// Takes a customer from a playbook's trigger to their entry, and withdraws actions that have become pointless
-// (docs/playbooks.md).
+// Runs the playbooks, which are automated campaigns, for one customer (docs/playbooks.md).
+//
+// When a playbook's trigger fires, the customer first waits, and then enters the playbook unless they are skipped. Such
+// an entry is called a trial. On entry they are assigned either to an arm (a variant of the action), whose action is
+// then due, or to the holdout (the control group). An action that becomes pointless, for example because the customer
+// has ordered, is withdrawn. An effect is an output event, and an ordinal is the index of a customer's row.
 import Model
 import Rules
 
 extension Engine {
-    /// Notes the playbooks whose trigger a change fires, for `decidePlaybooks` at the end of the same decision. Changes
-    /// that a rebuild repeats count too, so that it arrives at the same entries. Those of a merge do not, because the
-    /// person may have been through them under the other id.
+    /// Records which playbooks a change has triggered, for `decidePlaybooks` at the end of the same decision. Changes
+    /// that are repeated during a rebuild also trigger playbooks, so that the rebuild produces the same entries.
+    /// Changes caused by a merge do not, because the person may already have had them under their other id.
     @inline(never)
     func noteTriggers(_ decision: Decision, where isFired: (Playbook) -> Bool) {
         if decision.cause == .version || decision.cause == .merge || decision.mute == .backfill { return }
         for (index, playbook) in rules.playbooks.enumerated() where isFired(playbook) { firedTriggers |= 1 << index }
     }
 
-    /// Returns the time at which the customer's next wait ends.
+    /// Advances the customer's waits and actions, and starts a wait for each playbook that was triggered. Returns the
+    /// time at which the customer's next wait ends.
     @inline(never)
     func decidePlaybooks(_ features: Features, _ decision: Decision) -> Int64 {
         let (ordinal, fired) = (decision.ordinal, exchange(&firedTriggers, with: 0))
@@ -34,7 +39,8 @@ extension Engine {
         return pass.state.steps.reduce(.max) { $1.isAction ? $0 : min($0, $1.until) }
     }
 
-    /// Withdraws the actions of an id that leaves, and ends its waits. An erased person's waits end without an event.
+    /// Withdraws the actions and ends the waits of an id that is merged or erased. An erased person's waits end without
+    /// an event.
     func endPlaybooks(_ reason: PlaybookReason, _ features: Features, _ decision: Decision) {
         var pass = PlaybookPass(
             engine: self, features: features, decision: decision, state: playbookStates[decision.ordinal])
@@ -43,7 +49,8 @@ extension Engine {
         while !pass.state.steps.isEmpty { pass.end(0, reason) }
     }
 
-    /// Passes a campaign's feedback on to the topic of trials. Backfill is passed on too, so that past campaigns can be measured.
+    /// Emits a marketing system's feedback about a campaign to the topic of trials. Feedback from backfill is emitted
+    /// too, so that past campaigns can be measured.
     @inline(never)
     func emitFeedback(_ input: EngineInput, _ ordinal: Int, at now: Int64) {
         var (campaign, arm) = (nil as (kind: FeedbackKind, name: String)?, "")
@@ -62,8 +69,11 @@ extension Engine {
             .feedback, campaign.name, arm: arm, word: campaign.kind.rawValue, at: input.occurredAt, features, decision)
     }
 
-    /// EffectTrial.swift describes the arguments. Backfill does not mute these effects: it starts nothing, and a
-    /// withdrawal must reach the destination of the action.
+    /// Emits an effect about a trial, an action or feedback. `name` is the playbook or campaign. `word` is the reason
+    /// for a skip or a withdrawal, or the kind of feedback. EffectTrial.swift describes the other arguments.
+    ///
+    /// Backfill does not mute these effects, because it never triggers a playbook, and a withdrawal must reach the
+    /// destination of the action.
     fileprivate func emitTrial(
         _ kind: EffectKind, _ name: String, arm: String = "", word: String = "", at time: Int64, triggeredAt: Int64 = 0,
         favourite: [UInt8] = [], _ features: Features, _ decision: Decision
@@ -147,6 +157,7 @@ private struct PlaybookPass {
         lastOrder > step.lastOrder ? .ordered : stands(playbook.trigger) ? nil : .ended
     }
 
+    /// Returns whether the trigger's condition is still true for the customer.
     private func stands(_ trigger: Playbook.Trigger) -> Bool {
         let row = engine.table.row(decision.ordinal)
         switch trigger {

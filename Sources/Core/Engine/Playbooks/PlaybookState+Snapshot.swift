@@ -1,4 +1,6 @@
-// Writes a customer's playbook state to a snapshot and restores it (docs/development/formats/snapshot.md).
+// Writes a customer's playbook state to a snapshot and restores it (docs/development/formats/snapshot.md). A playbook
+// is an automated campaign. The state lists the customer's past entries into playbooks, and their current steps (waits
+// and open actions).
 import Model
 
 extension PlaybookState {
@@ -14,7 +16,7 @@ extension PlaybookState {
         }
     }
 
-    /// Throws unless an engine could have written these bytes.
+    /// Decodes the output of `append`. Throws unless an engine could have written these bytes.
     init(encoded bytes: UnsafeRawBufferPointer) throws(ByteReader.CorruptDataError) {
         self.init()
         var reader = ByteReader(bytes)

@@ -1,9 +1,10 @@
-// What the engine remembers about one customer and the playbooks. Playbooks and arms are stored by name, so a new rules
-// version needs no translation.
+// One customer's progress through the playbooks, which are automated campaigns. After a trigger the customer waits,
+// then enters the playbook, and gets the action of one of its arms (variants). Playbooks and arms are stored by name,
+// so the state stays valid when the rules change.
 import Model
 
 package struct PlaybookState: Equatable, Sendable {
-    /// A customer's entry into a playbook, also into its holdout.
+    /// A customer's entry into a playbook. It is also recorded for a customer in the holdout (the control group).
     package struct Entry: Equatable, Sendable {
         package var playbook: String
         package var time: Int64
@@ -14,8 +15,9 @@ package struct PlaybookState: Equatable, Sendable {
         package var playbook: String
         /// The arm of an action. It is empty for a wait.
         package var arm: String
-        /// When the trigger fired and the customer is to enter, or for an action when they entered and it expires.
+        /// For a wait, the time at which the trigger fired. For an action, the time at which the customer entered.
         package var since: Int64
+        /// For a wait, the time at which the customer is due to enter. For an action, the time at which it expires.
         package var until: Int64
         /// The time of the customer's latest order when the trigger fired, or .min if they had none.
         var lastOrder: Int64
@@ -23,9 +25,9 @@ package struct PlaybookState: Equatable, Sendable {
         package var isAction: Bool { !arm.isEmpty }
     }
 
-    /// The oldest entry comes first.
+    /// The customer's past entries, oldest first.
     package var entries: [Entry] = []
-    /// Each playbook has at most one wait and one action.
+    /// The current waits and actions. Each playbook has at most one wait and one action.
     package var steps: [Step] = []
 
     package var isEmpty: Bool { entries.isEmpty && steps.isEmpty }
@@ -34,7 +36,8 @@ package struct PlaybookState: Equatable, Sendable {
         steps.firstIndex { $0.isAction == isAction && $0.playbook == playbook }
     }
 
-    /// Adds an entry, and forgets those that neither a cap nor `again` can depend on.
+    /// Adds an entry, and drops the old ones that are no longer needed. The frequency cap needs the latest
+    /// `Limits.cappedEntries` entries, and the setting `again` needs the latest entry of each playbook.
     mutating func enter(_ playbook: String, at time: Int64) {
         entries.append(Entry(playbook: playbook, time: time))
         for index in entries.indices.dropLast(Limits.cappedEntries).reversed()
@@ -44,7 +47,8 @@ package struct PlaybookState: Equatable, Sendable {
     }
 }
 
-/// Holds the states of a shard's customers. It allocates nothing until a trigger fires.
+/// Holds the playbook states of one engine's customers, by ordinal (row number). It allocates nothing until a trigger
+/// fires.
 struct PlaybookStore {
     private final class Box {
         var state = PlaybookState()

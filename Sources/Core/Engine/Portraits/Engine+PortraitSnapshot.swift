@@ -1,10 +1,12 @@
-// Writes a customer's portrait to a snapshot and restores it (docs/development/formats/snapshot.md). Texts are written
-// in full, so that the bytes do not depend on their codes.
+// Writes a customer's portrait (their attributes, tags and preferences) to a snapshot and restores it
+// (docs/development/formats/snapshot.md). In memory, a portrait is a sorted list of items, which refer to strings by
+// numeric codes. A snapshot holds the strings themselves, so that its bytes do not depend on the codes.
 import Model
 import Rules
 
 extension Engine {
-    /// Returns the rules whose indexes a customer's items use.
+    /// Returns the rules that the field indexes in a customer's items refer to. These are the previous rules if the
+    /// customer has not been re-evaluated since the rules changed.
     func storedRules(of row: UnsafeMutablePointer<CustomerRow>) -> Ruleset {
         row.pointee.version == UInt8(truncatingIfNeeded: versionNumber) ? rules : sweep?.oldRules ?? rules
     }

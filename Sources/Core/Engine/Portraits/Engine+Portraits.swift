@@ -1,4 +1,6 @@
-// Applies the attributes, dimensions and action that an event carries. docs/portraits.md states which value wins.
+// Updates a customer's portrait from an event. A portrait is a sorted list of items that holds the customer's
+// attributes (such as their region), the dimensions of their orders (such as the category), and their daily click
+// counts for each action (such as `cart`). docs/portraits.md states which value wins when events disagree.
 import Model
 import Rules
 
@@ -14,7 +16,7 @@ extension Engine {
         var hasChanged = false
         let isOrder = input.kind == .purchase || input.kind == .order
         var order: UInt64?
-        // The current dimension, whether the order takes its values, and how many of them have been read.
+        // The current dimension, whether its values are stored for the order, and how many of them have been read.
         var (dimension, isTaken, count) = (-1, false, 0)
         for value in PortraitUpdate(input.portrait) {
             switch value.kind {
@@ -29,7 +31,8 @@ extension Engine {
                 if isFirst { isTaken = beginDimension(dimension, of: order, input, outcome, ordinal) }
                 guard isTaken else { continue }
                 count = isFirst ? 1 : count + 1
-                // Each value is compared with the order's others, so repeats are limited too.
+                // Repeated values count towards this limit too, because each value has to be compared with the order's
+                // other values.
                 if count > 2 * Limits.valuesPerOrder {
                     droppedPortraitValues += 1
                 } else {
@@ -48,8 +51,8 @@ extension Engine {
         return hasChanged
     }
 
-    /// Returns true if the budget has room for one more item with a new text of this length. Otherwise it counts a
-    /// dropped value. It does not matter whether the text is stored already.
+    /// Returns true if the memory budget has room for one more item with a new string of this length. Otherwise it
+    /// counts a dropped value. The result does not depend on whether the string is already stored.
     private func hasRoomForItem(textLength: Int = 0) -> Bool {
         let needed = StateSize.portrait(items: 1) + StateSize.text(length: textLength, isShared: true)
         if let budget = limits.bytes, size + needed > budget {
@@ -88,7 +91,7 @@ extension Engine {
             } else if old == nil {
                 return false
             }
-            // Without room, an outdated value is cleared.
+            // If there is no room for the new string, the outdated value is cleared.
         } else if old == nil && type != .consent && !hasRoomForItem() {
             return false
         }
@@ -101,8 +104,9 @@ extension Engine {
         return old?.value != new.value
     }
 
-    /// Statements are ranked by whether they are explicit, then by time, and then by whether they refuse. The result
-    /// therefore does not depend on the order in which they arrive.
+    /// Returns whether a new value of a consent replaces the stored one. An explicit value beats an implied one, then
+    /// the later time wins, and then a refusal wins. The result therefore does not depend on the order in which they
+    /// arrive.
     static func consent(_ new: PortraitItem, replaces old: PortraitItem) -> Bool {
         func rank(_ item: PortraitItem) -> (Int, Int64, Int) {
             (item.value == PortraitItem.impliedConsent ? 0 : 1, item.time, item.value == 0 ? 1 : 0)
@@ -173,8 +177,8 @@ extension Engine {
         let days = items.clicks(ofAction: action)
         var click = PortraitItem(.clicks, field: action, value: count, time: time)
         let next = items.lowerBound(click)
-        // An item of the same day is next to the place where this one belongs. After a change of the time zone both
-        // neighbours can be, and taking the later one keeps their times apart.
+        // If there is an item for the same day, it is next to the insertion point. After a change of the time zone,
+        // both neighbours may be on that day. Updating the later one keeps their times distinct.
         for index in (next - 1..<next + 1).clamped(to: days).reversed()
         where zone.day(of: items[index].time) == clickDay {
             click = PortraitItem(
@@ -184,22 +188,25 @@ extension Engine {
         }
         guard hasRoomForItem() else { return }
         portraits.insert(click, at: next, of: ordinal)
-        // One more day is kept, because the date can move backwards. The latest item always stays, for `since`.
+        // One more day is kept, because the date can move backwards. The latest item always stays, because the rule
+        // function `since` needs it.
         let lastExpiredDay = day(at: now).day - Limits.actionDays - 1
         let expired = portraits.items(ordinal)[days].prefix { zone.day(of: $0.time) <= lastExpiredDay }
         portraits.remove(expired.indices, of: ordinal)
     }
 
-    // MARK: Profiles are not activity
+    // MARK: Profile events, which do not count as customer activity
 
-    /// The row is checked first, because reading the portrait would cost most events a cache miss.
+    /// Returns true if the customer is known only from profile events, which carry nothing but attributes. The row is
+    /// checked first, because reading the portrait would cost most events a cache miss.
     @inline(__always)
     func hasOnlyProfiles(_ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>) -> Bool {
         row.pointee.contents.isDisjoint(with: [.orders, .activity])
             && portraits.items(ordinal).first?.kind == .onlyProfiles
     }
 
-    /// Updates the customer's event times for a profile, or for the first other event after profiles.
+    /// Updates the customer's event times for a profile event, or for the first other event of a customer who has had
+    /// only profile events.
     @inline(never)
     func updateProfileTimes(
         _ input: EngineInput, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, followsOnlyProfiles: Bool

@@ -1,10 +1,12 @@
-// Decides a customer's tags, and emits an effect for each tag that they enter or leave.
+// Evaluates a customer's tags, and emits an effect (an output event) for each tag that they gain or lose. A tag is a
+// named rule, and a customer has it while the rule is true. The tags are stored as a bit mask in the customer's
+// portrait, which is their list of attributes and preferences.
 import Model
 import Rules
 
 extension Engine {
-    /// Returns the time at which a tag can next change, and whether a click could change one sooner. Storing the tags
-    /// can move the items that `features` points to.
+    /// Updates the customer's tags. Returns the time at which a tag can next change, and whether a click could change
+    /// one sooner. Storing the tags can move the portrait items that `features` points to.
     @inline(never)
     func decideTags(_ features: Features, _ decision: Decision, _ causes: InheritedCauses) -> (
         until: Int64, dependsOnClicks: Bool

@@ -1,5 +1,6 @@
-// Carries portraits over to another version of the rules. Items refer to attributes, dimensions, actions and tags by
-// index, and a version may add, remove or reorder them, so they are matched by name.
+// Migrates portraits (each customer's attributes, tags and preferences) to another version of the rules. A portrait's
+// items refer to attributes, dimensions, actions and tags by index. A version may add, remove or reorder those, so the
+// old and new indexes are matched by name.
 import Model
 import Rules
 

@@ -1,14 +1,15 @@
-// Loads portraits for a query, whose rules may declare other names than the rules under which a customer is stored.
+// Loads portraits (each customer's attributes, tags and preferences) for a query. The query's rules may declare
+// different fields from the rules under which a customer is stored, so the field indexes are translated if necessary.
 import Model
 import Rules
 
 final class PortraitReader {
     private let engine: Engine
-    /// The portrait uses the query's time zone.
+    /// The query is retained because `portrait` refers to its time zone.
     private let query: Query
     private let portrait: Portrait
     private let translation: FieldTranslation?
-    /// The translation for customers whom the sweep has not reached yet.
+    /// The translation for customers who have not been re-evaluated since the rules last changed.
     private let previousTranslation: FieldTranslation?
     private var translated = UnsafeMutableBufferPointer<PortraitItem>(start: nil, count: 0)
 

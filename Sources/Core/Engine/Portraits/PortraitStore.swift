@@ -1,5 +1,6 @@
-// Holds each customer's portrait items in a block of its own, so that orders stay packed and a shard without portraits
-// allocates nothing.
+// Stores portraits, which are sorted lists of items with each customer's attributes, tags and preferences. Each
+// customer's items have a memory block of their own, apart from the orders. The orders can therefore stay in their
+// compact encoding, and nothing is allocated if portraits are not used. An ordinal is the index of a customer's row.
 import CMemory
 import Model
 
@@ -27,7 +28,8 @@ struct PortraitStore {
         return UnsafeBufferPointer(start: block.start, count: Int(block.count))
     }
 
-    /// Prefetches the first cache lines of a customer's items together, since a binary search would wait for each in turn.
+    /// Prefetches the first cache lines of a customer's items together, since a binary search would wait for each in
+    /// turn.
     @inline(__always)
     func prefetchItems(_ ordinal: Int) {
         let bytes = UnsafeRawBufferPointer(items(ordinal))
@@ -35,7 +37,8 @@ struct PortraitStore {
         for offset in stride(from: 0, to: min(bytes.count, 512), by: 64) { rfmd_prefetch(start + offset) }
     }
 
-    /// The caller keeps the items sorted and releases their texts, here and in the next two functions.
+    /// Replaces one item. Here and in `insert` and `remove`, the caller must keep the items sorted, and must release
+    /// the strings of the items that it removes.
     func replace(at index: Int, with item: PortraitItem, of ordinal: Int) {
         blocks.pointer(ordinal).pointee.start?[index] = item
     }
@@ -67,7 +70,7 @@ struct PortraitStore {
         if block.pointee.capacity > count + count / 2 { PortraitStore.reallocate(block, capacity: count) }
     }
 
-    /// Gives a customer's items to a lower ordinal that has none.
+    /// Moves a customer's items to a lower ordinal, which must have no items.
     func move(from: Int, to: Int) {
         if from < ordinalLimit { swap(&blocks.pointer(from).pointee, &blocks.pointer(to).pointee) }
     }

@@ -1,5 +1,7 @@
-// Stores each text of a shard's portraits once, and frees it when no item refers to it. The codes are not part of the
-// state: a snapshot holds the texts themselves, and no decision depends on a code.
+// A reference-counted pool for the strings in customer portraits, such as attribute values and product categories. A
+// portrait's items refer to a string by a numeric code. A shared string is stored only once, and every string is freed
+// when no item refers to it. The codes are not part of the state: a snapshot holds the strings themselves, and no
+// decision depends on a code.
 import Model
 
 struct PortraitTexts {

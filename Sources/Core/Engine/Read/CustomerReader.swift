@@ -125,8 +125,8 @@ package final class CustomerReader {
         return features
     }
 
-    /// Returns a customer's portrait, with the fields and tags of the query's rules. It is valid until the portrait or the
-    /// features of another customer are read.
+    /// Returns a customer's portrait (attributes, tags and preferences), with the fields and tags of the query's rules.
+    /// It is valid until the portrait or the features of another customer are read.
     package func portrait(of ordinal: Int) -> Portrait { portraits.load(ordinal, day: day) }
 
     /// Returns the number of days on which the customer ordered, and the days from their first order to their last.
@@ -170,8 +170,10 @@ package final class CustomerReader {
         return endsAt
     }
 
-    /// Returns the rung that a ladder's rules, margin and hold select for a customer who is on `current`. `heldUntil` is
-    /// the end of the hold, if the rung would be lower without it. `features` must belong to the same customer.
+    /// Returns the rung that a ladder selects for a customer who is on `current`. This includes the margin, which
+    /// loosens the current rung's thresholds, and the hold, which delays a downgrade after an unpaid or refunded order.
+    /// `heldUntil` is the end of the hold, if the rung would be lower without it. `features` must belong to the same
+    /// customer.
     package func placement(of ordinal: Int, on ladder: Int, from current: Int, _ features: Features) -> (
         placement: LadderCode.Placement, heldUntil: Int64?
     ) {

@@ -3,7 +3,7 @@
 // refund is "pending" if it arrived before its order.
 import Model
 
-/// Half of the amount is stored in the low bits of the event key, and half in the low bits of the order key. The
+/// Half of a refund's amount is stored in the low bits of the event key, and half in the low bits of the order key. The
 /// remaining bits still distinguish the refunds of one order and the orders of one customer
 /// (docs/development/decisions/0028).
 extension Entry {
@@ -48,7 +48,8 @@ extension Entry {
     /// The part of the event key that remains if the entry has an amount.
     var eventTag: UInt64 { key >> Entry.eventBits }
 
-    /// A line has an amount, stored like that of a refund, only if customers can be merged.
+    /// Returns true if this entry records the order line with this event key. If customers can be merged, a line stores
+    /// its amount in the same way as a refund, so only the remaining bits of the key are compared.
     func isLine(_ event: UInt64) -> Bool {
         kind == .appliedEvent
             && (key == event || flags.contains([.line, .hasAmount]) && eventTag == event >> Entry.eventBits)

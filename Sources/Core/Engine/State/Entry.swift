@@ -17,8 +17,8 @@ struct Entry: BitwiseCopyable {
         /// A click, kept for deduplication. `key` is the event key, `value` is the `click_dedup` setting in ms when the
         /// click was applied, and `time` is the clock then.
         case click
-        /// A warning. `key` is the warning's key, and `time` is when it was last raised. If it is raised only once per
-        /// silence, `value` identifies the day of the customer's last order at that time.
+        /// A warning. `key` is the warning's key, and `time` is when it was last raised. If it is raised at most once
+        /// between two orders, `value` identifies the day of the customer's last order at that time.
         case warning
         /// The amount of an order that was paid in a foreign currency. `key` is the order key, `value` is lines minus
         /// refunds in minor units of that currency, and `time` holds an index into `Engine.paidRates`.
@@ -62,7 +62,8 @@ struct Entry: BitwiseCopyable {
         static let muted = Flags(rawValue: 2 << firstWarningFlag)
         /// Set on a downgrade that a new rules version started.
         static let causedByVersion = Flags(rawValue: 1 << firstWarningFlag)
-        /// Set on a downgrade that the first fit started. The warnings that follow from it are raised without events.
+        /// Set on a downgrade that the first fit (the churn model and statistics learned from the shop) started. The
+        /// warnings that follow from it are raised without events.
         static let causedByFirstFit = Flags(rawValue: 4 << firstWarningFlag)
     }
 

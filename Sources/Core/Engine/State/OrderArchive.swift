@@ -7,7 +7,8 @@ package final class OrderArchive {
     /// Indexed by the customer's ordinal. Times are in ms, and amounts are in minor units after refunds.
     private var orders: [[(at: Int64, netAmount: Int64)]] = []
 
-    /// The orders of the id that is being merged. With an archive there is one engine, so each merge ends before the next.
+    /// The orders of an id that is being merged into another, between `beginMove` and `endMove`. One buffer is enough,
+    /// because an archive is used only with a single engine, where each merge ends before the next begins.
     private var moving: [(at: Int64, netAmount: Int64)] = []
 
     package init() {}

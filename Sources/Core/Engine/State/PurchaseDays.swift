@@ -58,8 +58,9 @@ extension Engine {
     /// Adds the days in `dayScratch`, whose orders have just been rolled up, to the customer's rolled-up days. A day
     /// that still has a retained order is left out. It is counted when the last of its orders is rolled up.
     ///
-    /// A snapshot of an earlier release yields only an estimate, and replaying that release's batches must yield the
-    /// same state. Such a state therefore keeps estimating until its rules have a scorer, which that release lacked.
+    /// Earlier releases did not count these days, so restoring one of their snapshots yields only an estimate.
+    /// Replaying their batches must yield the same state. Such a state therefore keeps estimating until its rules have
+    /// a scorer (which computes predictions and scores), a feature that those releases lacked.
     func countRolledUpDays(_ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>) {
         let rolledUp = table.rolledUpOrders(ordinal)
         if predatesPurchaseDays && scorer == nil {

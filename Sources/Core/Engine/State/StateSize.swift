@@ -26,19 +26,20 @@ package enum StateSize {
 
     package static func customer(idLength: Int) -> Int { customer + (idLength > shortID ? idLength : 0) }
 
-    /// Returns the bytes of a portrait: the block's descriptor and header (32), and 16 for each item with a quarter more
-    /// to grow into.
+    /// Returns the bytes of a portrait (a customer's attributes, tags and preferences): the block's descriptor and
+    /// header (32), and 16 for each item with a quarter more to grow into.
     package static func portrait(items: Int) -> Int { items == 0 ? 0 : 32 + 20 * items }
 
-    /// Returns the bytes of a text in portraits: its slot and its allocation, and for a shared text its index entry.
+    /// Returns the bytes of a string in a portrait: its slot and its allocation, plus an index entry if it is shared.
     package static func text(length: Int, isShared: Bool) -> Int { length + (isShared ? 96 : 48) }
 
-    /// Returns the bytes of a customer's playbook state: its object and two arrays, and each element with room to grow into.
+    /// Returns the bytes of a customer's state in playbooks (automated campaigns): its object and two arrays, and each
+    /// element with room to grow into.
     package static func playbooks(_ state: PlaybookState) -> Int {
         state.isEmpty ? 0 : 160 + 48 * state.entries.count + 128 * state.steps.count
     }
 
-    /// Returns the bytes of an id that was merged into a customer: its array, and its place in two tables.
+    /// Returns the bytes of an id that was merged into a customer: its array, and its entries in two tables.
     package static func formerID(length: Int) -> Int { 128 + length }
 
     /// Returns the number of slots that `entries` entries count as, rounded up to a power of two.
