@@ -2,6 +2,8 @@
 // warning is raised or resolved, or a customer moves to another rung (segment) of a ladder (segmentation). Applying the
 // same input to the same state always produces the same bytes.
 
+/// What led to a decision: an input event, a timer (`deadline`), a new version of the rules, or a merge of two
+/// customers.
 public enum Cause: UInt8, Sendable { case event, deadline, version, merge }
 
 public enum EffectKind: UInt8, Sendable {
@@ -9,14 +11,17 @@ public enum EffectKind: UInt8, Sendable {
     /// A downgrade's grace period has started, or the downgrade was cancelled before that period ended.
     case downgradePending, downgradeWithdrawn
     case tagEntered, tagLeft
-    /// EffectTrial.swift describes these effects.
+    /// The effects of playbooks (automated campaigns) and of campaign feedback. EffectTrial.swift describes them.
     case actionDue, actionWithdrawn, trialEntered, trialSkipped, feedback
-    /// Both have a customer and a time. A merge also has the surviving id in `to`, and the old id's rungs in `name`.
+    /// A customer id was merged into another, or erased. Both effects carry the id and the time. A merge also has the
+    /// surviving id in `to`, and the old id's rungs in `name`.
     case customerMerged, customerErased
 
+    /// True for the effects of playbooks and for campaign feedback. Only these carry an `EffectTrial`.
     @inline(__always) public var isAboutCampaigns: Bool {
         rawValue >= EffectKind.actionDue.rawValue && rawValue <= EffectKind.feedback.rawValue
     }
+    /// True if the customer id has ceased to exist, because it was merged into another or erased.
     @inline(__always) public var isDeparture: Bool { rawValue >= EffectKind.customerMerged.rawValue }
 
     /// Set in the encoded kind of an effect that carries scores.

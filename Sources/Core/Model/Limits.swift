@@ -78,22 +78,23 @@ package enum Limits {
     package static let warnings = 16
     package static let tags = 32
     package static let playbooks = 16
-    /// The most arms of one playbook, without its holdout.
+    /// The most arms (variants of the action) in one playbook (automated campaign), not counting its control group.
     package static let arms = 8
-    /// The number of keys in an arm's `with`, and the bytes of all its keys and values. Those of all arms must fit into
-    /// the one Kafka record of the rules version.
+    /// The most parameters that one arm may list under `with`, and the most bytes in their keys and values together.
+    /// The parameters of all arms must fit into the single Kafka record that stores the rules version.
     package static let armParameters = 32
     package static let armParameterBytes = 2_048
     /// The longest name of a playbook, a campaign or an arm.
     package static let campaignNameBytes = 255
-    /// The most entries that a frequency cap can allow.
+    /// The upper bound of `contact.at_most.times`, which caps how often a customer may enter playbooks within a period.
     package static let cappedEntries = 32
     package static let attributes = 32
     package static let dimensions = 8
     package static let actions = 16
-    /// The longest text attribute, contact or dimension value.
+    /// The longest value of a text attribute, a contact attribute (such as a name) or an order dimension, in bytes.
     package static let portraitTextBytes = 255
-    /// The most values of one dimension in one order, and of all dimensions in all of a customer's orders.
+    /// The most values that one order may have in one dimension (such as its categories), and the most that all of a
+    /// customer's orders may have in all dimensions together.
     package static let valuesPerOrder = 2_048
     package static let valuesPerCustomer = 32_768
     /// The number of days for which clicks are counted by action.
@@ -101,9 +102,11 @@ package enum Limits {
     package static let inputs = 16
     /// The upper bound of `identity.max_ids`.
     package static let idsPerCustomer = 1_000
-    /// The intake's sources wait while this many merges are under way.
+    /// The most customer merges that may be in progress at once. At this limit, the intake stops reading its source
+    /// topics.
     package static let openMerges = 10_000
-    /// The state of a merged customer must fit into Kafka's default message size. Beyond this, it loses dimension values.
+    /// The largest state that a merge transfers from one customer id to another, in bytes. It must fit into Kafka's
+    /// default message size, so dimension values beyond this limit are dropped.
     package static let movedCustomerBytes = 900 << 10
     package static let expressionBytes = 2_048
     package static let expressionDepth = 64

@@ -1,13 +1,14 @@
-// One row of the list of a campaign that ran elsewhere.
+// One recipient of a campaign that was run outside rfmd, as read from an imported list of recipients.
 
 package struct ListedRecipient: Sendable, Equatable {
     package var customer: String
-    /// It is `Assignment.holdoutName` for the control group.
+    /// The name of the recipient's group (variant) in the campaign. It is `Assignment.holdoutName` for the control
+    /// group.
     package var arm: String
-    /// In ms.
+    /// When the campaign was sent to this customer, in ms since 1970.
     package var sentAt: Int64
 
-    /// The arm of a list that has no groups.
+    /// The group name that all recipients get if the list has no groups.
     package static let defaultArm = "action"
 
     package init(customer: String, arm: String, sentAt: Int64) {

@@ -70,7 +70,8 @@ package final class Warning: Sendable {
     /// True if the rule depends on the fit, directly or through a ladder.
     package let readsFit: Bool
 
-    /// A warning that depends on the fit is always limited, because a new fit could otherwise raise it again.
+    /// True if the warning is raised at most once between two orders. This is always so for a warning that depends on
+    /// the fit, because each new fit could otherwise raise it again.
     package var isOncePerSilence: Bool { readsFit || source.isOncePerSilence }
 
     init(source: WarningSource, compiled: CompiledRule, key: UInt64, readsFit: Bool) {
@@ -89,9 +90,9 @@ package final class Ruleset: Sendable {
     package let playbooks: [Playbook]
     package let contact: ContactPolicy
     package let schema: PortraitSchema
-    /// The fields of the attributes that are consents.
+    /// The indexes in `schema.attributes` of the attributes that are consents.
     package let consentFields: [Int]
-    /// True if a ladder, a warning, a tag or a playbook reads the customer's portrait.
+    /// True if a ladder, a warning, a tag or a playbook (automated campaign) reads the customer's portrait (profile).
     package let readsPortraits: Bool
     /// The ladders and warnings as raw memory, for fast evaluation. The table is valid for the lifetime of the ruleset.
     package let decisions: DecisionTable
@@ -114,11 +115,14 @@ package final class Ruleset: Sendable {
     /// The population statistics that the rules and the scores need, without repeats.
     package let statistics: [Statistic]
 
-    /// See `Version.readsSignsOfLife`.
+    /// True if an unpaid order counts as customer activity and a refund does not. It is false only in rules versions of
+    /// older releases, which had it the other way round (see `Version.readsSignsOfLife`).
     package let readsSignsOfLife: Bool
-    /// True if customers can be merged. Order lines then keep their amounts, because both ids may have some of them.
+    /// True if customers can be merged. The engine then stores the amount of each order line, because the lines of one
+    /// order may be split between the two ids that are merged.
     package let mergesCustomers: Bool
-    /// True if a ladder or a warning has a hold, so that pending orders must be remembered.
+    /// True if an unpaid or refunded order can delay a downgrade or a warning, so that unpaid orders must be
+    /// remembered.
     package let hasHold: Bool
 
     package var needsFit: Bool { needsModel || !statistics.isEmpty }
@@ -177,7 +181,8 @@ package final class Ruleset: Sendable {
         constants = shared.constants
         self.currencyExponent = currencyExponent
         dependsOnClickOrder = rules.contains { $0.dependsOnClickOrder }
-        // Orders must outlast a playbook's measurement even when memory is short.
+        // The longest window must also cover the period in which a playbook's results are measured, so that those
+        // orders are retained even when memory is short.
         let measuredDays = playbookSources.map { Int($0.window / CivilTime.millisecondsPerDay) + 30 }
         longestWindow = max(Limits.minLongestWindowDays, (scope.windows + measuredDays).max() ?? 0)
         texts = scope.texts
@@ -201,7 +206,8 @@ package final class Ruleset: Sendable {
         statistics.map(\.name).filter { fit.statistics[$0] == nil }
     }
 
-    /// Returns true if `new` has a model, or a statistic of these rules, for which `old` had too little data.
+    /// Returns true if the fit `new` provides a value that `old` lacked for want of data: the churn model, or a
+    /// statistic that these rules use.
     package func gainsValue(from old: Fit?, to new: Fit) -> Bool {
         guard let old else { return true }
         return old.model == nil && new.model != nil
@@ -328,8 +334,8 @@ package final class Ruleset: Sendable {
         if Set(warnings.map(\.name)).count != warnings.count { throw .shape("two warnings have the same name") }
     }
 
-    /// Returns the names of the rungs, warnings, tags and playbooks whose rules read a window longer than `days`. Messages about orders
-    /// that are no longer kept list them.
+    /// Returns the names of the rungs, warnings, tags and playbooks whose rules read a window longer than `days`. The
+    /// names appear in messages about orders that are no longer retained.
     package func ruleNames(withWindowsLongerThan days: Int) -> [String] {
         let longWindows = constants.windows.enumerated().reduce(UInt32(0)) {
             $1.element > days ? $0 | 1 << UInt32($1.offset) : $0

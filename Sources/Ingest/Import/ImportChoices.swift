@@ -17,7 +17,7 @@ package struct ImportChoices: Sendable {
 
     /// The column name for each role. A name applies to every table that has such a column.
     package var columns: [Role: String] = [:]
-    /// The column name for each declared attribute or dimension, or `none` if it is not to be read.
+    /// The column name for each declared customer attribute or order dimension (`--column`), or `none` to skip it.
     package var portraitColumns: [String: String] = [:]
     /// If set, only this sheet of each workbook is read.
     package var sheet: String?
@@ -80,7 +80,7 @@ package struct ImportChoices: Sendable {
         let hint = Spelling.nearest(requested, among: all).map { "; did you mean '\($0)'?" } ?? ":"
         let subject = tables.count == 1 ? "\(first.name) has no" : "no table has a"
         throw Refusal(
-            "\(subject) column '\(requested)' for --\(role.rawValue)\(hint) There are \(all.joined(separator: ", "))",
+            "\(subject) column '\(requested)' for --\(role.rawValue)\(hint) The columns are \(all.joined(separator: ", "))",
             asking: [.column(role, in: first)])
     }
 }

@@ -1,4 +1,5 @@
-// The report's table that accounts for every row and every amount in the files.
+// Formats the reconciliation section of the import report. It shows that every row and every amount in the files was
+// either imported or left out for a reason.
 import Model
 
 extension Importer {
@@ -49,7 +50,7 @@ extension Importer {
         return zip(rows.dropFirst(), lines).reduce("\(rows[0])\n") { "\($0)\($1.0)  \($1.1.text)\n" }
     }
 
-    /// Lists the first of `count` rows.
+    /// Formats the first few row numbers, followed by "and N more" if needed. `count` is the total number of rows.
     func rowList(of rows: [Int], count: Int, _ parsed: ParsedTable) -> String {
         let listed = rows.prefix(Importer.maxListedRows)
         let count = max(count, rows.count)
@@ -58,8 +59,9 @@ extension Importer {
         return "\(tables.count > 1 ? "\(parsed.table.name), " : "")row\(count > 1 ? "s" : "") \(numbers)\(suffix)"
     }
 
-    /// Mentions `--named-once` only for a table that gives the customer on the first row of each group alone. In any
-    /// other table, the option would attribute anonymous sales to the customer of the previous row.
+    /// A hint about `--named-once`, or an empty string. The hint is given only if a table seems to name the customer on
+    /// just the first row of each group. In any other table, the option would attribute anonymous sales to the customer
+    /// of the previous row.
     private var fillDownCustomerHint: String {
         let mayApply = tables.indices.contains { index in
             let profile = tables[index].table.profiles[tables[index].columns.customers[0]]

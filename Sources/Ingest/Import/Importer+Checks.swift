@@ -40,11 +40,12 @@ extension Importer {
         }
     }
 
-    /// Describes the rows that are left out for these reasons, or returns nil unless they are most of the table.
+    /// Describes the rows that are left out for the given reasons. Returns nil unless they make up most of the table.
     private func majority(leftOutAs reasons: [ExclusionReason], _ index: Int, atLeast minimum: Int) -> String? {
         let exclusions = reasons.map { (reason: $0, exclusion: ledger.reconciliation.exclusion($0, table: index)) }
         let count = exclusions.reduce(0) { $0 + $1.exclusion.tally.rows }
-        // The parts of a sheet are booked under the index of the first.
+        // If a sheet was split into several tables, their excluded rows are all recorded under the first table's index.
+        // So compare with the row count of the whole sheet.
         let table = tables[index].table
         let rows = tables.filter { $0.table.file == table.file && $0.table.sheet == table.sheet }.reduce(0) {
             $0 + $1.rows
@@ -58,7 +59,7 @@ extension Importer {
     private func chosenColumns(_ parsed: ParsedTable) -> String {
         let (names, columns) = (parsed.table.columns, parsed.columns)
         return
-            "'\(names[columns.amounts[0]].text)' was taken for the amount, and '\(names[columns.times[0]].text)' for the time"
+            "'\(names[columns.amounts[0]].text)' was read as the amount, and '\(names[columns.times[0]].text)' as the time"
     }
 
     func refuseWithoutCurrency() throws(Refusal) {
@@ -69,7 +70,7 @@ extension Importer {
         let parsed = tables[Int(found.table)]
         let column = parsed.columns.amounts.first.map { parsed.table.columns[$0].text } ?? ""
         throw Refusal(
-            "\(parsed.table.name): the amounts in '\(column)' do not say in which currency they are, as in row \(found.row): add "
+            "\(parsed.table.name): the amounts in '\(column)' have no currency, as in row \(found.row): add "
                 + "--currency, such as --currency EUR",
             asking: [.currency()])
     }

@@ -1,4 +1,5 @@
-// What a finished import knows about its files, for a caller that needs a zone, a date and a currency to show them.
+// Summary information about a finished import: its time zone, export time, currencies and event counts. Callers need
+// these to display the imported data.
 import Model
 
 extension Importer {

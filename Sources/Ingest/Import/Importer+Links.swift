@@ -1,10 +1,11 @@
-// Gives the orders of guests to the accounts with the same email address, and leaves out erased people.
+// Links guests to customer accounts during an import: an order that has only an email address goes to the account with
+// that address. This file also leaves out the orders of people whose data has been erased.
 import Codec
 import Intake
 import Model
 
 extension Importer {
-    /// The addresses that are linked to accounts.
+    /// The email addresses that are linked to accounts.
     package var aliases: AliasTable { links.aliases }
 
     /// Calls `body` with each address that the files link, and with its account.
@@ -15,12 +16,13 @@ extension Importer {
     /// Returns the id under which the events of an order are written.
     func customer(of order: Order) -> String { links.customer(ledger.customers[Int(order.customer)]) }
 
-    /// Returns the id that the order's row names.
+    /// Returns the customer id that is written in the order's row, before any address was replaced with an account.
     private func namedCustomer(ofOrder index: Int32) -> String {
         links.guestAddresses[index] ?? ledger.customers[Int(ledger.orders[Int(index)].customer)]
     }
 
-    /// Gives the orders of tables without customer numbers the numbers that other tables have for them.
+    /// Replaces email addresses and similar ids with customer numbers, in tables that have no such numbers. The numbers
+    /// come from other tables that have both.
     func resolveAliases() {
         let named = links.identity == nil ? [] : ledger.orders.map(\.customer)
         ledger.resolveAliases(tables.map { !$0.table.columns[$0.columns.customers[0]].has(.number) })
@@ -29,7 +31,8 @@ extension Importer {
         }
     }
 
-    /// Makes the links in the order in which the intake would see them. Call this after the prefixes are added.
+    /// Links addresses to accounts in chronological order, as the intake (the daemon's mapping stage) would if the
+    /// orders arrived live. Call this after the shop's id prefixes have been added.
     func linkGuests() {
         if links.addresses.isEmpty { return }
         for order in (settlement.orders + settlement.cancellations).sorted(by: { $0.time < $1.time }) {
@@ -47,7 +50,8 @@ extension Importer {
         return "  \(guests.counted("guest was", "guests were")) linked to the account with the same email address\n"
     }
 
-    /// Calls `body` with a profile event for each link that must follow the orders.
+    /// Calls `body` with a `profile` event for each link that may only be made after all orders have been sent (see
+    /// `CustomerLinks.isPostponed`).
     package func forEachPostponedLink<Failure: Error>(_ body: (ImportedEvent) throws(Failure) -> Void) throws(Failure) {
         let time = settlement.orders.last?.time ?? portraits.profileTime ?? environment.now
         let json = ByteBuffer()
@@ -66,15 +70,18 @@ extension Importer {
 
     // MARK: Sending
 
-    /// Applies the existing merges and erasures. Call this before the files are compared with live records.
+    /// Applies the merges and erasures that rfmd has already carried out. Call this before the files are compared with
+    /// the records in Kafka.
     package func use(_ aliases: AliasTable, _ erased: ErasedList) {
         links.use(erased)
-        // The links of the files still apply here, so an erased account's orders as a guest are left out too.
+        // Mark the orders before the links are recomputed. The files' own links still apply at this point, so the
+        // orders that an erased account placed as a guest are left out too.
         markErasedOrders()
         links.decideAgain(after: aliases)
     }
 
-    /// Marks the orders whose present customer is erased. An order stays marked if it gets another customer.
+    /// Marks the orders whose current customer has been erased. An order stays marked even if it is later assigned to
+    /// another customer.
     func markErasedOrders() {
         guard links.hasErasures else { return }
         for (orders, counts) in [(settlement.orders, true), (settlement.cancellations, false)] {

@@ -1,4 +1,6 @@
-// The import's entry point. It opens each table, detects the roles of its columns, and reads its rows into orders.
+// The entry point of `rfmd import`, which turns a shop's exported tables into events. It opens each table, detects the
+// roles of its columns, and reads its rows into a ledger of orders. `Settlement` then computes each order's final
+// state. A `Refusal` is an error that stops the import and tells the user how to fix it.
 import Intake
 import Model
 
@@ -16,7 +18,8 @@ package struct ImportEnvironment {
     package var identity: IdentityPolicy?
     /// The attributes and dimensions to read.
     package var schema = PortraitSchema()
-    /// Whether to detect attributes and dimensions from well-known column names, in place of `schema`.
+    /// If true, `schema` is ignored. The import instead reads every standard attribute and dimension, such as `region`
+    /// or `category`, that it recognises by its column name.
     package var declaresUsualNames = false
     /// Called with a table's name and the number of rows read so far.
     package var progress: (String, Int) -> Void
@@ -66,6 +69,7 @@ package final class Importer {
     let choices: ImportChoices
     let environment: ImportEnvironment
     let ledger = OrderLedger()
+    /// The customer attributes and order dimensions (such as categories) that were read.
     let portraits = ImportedPortraits()
     let links: CustomerLinks
     private(set) var tables: [ParsedTable] = []
@@ -73,6 +77,7 @@ package final class Importer {
     private(set) var skippedTables: [SkippedTable] = []
     /// The files, sheets and archive entries in which no table was found, each with the reason.
     private(set) var unreadParts: [String] = []
+    /// The final state of the orders: which ones count, their amounts and their refunds.
     private(set) var settlement: Settlement
     /// The cancelled orders to emit. Their events stop an order from counting if an earlier export showed it as paid.
     private(set) var cancellations: [SettledOrder] = []
@@ -150,15 +155,15 @@ package final class Importer {
         portraits.finish(ledger)
         try readProfiles(customerTables)
         if let customers, profileCount == 0, files.isEmpty || knownCustomers.file.isEmpty {
-            throw uselessCustomers(customers.shortName, hasOrders: !files.isEmpty)
+            throw unusableCustomerExportRefusal(customers.shortName, hasOrders: !files.isEmpty)
         }
         ledger.add(environment.prefixes)
         knownCustomers.add(environment.prefixes)
         linkGuests()
     }
 
-    /// Explains why the customer export yields neither profiles nor customer ids.
-    private func uselessCustomers(_ file: String, hasOrders: Bool) -> Refusal {
+    /// Returns the error for a customer export that yields neither profiles nor customer ids.
+    private func unusableCustomerExportRefusal(_ file: String, hasOrders: Bool) -> Refusal {
         if schema.attributes.isEmpty && hasOrders {
             return Refusal(
                 "--customers: \(file) does not say which address belongs to which customer: it needs a column with the customer's "
@@ -211,7 +216,7 @@ package final class Importer {
         }
         let statuses = columnNames(\.statuses)
         return statuses.isEmpty
-            ? "" : ". Whether orders count is taken from \(statuses): use --sales to list the statuses that count"
+            ? "" : ". The order status is taken from \(statuses): use --sales to list the statuses that count"
     }
 
     func selectCancellations(where isIncluded: (SettledOrder) -> Bool) {

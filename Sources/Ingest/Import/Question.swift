@@ -1,4 +1,5 @@
-// A question whose answer settles a refusal, and the conversion of a typed answer to options.
+// A question that `rfmd import` asks the user when it cannot interpret a file, such as which column has the amount. The
+// typed answer is converted to the command-line options that resolve the error (a `Refusal`).
 import Intake
 import Model
 
@@ -40,8 +41,8 @@ package struct Question: Equatable, Sendable {
                     : "'\(answer)' may be \(codes.joined(separator: " or ")). Type the code.")
         }
         guard takesList else { return try choice(answer).options }
-        // With any value in --no-sales, the unknown statuses that it omits count. The word "none" would not do, because
-        // a column may contain it.
+        // If `--no-sales` has any value, all unknown statuses that it does not list count as sales. So pass a dummy
+        // value that matches no status. The word "none" would not do, because a column may contain it.
         if answer.lowercased() == "none" { return [option: "unknown-ones-count"] }
         let isNumbers = answer.allSatisfy { $0.isWholeNumber || $0 == " " || $0 == "," }
         var names: [String] = []

@@ -1,4 +1,5 @@
-// Reads the recipients of a campaign from a CSV, TSV or XLSX file (docs/campaigns.md).
+// Reads the recipients of a campaign from a CSV, TSV or XLSX file (docs/campaigns.md). Each recipient belongs to a
+// group, or arm, which is a variant of the campaign or its control group.
 import Codec
 import Model
 
@@ -17,9 +18,9 @@ package struct RecipientList {
         package init() {}
     }
 
-    /// Each customer once, in the order of the file.
+    /// The recipients in file order, with each customer listed once.
     package private(set) var recipients: [ListedRecipient] = []
-    /// Says which columns were read, and which rows were left out.
+    /// A report for the user on which columns were read and which rows were left out.
     package private(set) var report = ""
 
     /// A row whose group and time can only be interpreted once all rows are known.
@@ -86,7 +87,8 @@ package struct RecipientList {
 
     // MARK: Columns
 
-    /// Returns the first row that names a column of customers. A bare list of ids has the header row 0.
+    /// Returns the header, which is the first row that names a customer column. For a plain list of ids without a
+    /// header, it returns row 0.
     private func header(of rows: any RowSource) throws(Refusal) -> (row: Int, columns: [ColumnName])? {
         try rows.rewind()
         var (count, isBareList) = (0, choices.customerColumn == nil)
@@ -107,7 +109,7 @@ package struct RecipientList {
 
     private func customerColumn(_ columns: [ColumnName]) -> Int? {
         if let name = choices.customerColumn { return Self.column(named: name, columns) }
-        // A value such as customer-7 or user@shop.example is no column name.
+        // A cell such as customer-7 or user@shop.example is a value, not a column name.
         let names = columns.indices.filter { !columns[$0].text.contains { $0.isNumber || $0 == "@" } }
         let plain = names.filter { !columns[$0].hasUnknownWord }
         func first(_ concepts: ColumnName.Concepts...) -> Int? {
@@ -135,7 +137,8 @@ package struct RecipientList {
         }
         let customer = customerColumn(columns) ?? 0
         let hasGroups = choices.groupColumn?.lowercased() != "none"
-        // Beside a column such as `group`, a segment describes the customer.
+        // `segment` is used as the group only if there is no column such as `group`. Otherwise it describes the
+        // customer.
         let segment: Int? = columns.firstIndex { hasGroups && $0.normalised == "segment" }
         let group =
             try chosen(hasGroups ? choices.groupColumn : nil, "--group names no column")
@@ -187,11 +190,12 @@ package struct RecipientList {
         }
         report += "\(name): \(read.isEmpty ? "each row is a customer" : read.joined(separator: ", "))\n"
         if let first = anonymous.first {
-            report += "Left out: \(anonymous.count.counted("row")) without a customer, first row \(first)\n"
+            report += "Left out: \(anonymous.count.counted("row")) without a customer, the first in row \(first)\n"
         }
     }
 
-    /// Returns the first column that is named like the time of sending and has a date, so not one like `Emails sent`.
+    /// Returns the first column whose name suggests the time of sending and that contains a date. The second condition
+    /// excludes a count such as `Emails sent`.
     private func sentColumn(_ columns: [ColumnName], _ rows: any RowSource, below headerRow: Int) throws(Refusal)
         -> Int?
     {
@@ -265,7 +269,7 @@ package struct RecipientList {
                 throw Refusal("--control: the list has no group '\(control)'. \(known)")
             }
             arms[index] = Assignment.holdoutName
-            // The cockpit takes both names for the control group.
+            // The cockpit (the web UI) treats both of these names as the control group.
             let reserved = ["control", Assignment.holdoutName]
             if arms.count(where: { reserved.contains($0.lowercased()) }) > 1 {
                 throw Refusal(
@@ -289,7 +293,8 @@ package struct RecipientList {
             let local = day * CivilTime.millisecondsPerDay + (time.timeOfDay ?? 0)
             return time.offset.map { local - $0 } ?? zone.timestamp(ofLocal: local)
         }
-        // A control group was sent nothing, so its rows often have no date. If all others have the same day, it applies.
+        // A control group was sent nothing, so its rows often have no date. If all dated rows are from the same day,
+        // rows without a date get the earliest of their times.
         let known = stated.compactMap(\.self)
         let isOneDay = Set(known.lazy.map { zone.day(of: $0) }).count == 1
         let fallback = choices.sentAt ?? (isOneDay ? known.min() : nil)

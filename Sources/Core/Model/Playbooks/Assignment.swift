@@ -1,12 +1,15 @@
-// Assigns customers at random to the holdout and to arms, by a hash that any other program can repeat (docs/playbooks.md).
+// Assigns each customer to the holdout (control group) or to one of the arms (variants) of a campaign. The assignment
+// is a hash of the customer id, so it is pseudorandom and any other program can reproduce it (docs/playbooks.md).
 import CXXHash
 
 package enum Assignment {
+    /// What a hash is used for. `spread` selects the customer's offset into the hour, which spreads actions over time.
     package enum Purpose: String { case holdout, arm, spread }
 
-    /// The number of buckets. A share of customers is a number of buckets.
+    /// The number of buckets that customers are hashed into. A share of customers is expressed in buckets, so 20% is
+    /// 2,000.
     package static let buckets = 10_000
-    /// Stands for the holdout wherever an arm is named, so no arm can have this name.
+    /// The name that stands for the holdout wherever an arm is named. No real arm may have this name.
     package static let holdoutName = "holdout"
 
     package static func bucket(_ purpose: Purpose, salt: String, customer: UnsafeRawBufferPointer) -> Int {
@@ -14,7 +17,8 @@ package enum Assignment {
         return Int(rfmd_hash64(key, key.count, 0).multipliedFullWidth(by: UInt64(buckets)).high)
     }
 
-    /// Returns the index of the customer's arm, or nil if they are held out. There must be a positive weight.
+    /// Returns the index of the customer's arm, or nil if they are in the holdout. `holdout` is its share in buckets.
+    /// At least one weight must be positive.
     package static func arm(of customer: UnsafeRawBufferPointer, salt: String, holdout: Int, weights: [Int]) -> Int? {
         if bucket(.holdout, salt: salt, customer: customer) < holdout { return nil }
         let drawn = bucket(.arm, salt: salt, customer: customer) * weights.reduce(0, +)

@@ -1,8 +1,11 @@
-// The part of an effect that only actions, trials and feedback have.
+// The extra data in an effect (an encoded decision of the engine) that concerns a playbook or campaign feedback. A
+// playbook is an automated campaign. A trial is one customer's entry into a playbook, and an arm is the variant of the
+// action that they are assigned.
 //
 // In such an effect, `name` is the playbook or the campaign, and `to` is the arm, which may be empty. `from` is the
-// reason of a skip or a withdrawal, or the kind of feedback. `raisedAt` is when the customer entered, or for a skip when
-// the trigger fired, or for feedback when it occurred.
+// reason why a customer was skipped or an action was withdrawn, or the kind of feedback. `raisedAt` is when the
+// customer entered the playbook. For a skip it is when the trigger fired, and for feedback it is when the feedback
+// occurred.
 
 /// Why a customer does not enter a playbook, or why their action is withdrawn, in the order of precedence.
 package enum PlaybookReason: String, Sendable, CaseIterable {
@@ -21,16 +24,18 @@ package enum FeedbackKind: String, Sendable, CaseIterable {
 public struct EffectTrial {
     /// When the trigger fired, in ms. It is 0 for a withdrawal and for feedback.
     public var triggeredAt: Int64
-    /// The customer's net spend of all time, in minor units.
+    /// The customer's lifetime spend after refunds, in minor units.
     public var spendTotal: Int64
-    /// The customer's rung on the first ladder. It is empty if there is none.
+    /// The customer's rung (segment) on the first ladder (segmentation). It is empty if there is none.
     public var rung: UnsafeRawBufferPointer
-    /// For a due action, the customer's favourite value of a dimension. It is empty if there is none.
+    /// For an action that is due, the customer's most frequent value of an order dimension, such as their favourite
+    /// category. It is empty if there is none.
     public var favourite: UnsafeRawBufferPointer
 }
 
 extension Effect {
-    /// It is nil unless `kind.isAboutCampaigns`. It is decoded on demand, so that other effects stay small.
+    /// The effect's trial data, or nil unless `kind.isAboutCampaigns`. The data is decoded on demand, so that `Effect`
+    /// stays small for all other kinds.
     public var trial: EffectTrial? {
         var reader = ByteReader(encodedTrial)
         return try? EffectTrial(
@@ -40,7 +45,7 @@ extension Effect {
 }
 
 extension ByteBuffer {
-    /// Ends an effect about campaigns.
+    /// Appends the trial data, which is the last part of a playbook or feedback effect.
     public func appendTrial(triggeredAt: Int64, spendTotal: Int64, rung: UnsafeRawBufferPointer?, favourite: [UInt8]) {
         let rung = rung ?? UnsafeRawBufferPointer(start: nil, count: 0)
         append(UInt32(24 + rung.count + favourite.count))

@@ -1,6 +1,8 @@
-// A customer's consents as part of an effect, so that a subscriber need not look them up before it contacts anyone.
+// Encodes a customer's consents (permissions to contact them) in an effect, which is a decision of the engine. Output
+// events then carry the consents, so a subscriber need not look them up before it contacts anyone.
 
-/// In both masks, bit n stands for the attribute with the field n.
+/// The consents that a customer has granted and refused, as two bit masks. Bit n stands for the attribute whose field
+/// (its index in `PortraitSchema.attributes`) is n.
 public struct EffectConsents: Equatable, Sendable {
     public var granted: UInt32 = 0
     public var refused: UInt32 = 0
@@ -18,7 +20,8 @@ public struct EffectConsents: Equatable, Sendable {
 }
 
 extension ByteBuffer {
-    /// Adds consents to the effect that begins at `start`. Only its scores may have been appended since that effect.
+    /// Adds consents to the effect that begins at `start`. Nothing but that effect's scores may have been appended
+    /// after it.
     public func append(_ consents: EffectConsents, toEffectAt start: Int) {
         replace(at: start, with: bytes[start] | EffectKind.hasConsentsFlag)
         append(consents.granted)

@@ -1,31 +1,36 @@
-// The stored form of a portrait: one sorted array of fixed-size items for each customer. Texts are stored once per
-// shard, and items refer to them by a code.
+// The stored form of a portrait, which is a customer's profile: their attributes, tags, click counts and order details
+// such as categories. Each customer has one sorted array of fixed-size items. Strings are stored once per shard (the
+// state of one partition), and items refer to them by a numeric code. A field is the index of a name in
+// `PortraitSchema`.
 
 package struct PortraitItem: BitwiseCopyable, Sendable {
     /// Items are sorted by kind first.
     package enum Kind: UInt8, BitwiseCopyable, Sendable {
-        /// Marks a customer who is known from profile events alone.
+        /// Marks a customer who has appeared only in `profile` events.
         case onlyProfiles
         /// Bit n of `value` is set if the customer has tag n.
         case tags
-        /// The `value` of attribute `field` as of `time`. They are sorted by field.
+        /// Holds the `value` of attribute `field` as of `time`. These items are sorted by field.
         case attribute
-        /// The number of clicks with action `field` on one day, and the `time` of the latest. They are sorted by field,
-        /// and then by time.
+        /// Holds the number of clicks with action `field` on one day, and the `time` of the latest such click. These
+        /// items are sorted by field, and then by time.
         case clicks
-        /// The text with `code` in dimension `field` of the order whose key is `value`. They are sorted by key, and
-        /// then by field.
+        /// Holds one value of an order's dimension, such as a category. `value` is the order's key, `field` is the
+        /// dimension, and `code` identifies the string. These items are sorted by key, and then by field.
         case orderValue
     }
 
-    /// The `value` of an attribute that a profile has cleared. The item stays, so that an older value cannot return.
+    /// The `value` of an attribute that a `profile` event has cleared. The item is kept, so that an older event that
+    /// arrives late cannot restore the attribute.
     package static let cleared = Int64.min
-    /// The `value` of a consent that was not granted explicitly. Otherwise it is 0 or 1.
+    /// The `value` of a consent that is implied rather than granted explicitly. Other consents are 0 (refused) or 1
+    /// (granted).
     package static let impliedConsent: Int64 = 2
 
-    /// For a text or a contact attribute, this is the code of its text.
+    /// The item's payload, whose meaning depends on `kind`. For a text or contact attribute, it is the code of the
+    /// string.
     package var value: Int64
-    /// This is also the lower part of the time.
+    /// For an `orderValue` item, the code of its string. Items that have a `time` store its lower 32 bits here instead.
     package var code: UInt32
     private var upperTime: Int16
     package var field: UInt8
@@ -67,7 +72,7 @@ extension UnsafeBufferPointer<PortraitItem> {
         return index < count && self[index].kind == kind && self[index].field == field ? index : nil
     }
 
-    /// Returns the indexes of an action's days, oldest first.
+    /// Returns the indexes of the daily click counts of one action, oldest first.
     package func clicks(ofAction field: Int) -> Range<Int> {
         let earliest = Limits.earliestTime
         return lowerBound(
@@ -86,13 +91,14 @@ extension UnsafeBufferPointer<PortraitItem> {
     }
 }
 
-/// A text that the items of a shard refer to. Its code is its index in the shard's table.
+/// A string that the items of a shard refer to. Its code is its index in the shard's string table.
 package struct PortraitText: BitwiseCopyable {
     package var start: UnsafeRawPointer?
     /// The number of items that refer to it.
     package var references: UInt32
     package var length: UInt8
-    /// A contact is not shared, because it is rarely repeated.
+    /// True if all equal strings share this entry. Contact details, such as names, are not shared because they rarely
+    /// repeat.
     package var isShared: Bool
 
     package init(start: UnsafeRawPointer?, references: UInt32, length: UInt8, isShared: Bool) {

@@ -1,5 +1,6 @@
-// The names that a configuration declares for customer portraits (docs/portraits.md). Everything else refers to a name
-// by its index here, which is called its field.
+// The attributes, order dimensions and click actions that a configuration declares. Together they make up a customer's
+// portrait, or profile (docs/portraits.md). Other code refers to each name by its index in these lists, which is called
+// its field.
 
 package struct PortraitSchema: Sendable, Hashable {
     package enum AttributeType: String, Sendable, CaseIterable {
@@ -18,9 +19,9 @@ package struct PortraitSchema: Sendable, Hashable {
     }
 
     package var attributes: [Attribute]
-    /// What orders are described by, such as their categories.
+    /// The names of the properties that describe an order, such as `category`.
     package var dimensions: [String]
-    /// What clicks are for, such as adding to the cart.
+    /// The names of the kinds of click, such as `cart` for adding to the cart.
     package var actions: [String]
 
     package init(attributes: [Attribute] = [], dimensions: [String] = [], actions: [String] = []) {
@@ -31,7 +32,7 @@ package struct PortraitSchema: Sendable, Hashable {
 
     package func field(ofAttribute name: String) -> Int? { attributes.firstIndex { $0.name == name } }
 
-    /// The fields of the attributes of one type.
+    /// Returns the fields of all attributes of one type.
     package func fields(of type: AttributeType) -> [Int] { attributes.indices.filter { attributes[$0].type == type } }
 
     /// The names that a dimension cannot have, because filters or native events use them for something else.
@@ -41,7 +42,8 @@ package struct PortraitSchema: Sendable, Hashable {
         "attributes_in", "dimensions_in",
     ]
 
-    /// Returns true for up to 64 lower-case letters, digits and underscores that begin with a letter.
+    /// Returns true if `name` starts with a letter and consists of at most 64 lower-case letters, digits and
+    /// underscores.
     package static func isName(_ name: String) -> Bool {
         guard let first = name.utf8.first, name.utf8.count <= 64, (0x61...0x7A).contains(first) else { return false }
         return name.utf8.allSatisfy { (0x61...0x7A).contains($0) || (0x30...0x39).contains($0) || $0 == 0x5F }

@@ -1,16 +1,18 @@
-// The portrait data that one event carries, as a byte string between the decoder and the engine. It is never stored on
-// disk. Each value is its kind, its field and its length in one byte each, followed by its bytes.
+// The portrait (customer profile) data of one event, encoded as a byte string that the decoder passes to the engine. It
+// is never stored on disk. Each value starts with three bytes: its kind, its field (the index of its name in
+// `PortraitSchema`) and its length. The value's own bytes follow.
 
 package struct PortraitUpdate: Sequence, IteratorProtocol {
     package enum Kind: UInt8 {
-        /// An attribute with a text, or with an Int64 (see `PortraitValue.integer`).
+        /// An attribute whose value is a string, or an Int64 (see `PortraitValue.integer`).
         case text, integer
-        /// An attribute that a profile clears.
+        /// An attribute that a `profile` event clears.
         case cleared
-        /// One text of a dimension. The values of one dimension follow each other.
+        /// One value of an order dimension, such as a category. All values of one dimension are consecutive.
         case dimension
         case action
-        /// The campaign of a feedback event, whose field is the index of its `FeedbackKind`, and the arm if it names one.
+        /// `campaign` holds the campaign name of a feedback event, and its field is the index of the `FeedbackKind`.
+        /// `arm` holds the campaign's variant, if the event names one.
         case campaign, arm
     }
 
@@ -37,7 +39,7 @@ package struct PortraitUpdate: Sequence, IteratorProtocol {
 }
 
 extension ByteBuffer {
-    /// Appends one value of a `PortraitUpdate`. It must have at most `Limits.portraitTextBytes` bytes.
+    /// Appends one value of a `PortraitUpdate`. The value must not be longer than `Limits.portraitTextBytes`.
     @inline(__always)
     package func appendPortraitValue(
         _ kind: PortraitUpdate.Kind, field: Int, _ bytes: UnsafeRawBufferPointer = .init(start: nil, count: 0)

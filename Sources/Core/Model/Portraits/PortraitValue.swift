@@ -1,4 +1,5 @@
-// Reads the value of an attribute or a dimension from its text. docs/portraits.md lists the accepted forms.
+// Parses the value of a customer attribute (such as a date of birth) or of an order dimension (such as a category).
+// docs/portraits.md lists the accepted forms.
 
 package enum PortraitValue {
     /// A number attribute is stored in millionths.
@@ -29,7 +30,8 @@ package enum PortraitValue {
 
     private static func number(_ text: UnsafeRawBufferPointer) -> Int64? {
         guard let decimal = try? Decimal(text) else { return nil }
-        // Such a scale is beyond what `rounded` handles, and the value rounds to zero.
+        // `rounded` cannot handle a very large number of decimal places. A value with more than 30 rounds to zero
+        // anyway.
         if decimal.scale > 30 { return 0 }
         let value = try? decimal.rounded(to: 6).withoutTrailingZeros.minorUnits(exponent: 6)
         return value.flatMap { numbers.contains($0) ? $0 : nil }
@@ -58,7 +60,7 @@ package enum PortraitValue {
             && day <= CivilTime.daysInMonth(year: date / 10_000, month: month)
     }
 
-    /// Returns a stored date as 1980-05-17.
+    /// Formats a stored date, such as 19800517, as `1980-05-17`.
     package static func text(ofDate date: Int64) -> String {
         let digits = Array(String(date))
         return "\(String(digits[..<4]))-\(String(digits[4..<6]))-\(String(digits[6...]))"

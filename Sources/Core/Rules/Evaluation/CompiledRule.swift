@@ -12,7 +12,8 @@ package final class CompiledRule: @unchecked Sendable {
     package let conditionTexts: [String]
 
     let reads: RuleReads
-    /// The nodes point to these without owning them.
+    /// The parts of the rule that read the customer's portrait (profile). This array keeps them alive, because the
+    /// nodes hold only unretained pointers to them.
     private let terms: [PortraitTerm]
 
     /// Parses and type-checks `text`, and adds the windows and strings that it uses to `scope`. A `margin` loosens all

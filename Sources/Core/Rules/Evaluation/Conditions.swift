@@ -16,7 +16,8 @@ package struct Condition: BitwiseCopyable, Sendable {
     init(_ comparison: Int32, _ nodes: [Node]) {
         let node = nodes[Int(comparison)]
         if node.kind == .portraitTest || node.kind == .or {
-            // A test of the portrait, or a ladder in a list, has no sides to report.
+            // A test on the customer's profile, such as `has(customer.region)`, has no two sides to report. Neither has
+            // `tier in [...]`, which compiles to an `or` node.
             (self.node, value, threshold, unit, dependsOnCustomer) = (comparison, -1, -1, .boolean, false)
             return
         }

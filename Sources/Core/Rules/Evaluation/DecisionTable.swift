@@ -10,8 +10,8 @@ package struct LadderCode: BitwiseCopyable, @unchecked Sendable {
     /// For each rung, the index of its name in `Ruleset.texts`.
     private let stringIDs: UnsafeMutablePointer<Int32>
 
-    /// True if a move to a lower rung is delayed by a grace period, by a hold, or by a margin that loosens the
-    /// current rung's rule.
+    /// True if a move to a lower rung is delayed by a grace period, by a hold (a delay after an unpaid or refunded
+    /// order), or by a margin that loosens the current rung's rule.
     package let delaysDowngrades: Bool
     /// The lengths of the grace period and of the hold, in ms.
     package let grace: Int64
@@ -20,7 +20,8 @@ package struct LadderCode: BitwiseCopyable, @unchecked Sendable {
     package let key: UInt64
     /// Bit n is set if a rule of this ladder names ladder n.
     package let namedLadders: UInt8
-    /// For each rung, its rank, and the rule that keeps a customer on it. That is its own rule, loosened by the margin.
+    /// For each rung, `ranks` has its rank, and `loosenedRules` has the rule that keeps a customer on it. That is the
+    /// rung's own rule, loosened by the margin.
     private let ranks: UnsafeMutablePointer<Int>
     private let loosenedRules: UnsafeMutablePointer<RuleCode>
 
@@ -109,11 +110,11 @@ package struct WarningCode: BitwiseCopyable, @unchecked Sendable {
     /// The cooldown in ms, counted from the time the warning was raised.
     package let cooldown: Int64
     /// True if the rule depends on the fit (the learned model and statistics), directly or through a ladder. Such a
-    /// warning is raised at most once between two orders, and without an event when the first fit raises it.
+    /// warning is raised at most once between two orders. If the very first fit raises it, no event is emitted.
     package let readsFit: Bool
     /// True if the warning is raised at most once between two orders.
     package let isOncePerSilence: Bool
-    /// The length of the hold in ms.
+    /// How long an unpaid or refunded order keeps the warning from being raised, in ms.
     package let hold: Int64
     /// Bit n is set if the rule names ladder n.
     package let namedLadders: UInt8

@@ -37,7 +37,8 @@ package struct Features {
     package var rungStringIDs: UnsafeMutablePointer<Int32>
     /// The scorer, loaded with this customer. It is nil if the ruleset has none, and all scores are then absent.
     package var scorer: UnsafeMutablePointer<Scorer>?
-    /// The customer's portrait. It is set only if the rule or the query reads it.
+    /// The customer's portrait (their attributes, tags and order details). It is set only if the rule or the query
+    /// reads it.
     package var portrait: Unmanaged<Portrait>?
 
     package init(

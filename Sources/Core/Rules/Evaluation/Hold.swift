@@ -1,9 +1,10 @@
 // Holds back warnings and downgrades for a customer who has just placed an order that does not count, because it is
-// unpaid or was refunded (docs/rules.md, "Hold").
+// unpaid or was refunded (docs/rules.md, "Hold"). A downgrade is a move to a worse rung (segment) of a ladder
+// (segmentation).
 import Model
 
-/// When a customer placed their latest orders that do not count, in ms. Only orders that were placed after the last
-/// counted one appear here.
+/// The times of a customer's latest orders that do not count, in ms. Only orders that were placed after the last
+/// counted order appear here.
 package struct UncountedOrders {
     /// The latest order that is still waiting for its payment.
     package var pending: Int64?
@@ -20,8 +21,8 @@ package struct UncountedOrders {
 }
 
 extension LadderCode {
-    /// Limits a downgrade from `current` as far as the hold demands. Returns the end of the hold if that changed the
-    /// rung. `orders` is only evaluated for a downgrade, because it takes a pass over the customer's orders.
+    /// Prevents or softens a downgrade from `current` while a hold is in force. Returns the end of the hold if it
+    /// changed the rung. `orders` is evaluated only for a downgrade, because it scans all of the customer's orders.
     @discardableResult
     package func applyHold(
         to placement: inout Placement, current: Int, _ orders: @autoclosure () -> UncountedOrders, _ features: Features,
@@ -35,7 +36,8 @@ extension LadderCode {
             return placedAt + hold
         }
         guard let placedAt = orders.refunded, features.time < placedAt + hold else { return nil }
-        // The money is gone for good, so only the date of the order speaks for the customer.
+        // A refunded order never adds to the order count or the spend, but it shows that the customer was recently
+        // active. So evaluate the ladder again with its date as the date of the last order.
         var recent = features
         (recent.lastOrder, recent.lastOrderDay) = (placedAt, constants.zone.day(of: placedAt))
         var lenient = decide(recent, constants)

@@ -1,17 +1,20 @@
-// The `contact` section of the configuration, which limits when and how often all playbooks together act on a customer.
+// The `contact` section of the configuration. It limits when and how often a customer may be contacted, across all
+// playbooks (automated campaigns).
 import Model
 
 package struct ContactPolicy: Sendable, Equatable {
+    /// A frequency cap: a customer may enter playbooks at most `times` times within `period`.
     package struct Cap: Sendable, Equatable {
         package var times: Int
-        /// In ms.
+        /// The length of the period in ms.
         package var period: Int64
 
         package init(times: Int, period: Int64) { (self.times, self.period) = (times, period) }
     }
 
     package struct QuietHours: Sendable, Equatable {
-        /// Local minutes since midnight. The start is included and the end is not.
+        /// The start and the end of the quiet hours, in minutes since local midnight. The start is included and the end
+        /// is not.
         package var start: Int
         package var end: Int
 
@@ -19,7 +22,8 @@ package struct ContactPolicy: Sendable, Equatable {
 
         package init(start: Int, end: Int) { (self.start, self.end) = (start, end) }
 
-        /// True if they leave at least an hour a day, which every customer's offset into the hour needs.
+        /// True if the quiet hours are in range and leave at least one hour a day free. Each customer is contacted at a
+        /// fixed offset into the hour, so a shorter gap would never include some customers' offsets.
         package var isValid: Bool {
             [start, end].allSatisfy((0..<Self.minutesPerDay).contains) && (1...23 * 60).contains(minutes(until: end))
         }
@@ -36,16 +40,18 @@ package struct ContactPolicy: Sendable, Equatable {
 
     package var cap: Cap?
     package var quiet: QuietHours?
-    /// The consent that playbooks respect and that an unsubscribe withdraws. nil stands for all declared consents.
+    /// The name of the consent attribute that playbooks check, and that an unsubscribe withdraws. If it is nil, all
+    /// declared consents apply.
     package var consent: String?
-    /// True if a customer who has granted no consent must not be contacted either.
+    /// True if a customer must have granted consent to be contacted. If false, it is enough that they have not refused.
     package var requiresConsent = false
     /// True if records of the type `feedback` are read.
     package var readsFeedback = false
 
     package init() {}
 
-    /// Returns the fields of the consents that apply. `name` replaces `consent`. Returns nil if it is not a declared consent.
+    /// Returns the indexes in the schema of the consent attributes that apply. `name` overrides `consent`. Returns nil
+    /// if the name is not that of a declared consent.
     package func consentFields(named name: String? = nil, in schema: PortraitSchema) -> [Int]? {
         let all = schema.fields(of: .consent)
         guard let name = name ?? consent else { return all }

@@ -1,4 +1,5 @@
-// A playbook whose names have been resolved against the ladders, warnings, tags and attributes of its rules.
+// A compiled playbook. A playbook is an automated campaign that is triggered by a warning, a tag, or a move between the
+// rungs (segments) of a ladder (segmentation). Compiling resolves the names in its definition to indexes.
 import Model
 
 package final class Playbook: Sendable {
@@ -12,9 +13,9 @@ package final class Playbook: Sendable {
     package let source: PlaybookSource
     package let trigger: Trigger
     package let condition: CompiledRule?
-    /// The field of the dimension in `source.favourite`.
+    /// The index in the schema of the dimension that `source.favourite` names.
     package let favourite: Int?
-    /// Bit n is set if the attribute with the field n is a consent that this playbook respects.
+    /// Bit n is set if attribute n of the schema is a consent that this playbook checks.
     private let consents: UInt32
     private let policy: ContactPolicy
 
@@ -41,7 +42,7 @@ package final class Playbook: Sendable {
             trigger = .ladder(ladder, from: try mask(from), to: try mask(to))
         }
         guard let fields = policy.consentFields(named: source.consent, in: schema) else {
-            throw .shape("the playbook '\(source.name)' respects a consent that is not declared")
+            throw .shape("the playbook '\(source.name)' refers to a consent that is not declared")
         }
         consents = fields.reduce(0) { $0 | 1 << $1 }
         favourite = try source.favourite.map { name throws(RulesetProblem) in
@@ -50,7 +51,7 @@ package final class Playbook: Sendable {
         (self.source, self.condition, self.policy) = (source, condition, policy)
     }
 
-    /// Returns true if this move fires the trigger. `before` need not be a valid rung.
+    /// Returns true if a move from the rung `before` to `rung` fires the trigger. `before` need not be a valid rung.
     package func isTriggered(on ladder: Int, from before: UInt8, to rung: Int) -> Bool {
         guard case .ladder(ladder, let from, let to) = trigger else { return false }
         func leaves(_ mask: UInt64, _ old: Int, _ new: Int) -> Bool { mask >> old & 1 == 1 && mask >> new & 1 == 0 }
@@ -61,8 +62,9 @@ package final class Playbook: Sendable {
         customer.refused & consents == 0 && (!policy.requiresConsent || customer.granted & consents != 0)
     }
 
-    /// Returns the first time from `earliest` on at which the customer may enter. It lies at a fixed offset into the
-    /// hour, so that a rebuild, whose clock differs by moments, arrives at the same time.
+    /// Returns the first time at or after `earliest` at which the customer may enter the playbook, outside the quiet
+    /// hours. Each customer has a fixed offset into the hour, so a rebuild of the state arrives at the same time even
+    /// though its clock differs slightly.
     package func entryTime(of customer: UnsafeRawBufferPointer, from earliest: Int64, in zone: ZoneTable) -> Int64 {
         let hour: Int64 = 3_600_000
         let offset =

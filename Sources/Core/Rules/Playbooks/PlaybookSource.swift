@@ -1,19 +1,21 @@
-// The configured definition of a playbook, as far as it affects the engine's decisions (docs/playbooks.md). Destinations
-// and costs are not part of it.
+// The configured definition of a playbook (docs/playbooks.md). A playbook is an automated campaign: after a trigger
+// fires, the customer enters it and is assigned to one of its arms (variants of the action) or to the holdout (control
+// group). This type has only what affects the engine's decisions, so it leaves out destinations and costs.
 import Model
 
 package struct PlaybookSource: Sendable, Equatable {
     package enum Trigger: Sendable, Equatable {
         case warning(String)
         case tag(String)
-        /// An empty list stands for any rung. At most one of them is empty.
+        /// A move between the rungs (segments) of a ladder (segmentation). An empty list stands for any rung, and at
+        /// most one of the two lists may be empty.
         case ladder(String, from: [String], to: [String])
     }
 
     package struct Arm: Sendable, Equatable {
         package var name: String
         package var weight: Int
-        /// The values of `with`, which the action carries.
+        /// The parameters that the action carries, such as a coupon code. The configuration lists them under `with`.
         package var parameters: [String: String]
 
         /// The name of the only arm of a playbook that lists none.
@@ -27,24 +29,27 @@ package struct PlaybookSource: Sendable, Equatable {
 
     package var name: String
     package var trigger: Trigger
-    /// All durations are in ms.
+    /// The delay between the trigger and the entry. All durations are in ms.
     package var wait: Int64 = 0
-    /// The rule of `when`.
+    /// The rule that must hold for a customer to enter. The configuration calls it `when`.
     package var condition: String?
+    /// The minimum time between two entries of the same customer.
     package var again = 30 * CivilTime.millisecondsPerDay
+    /// How long an action stays valid after it became due.
     package var expires = 3 * CivilTime.millisecondsPerDay
     /// How long after their entry a customer's orders are measured.
     package var window = 30 * CivilTime.millisecondsPerDay
-    /// The held-out share, in ten-thousandths.
+    /// The share of customers in the holdout, in ten-thousandths.
     package var holdout = 0
     package var salt: String
     package var arms = [Arm()]
-    /// The dimension whose most frequent value an action carries.
+    /// The name of an order dimension, such as `category`. Each action carries the customer's most frequent value of
+    /// it.
     package var favourite: String?
-    /// The consent that replaces `ContactPolicy.consent`.
+    /// The name of the consent that this playbook checks instead of `ContactPolicy.consent`.
     package var consent: String?
 
-    /// The valid values of `wait` and `again`. Entries are remembered for no longer.
+    /// The valid values of `wait` and `again`. The upper bound is how long rfmd remembers a customer's entries.
     package static let delays: ClosedRange<Int64> = 0...400 * CivilTime.millisecondsPerDay
     /// The valid values of `expires` and `window`. A window must end while its orders are still retained.
     package static let lifetimes: ClosedRange<Int64> = 60_000...365 * CivilTime.millisecondsPerDay
@@ -52,7 +57,8 @@ package struct PlaybookSource: Sendable, Equatable {
 
     package init(name: String, trigger: Trigger) { (self.name, self.trigger, salt) = (name, trigger, name) }
 
-    /// Eight hexadecimal digits that change whenever results can no longer be added to the earlier ones.
+    /// A hash of the experiment's design, as eight hexadecimal digits. It changes with the salt, the holdout, the
+    /// window or the arms, because results from before and after such a change must not be added up.
     package var phase: String {
         let buffer = ByteBuffer()
         buffer.appendLengthPrefixed(salt)

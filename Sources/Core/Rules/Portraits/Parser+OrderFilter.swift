@@ -63,7 +63,7 @@ extension Parser {
     /// Parses a comparison of the hour or the weekday. Returns a mask of the numbers for which it holds.
     private mutating func parseNumbers(of name: String, in range: ClosedRange<Int>) throws(RuleProblem) -> UInt32 {
         func number(_ token: Token) throws(RuleProblem) -> Int {
-            // `hour < 24` is a natural end of a range.
+            // 24 is not a valid hour, but it is accepted so that a range can end with `hour < 24`.
             if case .number(let digits) = token.kind, let number = Int(digits),
                 range.contains(number) || number == 24 && name == "hour"
             {

@@ -1,4 +1,5 @@
-// Parses the expressions that read a customer's portrait (docs/portraits.md).
+// Parses the expressions that read a customer's portrait, which is their profile: attributes such as `customer.region`,
+// tags, clicks by action, and order dimensions such as `category` (docs/portraits.md).
 import Model
 
 extension Parser {
@@ -6,7 +7,7 @@ extension Parser {
     static let portraitFunctions = ["has", "years", "top", "clicks", "since"]
     static let attributePrefix = "customer."
 
-    /// Returns nil if `name` does not begin such an expression.
+    /// Parses an attribute or a call of a portrait function. Returns nil if `name` begins neither.
     mutating func parsePortraitExpression(_ name: String, offset: Int) throws(RuleProblem) -> Int32? {
         if name.hasPrefix(Parser.attributePrefix) { return try parseAttribute(name, offset: offset) }
         guard Parser.portraitFunctions.contains(name) || name == "tagged" && scope.query != nil else { return nil }
@@ -19,7 +20,8 @@ extension Parser {
             case "since": "since(\"cart\")"
             default: "tagged(\"night_owl\")"
             }
-        let misuse = RuleProblem(offset: token.offset, message: "'\(name)' is written as in \(usage)")
+        let misuse = RuleProblem(
+            offset: token.offset, message: "'\(name)' has missing or invalid arguments: write it as in \(usage)")
         guard try consume("(") else { throw misuse }
         let node = try parseArguments(of: name, offset: offset, misuse)
         try expectClosing(of: misuse.offset)
@@ -64,7 +66,7 @@ extension Parser {
         case "since":
             guard case .text(let name) = token.kind else { throw misuse }
             let action = try takeName(name, among: scope.schema.actions, "action")
-            try noteReadOfPortrait(offset: offset)
+            try recordPortraitRead(offset: offset)
             reads.actions = true
             let node = try feature(.sinceAction, window: nil, offset: offset)
             nodes[Int(node)].index = Int32(action)
@@ -123,7 +125,8 @@ extension Parser {
         return try term(.test(.flag(field, expected)), offset: start)
     }
 
-    /// Parses the list after `in`. The left operand must be a ladder or a string from the portrait.
+    /// Parses the list after `in`. The left operand must be a ladder (a segmentation, such as `tier`) or a string from
+    /// the portrait.
     mutating func parseMembership(of left: Int32) throws(RuleProblem) -> Int32 {
         let (offset, subject) = (token.offset, nodes[Int(left)])
         guard subject.type == .text, subject.kind != .constant else {
@@ -178,7 +181,7 @@ extension Parser {
         _ expression: PortraitTerm.Expression, bits: (numerator: Int, denominator: Int) = (0, 0), windows: UInt32 = 0,
         hasTimer: Bool = false, offset: Int
     ) throws(RuleProblem) -> Int32 {
-        try noteReadOfPortrait(offset: offset)
+        try recordPortraitRead(offset: offset)
         var node =
             switch expression {
             case .text: Node(.portraitValue, .text, offset: offset)
@@ -192,7 +195,8 @@ extension Parser {
         return append(node)
     }
 
-    private mutating func noteReadOfPortrait(offset: Int) throws(RuleProblem) {
+    /// Records that the rule reads the portrait. Throws inside a statistic such as `mean(…)`, which may not read it.
+    private mutating func recordPortraitRead(offset: Int) throws(RuleProblem) {
         if isInStatistic {
             throw RuleProblem(
                 offset: offset, message: "a statistic cannot read attributes, dimensions, actions or filtered orders")

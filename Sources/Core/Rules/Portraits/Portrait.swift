@@ -1,8 +1,11 @@
-// Reads one customer's portrait (docs/portraits.md) for rules and queries.
+// Gives rules and queries access to one customer's portrait, which is their profile: attributes, tags, clicks by
+// action, and order dimensions such as categories (docs/portraits.md). A field is the index of a name in
+// `PortraitSchema`, and a code identifies a string in the shard's string table.
 import Model
 
-/// A view of one customer at one time. Its owner points it at each customer in turn, so that reading allocates nothing.
-/// Texts and items are valid until the engine changes or the next customer is loaded.
+/// A view of one customer at one point in time. The owner reuses one instance and calls `load` for each customer, so
+/// that reading allocates nothing. The strings and items are valid until the engine's state changes or the next
+/// customer is loaded.
 package final class Portrait {
     /// An order that counts, which means that it was not refunded in full.
     package struct Order {
@@ -55,7 +58,8 @@ package final class Portrait {
     /// Returns a text or a contact attribute.
     package func text(_ field: Int) -> UnsafeRawBufferPointer? { attribute(field).map { text(withCode: UInt32($0)) } }
 
-    /// Within one shard, equal texts have equal codes, unless they are contacts.
+    /// Returns the string with this code. Within one shard, equal strings have equal codes, except for contact details
+    /// such as names.
     package func text(withCode code: UInt32) -> UnsafeRawBufferPointer { texts[Int(code)].bytes }
 
     /// Returns the whole years since a date attribute, or nil if it is absent or in the future.
@@ -103,7 +107,7 @@ package final class Portrait {
         return loadedOrders
     }
 
-    /// Returns an order's values in one dimension. Each has a `code`.
+    /// Returns an order's values in one dimension. Pass an item's `code` to `text(withCode:)` to get its string.
     package func values(of order: Order, dimension: Int) -> Slice<UnsafeBufferPointer<PortraitItem>> {
         items[items.values(ofOrder: order.key, dimension: dimension)]
     }
@@ -116,7 +120,7 @@ package final class Portrait {
         Int(order.day + 3 - 7 * CivilTime.floorDivide(order.day + 3, 7)) + 1
     }
 
-    /// Returns the code of the value that is in the most orders of the last `days` days.
+    /// Returns the code of the dimension's value that occurs in the most orders of the last `days` days.
     package func top(_ dimension: Int, days: Int64) -> UInt32? {
         occurrences.removeAll(keepingCapacity: true)
         for order in orders where order.day > day - days {

@@ -1,4 +1,5 @@
-// The parts of a rule that read a customer's portrait. Each is a leaf of the rule's syntax tree.
+// The parts of a rule that read a customer's portrait (their attributes, tags, clicks by action and order details),
+// such as `customer.region` or `top(category, 90d)`. Each part, or term, is a leaf of the rule's syntax tree.
 import Model
 
 /// A condition on one order, as in `orders(90d, hour >= 22)`.
@@ -28,7 +29,7 @@ indirect enum OrderFilter: Sendable {
     }
 }
 
-/// It is a class so that a `Node` can point to it. The `CompiledRule` keeps it alive.
+/// One term of a rule. The type is a class so that a `Node` can point to it. The `CompiledRule` keeps it alive.
 final class PortraitTerm: Sendable {
     enum Text: Sendable {
         case attribute(Int)
@@ -47,14 +48,15 @@ final class PortraitTerm: Sendable {
         case attribute(Int, scale: Int64)
         case years(Int)
         case clicks(action: Int, days: Int64)
-        /// The feature is `orders`, `spend` or `averageOrder`.
+        /// `orders`, `spend` or `averageOrder`, computed over only the orders that match the filter.
         case filtered(Feature, days: Int64, OrderFilter)
     }
 
     enum Test: Sendable {
         case has(Int)
         case flag(Int, Bool)
-        /// Both are false if a text is absent. Otherwise they hold if the comparison's result is `expected`.
+        /// `isAmong` and `isSame` are false if the customer lacks a string that they compare. Otherwise they hold if
+        /// the comparison's result equals `expected`.
         case isAmong(Text, [[UInt8]], expected: Bool)
         case isSame(Text, Text, expected: Bool)
         case tagged(Int)
@@ -101,8 +103,8 @@ final class PortraitTerm: Sendable {
         }
     }
 
-    /// Returns the next day on which the value changes without an event, for a term that does not follow a window of
-    /// orders.
+    /// Returns the next day on which an age or a click count changes without an event. Returns nil for other terms,
+    /// which either do not change with time or are covered by the timer of their order window.
     func nextChange(_ portrait: Portrait) -> Int64? {
         switch expression {
         case .number(.years(let field)): portrait.nextAnniversary(of: field)
@@ -127,7 +129,8 @@ extension RuleCode {
         return term.takeUnretainedValue().value(portrait.takeUnretainedValue())
     }
 
-    /// Returns the next time at which an age, a count of clicks or the order of two events in this expression changes.
+    /// Returns the next time at which a term of this expression changes without an event. That can be an age, a click
+    /// count, or a comparison of which of two events came last.
     @inline(never)
     func nextPortraitChange(_ node: UnsafePointer<Node>, _ features: Features, _ constants: RuleConstants) -> Int64 {
         guard node.pointee.hasPortraitTimer, let portrait = features.portrait else { return .max }
@@ -136,7 +139,8 @@ extension RuleCode {
             return RuleCode.start(ofDay: day, features, constants)
         }
         if node.pointee.kind == .feature {
-            // An order that is dated ahead of the clock ties with a click only at the very time of the click.
+            // `since_order` is 0 while an order is dated in the future, so it equals `since(…)` only in the millisecond
+            // of the click. In that case, evaluate the comparison again 1 ms later.
             return features.latestClick(ofAction: Int(node.pointee.index)) == features.time ? features.time + 1 : .max
         }
         func next(_ operand: Int32) -> Int64 {

@@ -1,4 +1,5 @@
-// A tag is a named rule. The engine emits an event when it begins or ceases to hold for a customer.
+// A tag is a named rule that labels customers. The engine emits an event when the rule becomes true or false for a
+// customer.
 
 package struct TagSource: Sendable, Equatable {
     package var name: String
@@ -15,6 +16,6 @@ package struct Tag: Sendable {
 /// A tag in raw memory. It is valid for the lifetime of its rule.
 package struct TagCode: BitwiseCopyable, @unchecked Sendable {
     package let rule: RuleCode
-    /// Bit n is set if the rule names ladder n.
+    /// Bit n is set if the rule refers to ladder (segmentation) n.
     package let namedLadders: UInt8
 }

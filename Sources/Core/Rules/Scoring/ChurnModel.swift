@@ -1,5 +1,6 @@
-// The churn model: MBG/NBD with a logistic layer on top (docs/risk.md). It uses no libm, so that every machine computes
-// the same bits.
+// The churn model: MBG/NBD, a standard model of repeat purchases and dropout, with a logistic regression layer on top
+// (docs/risk.md). It uses no libm, so that every machine computes bit-identical results. "Silence" is the time since a
+// customer's last order.
 
 /// A customer's purchases, as the model sees them. Time is in calendar days.
 package struct PurchaseHistory: BitwiseCopyable, Sendable, Equatable {
@@ -12,7 +13,8 @@ package struct PurchaseHistory: BitwiseCopyable, Sendable, Equatable {
 
     package init(days: Int64, span: Int64, spend: Double) { (self.days, self.span, self.spend) = (days, span, spend) }
 
-    /// Keeps a number of purchase days within what `span` allows, because rolled-up days may be an estimate.
+    /// Clamps a number of purchase days to what is possible within `span`. The number may be an estimate for old
+    /// orders, of which rfmd keeps only totals.
     @inline(__always)
     package static func possibleDays(_ days: Int64, span: Int64) -> Int64 { min(max(days, min(span, 1) + 1), span + 1) }
 }
@@ -64,7 +66,8 @@ package struct ChurnModel: BitwiseCopyable, Sendable, Equatable {
     }
 
     /// Returns the inputs of the logistic layer: MBG/NBD's log odds of no order, the silence relative to the customer's
-    /// rhythm, the number of purchase days, and the size of their purchases relative to the shop's.
+    /// usual gap between orders, the number of purchase days, and the size of their purchases relative to the shop's
+    /// mean.
     package func inputs(_ history: PurchaseHistory, recency: Int64) -> SIMD4<Double> {
         let days = Double(history.days)
         let ordersAgain = alive(history, recency: recency) * (1 - noOrderIfAlive(history, recency))
@@ -97,7 +100,8 @@ package struct ChurnModel: BitwiseCopyable, Sendable, Equatable {
             sum += atLeast * stays
             let factor = (shape(history) + k - 1) / k * success
             exactly *= factor
-            // Once the terms have died away, all that is left of `atLeast` is rounding error, which never shrinks.
+            // Stop once the terms are negligible. All that is left of `atLeast` is then rounding error, which never
+            // shrinks.
             if factor < 1 && exactly < 1e-18 { break }
             atLeast -= exactly
             stays *= (b + repeats + k) / (a + b + repeats + k)
@@ -106,10 +110,12 @@ package struct ChurnModel: BitwiseCopyable, Sendable, Equatable {
         return alive(history, recency: recency) * sum
     }
 
-    /// The series of a real shop ends after a few hundred terms. This bounds the time that an absurd model can take.
+    /// The most terms that `expectedOrders` adds up. For a real shop the series ends after a few hundred, so this only
+    /// bounds the time that an absurd model can take.
     private static let maxTerms = 20_000.0
 
-    /// Returns the expected spend on that many orders, in major units. The shop's mean counts as one more purchase.
+    /// Returns the expected spend on `orders` further purchases, in major units. The customer's mean purchase is
+    /// smoothed by counting the shop's mean as one more purchase.
     package func expectedSpend(_ history: PurchaseHistory, orders: Double) -> Double {
         orders * (history.spend + meanSpend) / Double(history.days + 1)
     }

@@ -1,9 +1,9 @@
-// A fit holds the numbers that were learned from one shop's customers. They are constants of a rules version, so the
-// engine never has to scan the population.
+// A fit holds the churn model and the statistics that were learned from one shop's customers. They are stored as
+// constants with each version of the rules, so the engine never has to scan all customers.
 import Model
 
 package struct Fit: Sendable, Equatable {
-    /// The time that the data reached, in ms. The fit knows nothing that happened later.
+    /// The time up to which the fit includes data, in ms. Nothing that happened later affects it.
     package var asOf: Int64
     /// The number of customers with an order, and the days from the shop's first order to `asOf`.
     package var customers: Int64

@@ -1,8 +1,8 @@
 // Computes one customer's predictions and scores for rules, events and queries.
 import Model
 
-/// The fitted constants of a ruleset, together with the customer who is being evaluated. Each engine or reader keeps
-/// a copy, and calls `load` for each customer.
+/// The constants that were learned from the shop's customers (the fit), together with the customer who is being
+/// evaluated. Each engine or reader keeps a copy, and calls `load` for each customer.
 ///
 /// Predictions are rounded to integers before a rule sees them. Comparisons are therefore exact, and an event shows
 /// precisely the value that was compared.
@@ -14,13 +14,14 @@ package struct Scorer: BitwiseCopyable, Sendable {
     private let frequencyCuts: SIMD4<Int64>?
     private let monetaryCuts: SIMD4<Int64>?
     private let weights: SIMD3<Int64>
-    /// The index of the window of frequency and monetary value. It is nil if the rules left no room for it.
+    /// The index of the time window over which frequency and monetary value are scored. It is nil if the rules already
+    /// use the maximum number of windows.
     private let window: Int?
 
     /// The customer's purchases, or nil if they have no order.
     private var history: PurchaseHistory?
-    /// The customer's risks that were computed last, in the slot that the low bits of the recency select. Several
-    /// warnings usually need the same ones. A recency of -1 marks an empty slot.
+    /// A cache of the customer's churn risk by recency, because several warnings usually need the same values. The low
+    /// bits of the recency select the slot, and a recency of -1 marks an empty slot.
     private var cachedRecencies = InlineArray<32, Int16>(repeating: -1)
     private var cachedRisks = InlineArray<32, Int32>(repeating: 0)
     /// The expected orders that were computed last. An event needs them twice, and they take the longest to compute.

@@ -341,8 +341,8 @@ extension Parser {
         return append(node)
     }
 
-    /// Returns true for `since("cart")` against `since_order` or another action. Both grow alike, so the comparison only
-    /// asks which event came last.
+    /// Returns true if `since("cart")` is compared with `since_order` or with another `since(…)`. Both sides grow at
+    /// the same rate, so the result depends only on which event came last.
     private func comparesEventTimes(_ left: Int32, _ right: Int32) -> Bool {
         let features = [nodes[Int(left)], nodes[Int(right)]].map { $0.kind == .feature ? $0.feature : nil }
         return features.contains(.sinceAction) && features.allSatisfy { $0 == .sinceAction || $0 == .sinceOrder }

@@ -14,7 +14,8 @@ package enum Feature: UInt8, Sendable, CaseIterable {
     case churnRisk, baseRisk, pAlive, expectedOrders, expectedSpend
     case rScore, fScore, mScore, valueScore
     case today
-    /// The time since the latest click with an action. The other values of a portrait are `PortraitTerm`s.
+    /// The time since the latest click with a given action, as in `since("cart")`. All other values from the customer's
+    /// portrait (profile) are `PortraitTerm`s and not features.
     case sinceAction
 
     /// The static facts about this feature.
@@ -83,7 +84,8 @@ package enum Feature: UInt8, Sendable, CaseIterable {
                 name: "today", argument: .absent, unit: .date, type: .number, representation: .integer(bits: 27),
                 timeBehaviour: .calendar, clickEffect: .unaffected)
         case .sinceAction:
-            // The click effect is about clicks without an action. One with an action always leads to a decision.
+            // `clickEffect` describes only clicks without an action. A click with an action always causes the rules to
+            // be evaluated.
             FeatureDescriptor(
                 name: "since", argument: .action, unit: .duration, type: .duration, representation: .integer(bits: 48),
                 timeBehaviour: .growing, clickEffect: .unaffected)

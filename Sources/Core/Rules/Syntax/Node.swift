@@ -72,7 +72,8 @@ package struct Node: Sendable {
         case compareExact, compareInexact, compareText
         /// `warned("name")`, which only queries may use.
         case warned
-        /// A condition on the customer's portrait, and a number or a text from it (see `PortraitTerm`).
+        /// `portraitTest` is a condition on the customer's portrait (profile), and `portraitValue` is a number or a
+        /// string from it (see `PortraitTerm`).
         case portraitTest, portraitValue
         // Values.
         case constant, feature, negate, add, subtract, multiply, divide
@@ -89,7 +90,7 @@ package struct Node: Sendable {
     var feature: Feature = .orders
     /// A copy from the descriptor of `feature`, so that evaluation never builds a descriptor.
     var clickEffect: FeatureDescriptor.ClickEffect = .unaffected
-    /// True for a feature whose `TimeBehaviour` is `.daily`. It is a copy from the descriptor too.
+    /// True for a feature whose `TimeBehaviour` is `.daily`. It is also copied from the descriptor.
     var changesDaily = false
     /// The index of the feature's window or half-life, of the ladder, or of the warning in `warned`. For a string
     /// constant it is the index in `RuleScope.texts`. For `today` it is 1 if the year is left out.
@@ -115,7 +116,8 @@ package struct Node: Sendable {
     /// True for an `always` or `never` node whose result follows from whether a churn model has been fitted. The
     /// compiler folds it into the surrounding `!`, `&&` or `||`.
     var isConstantFromFit = false
-    /// True if the expression contains a part of a portrait that has a timer of its own.
+    /// True if the expression contains a portrait value that changes with time, such as an age, and so needs its own
+    /// timer.
     var hasPortraitTimer = false
     var numeratorBits = 0
     var denominatorBits = 0

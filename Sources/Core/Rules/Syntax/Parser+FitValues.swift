@@ -22,7 +22,7 @@ extension Parser {
                 throw RuleProblem(
                     offset: offset,
                     message:
-                        "no fit computes \(statistic.name): a query can only use the statistics that the rules use"
+                        "\(statistic.name) is not available: a query can only use the statistics that the rules use"
                 )
             }
             reads.statistics.append(statistic)

@@ -36,7 +36,8 @@ package struct RuleScope {
         self.texts = texts
     }
 
-    /// The names for portraits that an error message suggests. There are none until something is declared.
+    /// The functions on a customer's portrait (profile) that an error message may suggest. The list is empty unless the
+    /// configuration declares something that they could read.
     var portraitNames: [String] {
         (schema.isEmpty ? [] : Parser.portraitFunctions) + (query?.tags.isEmpty == false ? ["tagged"] : [])
     }
@@ -102,7 +103,7 @@ struct Parser {
     private(set) var isNegated = false
     var scope: RuleScope
     var nodes: [Node] = []
-    /// The terms that the nodes point to.
+    /// The parts of the rule that read the portrait. The nodes point to them.
     var terms: [PortraitTerm] = []
 
     init(_ text: String, scope: RuleScope) throws(RuleProblem) {
@@ -204,7 +205,8 @@ struct Parser {
         return addCondition(result, from: start)
     }
 
-    /// Lists a node among the rule's conditions. Its text runs from `start` to the end of the previous token.
+    /// Adds a node to the rule's list of conditions. Its source text runs from `start` to the end of the previous
+    /// token.
     private mutating func addCondition(_ node: Int32, from start: Int) -> Int32 {
         comparisons.append((node, start..<previousTokenEnd))
         return node

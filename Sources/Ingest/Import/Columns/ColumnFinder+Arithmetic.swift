@@ -75,7 +75,7 @@ extension ColumnFinder {
         else { return }
         throw Refusal(
             "\(table.name): two columns could be the amount, '\(names[amount].text)' by its name and '\(names[money].text)' by its "
-                + "values, such as '\(profiles[money].example)': say which counts with --amount \(quoted(amount)) or --amount \(quoted(money))",
+                + "values, such as '\(profiles[money].example)': choose one with --amount \(quoted(amount)) or --amount \(quoted(money))",
             asking: [.column(.amount, in: table, among: [amount, money])])
     }
 

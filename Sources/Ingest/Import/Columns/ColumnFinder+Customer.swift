@@ -36,10 +36,11 @@ extension ColumnFinder {
         columns.guestName = nameColumns
     }
 
-    /// Returns true for `User` or `Account name`, which may be the cashier or a bookkeeping account.
+    /// Returns true for a column such as `User` or `Account name`, which may hold the cashier or a bookkeeping account.
     private func isGenericAccount(_ column: Int) -> Bool { names[column].has(.customer) && isGenericParty(column) }
 
-    /// The lowest score of a column with ids, such as numbers, logins, email addresses or phone numbers. Names score less.
+    /// The lowest score that a column of ids can have. Ids are numbers, logins, email addresses or phone numbers.
+    /// Columns of personal names score less.
     private static let lowestIDScore = 30
 
     /// How well each column identifies the customer. The score is 0 if it does not.

@@ -6,12 +6,12 @@ extension ColumnFinder {
         let selected = columns.customers[0]
         if let (rival, reason) = rival(beside: columns) {
             throw Refusal(
-                "\(table.name): who bought? \(reason). Say which counts: --buyer \(buyerArgument(selected).shellQuoted) or --buyer \(buyerArgument(rival).shellQuoted)",
+                "\(table.name): the customer column is unclear: \(reason). Choose one with --buyer \(buyerArgument(selected).shellQuoted) or --buyer \(buyerArgument(rival).shellQuoted)",
                 asking: [buyerQuestion(preferring: [selected, rival])])
         }
         if let reason = reasonToDoubt(of: selected, columns) {
             throw Refusal(
-                "\(table.name): who bought? '\(names[selected].text)', such as '\(profiles[selected].example)', \(reason). If it names the customer: "
+                "\(table.name): the customer column is unclear: '\(names[selected].text)', such as '\(profiles[selected].example)', \(reason). If it names the customer: "
                     + "--buyer \(quoted(selected))",
                 asking: [buyerQuestion(preferring: [selected])])
         }

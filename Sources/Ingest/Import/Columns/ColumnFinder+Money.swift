@@ -109,7 +109,7 @@ extension ColumnFinder {
             }
             throw Refusal(
                 "\(table.name): two columns could be the amount, '\(names[first].text)' and '\(names[other].text)', and they "
-                    + "differ, as in '\(row[first])' and '\(row[other])': say which counts with --amount \(quoted(first)) "
+                    + "differ, as in '\(row[first])' and '\(row[other])': choose one with --amount \(quoted(first)) "
                     + "or --amount \(quoted(other))",
                 asking: [.column(.amount, in: table, among: candidates)])
         }
@@ -305,7 +305,8 @@ extension ColumnFinder {
         columns.currency = bestColumn { column in
             if names[column].has(.currency) {
                 if names[column].has(.converted) { return 0 }
-                // A column whose values are not understood is chosen last. Reading it then refuses them.
+                // A currency column whose values are not recognised is the last choice. If it is chosen, the import
+                // later reports those values as an error.
                 if profiles[column].currencyWords == 0 { return isNamedAsCurrency(column) ? 1 : 0 }
                 // A home or payout currency is preferred only if the amount column's name has the same word.
                 let qualifier = ["home", "payout"].first(where: names[column].normalised.contains)
@@ -315,7 +316,8 @@ extension ColumnFinder {
             let isAbbreviation = ["cur", "curr", "whg"].contains(names[column].normalised)
             if isAbbreviation && profiles[column].currencyWords > 0 { return 2 }
             guard profiles[column].isCurrency else { return 0 }
-            // Words such as "cup" and "top" are currency codes too.
+            // Ordinary words such as "cup" and "top" are also currency codes, so exclude columns whose name indicates
+            // something else.
             let isOther = names[column].hasAny([.item, .name, .customer, .incidental, .status, .company, .otherParty])
             return isOther || profiles[column].currencies < profiles[column].filledRows ? 0 : 2
         }

@@ -1,4 +1,5 @@
-// Finds the column of order numbers. Candidates are chosen by name, and their values must confirm the choice.
+// Finds the column of order numbers. Candidates are chosen by name, and their values must confirm the choice. A visit
+// is a group of rows with the same customer and the same day.
 
 extension ColumnFinder {
     /// The candidates for `Columns.orderKey` and `Columns.firstRowOrderID`, chosen by name alone.
@@ -8,7 +9,8 @@ extension ColumnFinder {
     func orderNumbers(time: Int?, isAllowed: (Int) -> Bool = { _ in true }) -> OrderNumberColumns {
         if choices.isDeclaredAbsent(.order) { return (nil, nil) }
         if let chosen = userColumn(for: .order) { return (chosen, nil) }
-        // The column that the user named as the customer would merge all of a customer's orders of one day.
+        // Exclude the column that the user chose as the customer. As an order number, it would merge all orders that a
+        // customer placed on one day.
         let buyer = userColumn(for: .buyer).flatMap { isClearlyOrderNumber($0) ? nil : $0 }
         let scored = names.indices.filter { $0 != buyer }.map { ($0, score(asOrderNumber: $0, time)) }.filter {
             $0.1 > 0 && isAllowed($0.0)

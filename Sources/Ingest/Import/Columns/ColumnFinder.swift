@@ -1,5 +1,5 @@
-// Determines the role of each column of a table. An ambiguous table is refused with a message that names the columns
-// and the option that resolves the ambiguity.
+// Determines the role of each column of an imported table, such as customer, time or amount. If the table is ambiguous,
+// the finder throws a `Refusal` (an import error) that names the columns and the option that resolves the ambiguity.
 
 struct ColumnFinder {
     let table: Table
@@ -81,8 +81,9 @@ struct ColumnFinder {
         return .orders(columns)
     }
 
-    /// Returns columns with which a refused table can be read, only to find the other options that it needs. It assumes
-    /// a customer and an amount column if they are unclear. Returns nil for a table without times or numbers.
+    /// Returns a best guess at the columns of a table that was refused. The import reads the table with them only to
+    /// find out which other options the user must pass. It assumes a customer and an amount column if they are unclear.
+    /// Returns nil for a table without times or numbers.
     func assumedColumns() -> Columns? {
         guard let times = try? orderTimes(), !times.isEmpty,
             let amount = (try? amount()) ?? possibleAmounts.first.map(Columns.Amount.column)

@@ -26,9 +26,11 @@ struct Columns {
     var customers: [Int] = []
     /// The first-name and last-name columns, if the first customer column is one of them.
     var fullName: (given: Int, family: Int)?
-    /// The column with the name of a guest, whom `customers` does not identify. A first and a last name are two columns.
+    /// The columns with the name of a guest, which is a buyer for whom the `customers` columns are empty. There are two
+    /// columns if first and last name are separate.
     var guestName: [Int] = []
-    /// The columns that say something about who bought. `--named-once` applies to a row only if all of them are empty.
+    /// All columns with information about the buyer. With `--named-once`, a row inherits the customer of the row above
+    /// only if these columns do not name anyone else.
     var buyerColumns: [Int] = []
     /// The order time columns in order of preference. The first one that holds a time is used.
     var times: [Int] = []

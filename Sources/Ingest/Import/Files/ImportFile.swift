@@ -1,4 +1,4 @@
-// The port through which the import reads a file. It allows repeated reads at any offset.
+// The interface through which the import reads a file. It allows repeated reads at any offset.
 
 package protocol ImportFile: AnyObject {
     /// The path as the user gave it.

@@ -77,8 +77,8 @@ final class Row {
         start = bytes.count
     }
 
-    /// Returns a number or a time with full-width characters, such as ５９．９０, in ASCII. Returns nil for any other text,
-    /// because a name must stay as the live records have it.
+    /// Converts a number or a time that has full-width characters, such as ５９．９０, to ASCII. Returns nil for any other
+    /// text, because a customer's name must keep the spelling that it has in the Kafka records.
     private static func halfWidthValue(_ text: UnsafeRawBufferPointer) -> [UInt8]? {
         // In UTF-8, every full-width character begins with this byte.
         guard text.count <= 120, text.contains(0xEF) else { return nil }

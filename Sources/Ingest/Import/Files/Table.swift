@@ -82,7 +82,8 @@ final class Table {
     /// returns.
     var isReturnsTable: Bool { isNamed(Table.returnNames) }
 
-    /// Whether the name shows that the table lists quotes or abandoned checkouts, which are not purchases.
+    /// Whether the name of the file or sheet shows that the table lists price quotations or abandoned checkouts, which
+    /// are not purchases.
     var isQuotesTable: Bool {
         isNamed(Table.quoteNames) || ["abandoned", "checkouts export"].contains(where: baseName.contains)
     }

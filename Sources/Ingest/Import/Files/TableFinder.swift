@@ -13,8 +13,8 @@ enum TableFinder {
         }
     }
 
-    /// A list of customers may have too few familiar column names for its header to be recognised. With
-    /// `mayListCustomers`, its first row is then the header.
+    /// Returns the tables in a file. A list of customers may have too few familiar column names for its header to be
+    /// recognised. In that case, `mayListCustomers` makes the first row the header.
     static func contents(of file: any ImportFile, mayListCustomers: Bool = false) throws(Refusal) -> Contents {
         if try isArchive(file) { return try zipContents(file, mayListCustomers) }
         return try delimitedContents(file, name: file.shortName, mayListCustomers)
@@ -34,7 +34,7 @@ enum TableFinder {
     private static let unsupportedFormats: [(signature: [UInt8], advice: String)] = [
         (
             [0xD0, 0xCF, 0x11, 0xE0],
-            "a workbook of the old kind (.xls), or one with a password: open it in a spreadsheet and save it as XLSX, without a password"
+            "an old-format (.xls) or password-protected workbook: open it in a spreadsheet and save it as XLSX, without a password"
         ),
         (Array("%PDF".utf8), "a PDF: export the orders as CSV or XLSX"),
         ([0x1F, 0x8B], "compressed: unpack it with gunzip"),
@@ -50,8 +50,8 @@ enum TableFinder {
 
     /// Unsupported formats that are zip archives, each recognised by one of its entries.
     private static let unsupportedZipFormats: [(part: String, advice: String)] = [
-        ("content.xml", "a spreadsheet of LibreOffice (.ods): open it there and save it as XLSX or CSV"),
-        ("Document.iwa", "a spreadsheet of Numbers: open it there and export it as XLSX or CSV"),
+        ("content.xml", "a LibreOffice spreadsheet (.ods): open it there and save it as XLSX or CSV"),
+        ("Document.iwa", "an Apple Numbers spreadsheet: open it there and export it as XLSX or CSV"),
         ("word/document.xml", "a text document: save its table as XLSX or CSV"),
     ]
 
@@ -62,7 +62,7 @@ enum TableFinder {
         let text = try TextStream(file, encoding)
         guard let dialect = try Dialect.detect(text) else {
             throw Refusal(
-                "\(name): no columns are found: a table has commas, semicolons or tabs between its cells, or is an XLSX workbook"
+                "\(name): no columns were found: the file must have commas, semicolons or tabs between its cells, or be an XLSX workbook"
             )
         }
         let format = "\(encoding.name), \(dialect.name) between columns"
@@ -120,7 +120,7 @@ enum TableFinder {
         }
         if names.isEmpty {
             throw Refusal(
-                "\(file.shortName) is a zip without a workbook or CSV files in it: unpack it, and import the orders alone"
+                "\(file.shortName) is a zip without a workbook or CSV files in it: unpack it, and import only the file with the orders"
             )
         }
         for name in names.sorted() {

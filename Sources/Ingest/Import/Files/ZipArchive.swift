@@ -1,4 +1,4 @@
-// Reads a zip archive with libzip through the `ImportFile` port, without loading all of it into memory.
+// Reads a zip archive with libzip from an `ImportFile`, without loading all of it into memory.
 import CZip
 import Model
 
@@ -24,7 +24,7 @@ final class ZipArchive {
         guard let source, let archive = zip_open_from_source(source, ZIP_RDONLY, &zipError) else {
             let reason = String(cString: zip_error_strerror(&zipError))
             if let source { zip_source_free(source) }
-            throw Refusal("\(file.shortName) is damaged, or was not downloaded whole: \(reason)")
+            throw Refusal("\(file.shortName) is damaged, or was not downloaded completely: \(reason)")
         }
         self.archive = archive
     }

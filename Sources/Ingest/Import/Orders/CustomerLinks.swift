@@ -1,11 +1,14 @@
-// Links the email addresses in the files to accounts, by the rules of the intake's router, and knows who has been erased.
+// Links the email addresses in the imported files to customer accounts, and tracks which customers have been erased. It
+// uses the same `CustomerRouter` as the daemon, so imported and live orders are linked by the same rules. Live records
+// are the ones that are already in Kafka.
 import Codec
 import Intake
 import Model
 
-/// Without `identity` and `erasure` it changes nothing. It stores ids with the shop's prefixes.
+/// The links of one import. They change nothing unless the configuration has `identity` or `erasure`. All stored ids
+/// include the shop's id prefixes.
 final class CustomerLinks {
-    /// The statement of one row that an address belongs to an account.
+    /// Evidence from one row that an email address belongs to an account.
     struct Claim {
         var address: String
         var account: String
@@ -14,22 +17,25 @@ final class CustomerLinks {
 
     let identity: IdentityPolicy?
     let prefixes: ShopPrefixes
-    /// The address next to the account id, by ledger index of the order.
+    /// The email address that an order's row has in addition to its account id, by the order's index in the ledger.
     var addresses: [Int32: String] = [:]
-    /// The address that an order's row names, if the ledger has an account in its place.
+    /// The email address in an order's row, for orders whose customer the import has replaced with an account id.
     var guestAddresses: [Int32: String] = [:]
     /// The ledger indexes of the orders that belong to erased people.
     var erasedOrders: Set<Int32> = []
-    /// Whether any address may be a customer in rfmd already, because the live records are incomplete.
+    /// True if the live records are incomplete. Any address may then already be a customer in rfmd, so all links are
+    /// postponed until after the orders.
     var postponesAll = false
+    /// The merges that rfmd has already carried out.
     private(set) var liveAliases = AliasTable()
     private var erased = ErasedList()
     private var router: CustomerRouter
     private var claims: [Claim] = []
-    /// The claims that made a link.
+    /// The claims that resulted in a link.
     private(set) var accepted: [Claim] = []
     /// The linked addresses of the customer export, by account.
     private var listed: [String: [String]] = [:]
+    /// The linked addresses that appear as customer ids in the live records.
     private var liveGuests: Set<[UInt8]> = []
 
     init(_ identity: IdentityPolicy?, _ prefixes: ShopPrefixes) {
@@ -47,7 +53,8 @@ final class CustomerLinks {
 
     // MARK: Linking
 
-    /// Adds a row of the customer export. Returns false if `name` must not stand for the account.
+    /// Adds another identifier of an account from the customer export, such as an email address. Returns false if
+    /// `name` must not be treated as that account.
     func addListed(_ name: String, of account: String) -> Bool {
         if ignores(name) || ignores(account) { return false }
         guard identity != nil, name.utf8.contains(0x40) else { return true }
@@ -58,7 +65,7 @@ final class CustomerLinks {
         return true
     }
 
-    /// Returns true if the claim makes a link. The first claim to an address wins.
+    /// Adds a claim, and returns true if it results in a link. The first claim to an address wins.
     @discardableResult
     func add(_ claim: Claim) -> Bool {
         claims.append(claim)
@@ -69,7 +76,8 @@ final class CustomerLinks {
         return true
     }
 
-    /// Decides all claims again, after the merges and erasures that rfmd has already carried out.
+    /// Recomputes all links from the claims, taking into account the merges and erasures that rfmd has already carried
+    /// out.
     func decideAgain(after aliases: AliasTable) {
         liveAliases = aliases
         router = CustomerRouter(identity: identity, erasure: nil, aliases: aliases, erased: erased)
@@ -77,15 +85,16 @@ final class CustomerLinks {
         for claim in exchange(&claims, with: []) { add(claim) }
     }
 
-    /// Notes that the live records have a customer with this id.
+    /// Records that the live records have a customer with this id.
     func addLiveCustomer(_ id: String) {
         if accepted.isEmpty { return }
         let id = Array(id.utf8)
         if router.aliases[id] != nil { liveGuests.insert(id) }
     }
 
-    /// Returns true if this address is linked only after all orders. A guest whom rfmd knows may have rolled-up orders,
-    /// and those would count twice if they were sent to the account before the merge has ended.
+    /// Returns true if this address must be linked only after all orders have been sent. If rfmd already knows the
+    /// guest, it may keep their old orders only as totals. Those orders would count twice if they were sent to the
+    /// account before the merge has finished.
     func isPostponed(_ id: [UInt8]) -> Bool {
         (postponesAll || liveGuests.contains(id)) && router.aliases[id] != nil && liveAliases[id] == nil
     }
@@ -99,7 +108,8 @@ final class CustomerLinks {
         return String(decoding: isPostponed(live) ? live : router.aliases.survivor(of: live), as: UTF8.self)
     }
 
-    /// Appends the member `also` to an event of the customer whom the ledger calls `id`, if it has linked addresses.
+    /// Appends the JSON member `also`, which lists a customer's other ids, to an event. It appends nothing if the
+    /// customer has no linked addresses. `id` is the customer's id in the ledger.
     func appendAlso(of id: String, order: Int32?, at time: Int64, to buffer: ByteBuffer) {
         if accepted.isEmpty { return }
         let (written, person) = (customer(id), router.aliases.survivor(of: Array(id.utf8)))
@@ -124,7 +134,7 @@ final class CustomerLinks {
 
     func use(_ erased: ErasedList) { self.erased = erased }
 
-    /// Returns true if an event of this time is dropped for the id, or for the account to which it is linked.
+    /// Returns true if an erasure of this id, or of the account that it is linked to, covers an event at `time`.
     func isErased(_ id: String, at time: Int64, isOrder: Bool) -> Bool {
         if erased.isEmpty { return false }
         let id = Array(id.utf8)

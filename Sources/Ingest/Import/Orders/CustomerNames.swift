@@ -1,5 +1,5 @@
-// Checks that the files and the live records identify customers in the same way. Otherwise one person would become two
-// customers.
+// Checks that the imported files and the live records (those already in Kafka) identify customers in the same way.
+// Otherwise one person would become two customers.
 
 package enum CustomerNames {
     /// Returns a message that explains why one person would become two customers, or nil if there is no sign of that.
@@ -19,16 +19,16 @@ package enum CustomerNames {
         if let (inFiles, inLive) = spellingMismatch(live, imported, unknown) {
             return
                 "one customer is '\(inFiles)' in the files and '\(inLive)' in the live records. \(overlap). Write them "
-                + "in the files as in the live records, take another column (--buyer COLUMN), \(mappingAdvice)"
+                + "in the files as in the live records, choose another column (--buyer COLUMN), \(mappingAdvice)"
         }
         guard let (inFiles, inLive) = kindMismatch(live, imported, matched) else { return nil }
         return
             "customers are named by \(inFiles.kind) in the files, as '\(inFiles.example)', and by \(inLive.kind) in the live records, as '\(inLive.example)'. "
-            + "\(overlap). Take an export of customers that has both (--customers FILE), another column (--buyer COLUMN), \(mappingAdvice)"
+            + "\(overlap). Pass a customer export that has both (--customers FILE), choose another column (--buyer COLUMN), \(mappingAdvice)"
     }
 
     private static let mappingAdvice =
-        "or name them in the live input as the files do (customer_id, docs/mapping.md), and rebuild the state (rfmd recount)"
+        "or change the live input to use the same ids as the files (customer_id, docs/mapping.md) and rebuild the state (rfmd recount)"
 
     // MARK: The same id in a different spelling
 

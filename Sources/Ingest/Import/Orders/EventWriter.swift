@@ -1,4 +1,4 @@
-// Encodes the imported orders as native events, in the format described in docs/inputs.md.
+// Encodes the imported orders as events in rfmd's native input format, which docs/inputs.md describes.
 import Codec
 import Model
 
@@ -20,7 +20,8 @@ extension Importer {
         return ledger.currencies.indices.filter { used.contains(Int16($0)) }.map { ledger.currencies[$0].code }
     }
 
-    /// Calls `body` for each event. The profiles come last, so that they win over the fields of an order of the same time.
+    /// Calls `body` for each event. The profiles follow the orders, so that a profile's attributes override those of an
+    /// order with the same timestamp.
     package func forEachEvent<Failure: Error>(
         _ body: (ImportedEvent) throws(Failure) -> Void
     ) throws(Failure) {
@@ -138,7 +139,8 @@ extension Importer {
         buffer.append(contentsOf: ",\"customer_id\":")
         buffer.appendJSON(customer(of: order))
         buffer.append(contentsOf: ",\"order_id\":")
-        // The decoder takes an id such as 0 for a missing one, but a table may number its orders from 0.
+        // The decoder treats a placeholder id such as 0 as missing, but a table may number its orders from 0. Such an
+        // id therefore gets the prefix `#`.
         var orderID = order.id
         buffer.appendJSON(orderID.withUTF8 { UnsafeRawBufferPointer($0).isPlaceholderID } ? "#\(orderID)" : orderID)
         buffer.append(contentsOf: ",\"occurred_at\":")

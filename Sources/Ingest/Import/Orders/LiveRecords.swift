@@ -1,5 +1,5 @@
-// Compares the import files with the records in the live topics. It finds each order's existing customer, each
-// customer's id in those topics, and the orders that rfmd may already know.
+// Compares the import files with the live records, which are those already in rfmd's Kafka input topics. It finds each
+// order's existing customer, each customer's id in those topics, and the orders that rfmd may already know.
 import Intake
 import Model
 
@@ -23,8 +23,8 @@ package final class LiveRecords {
     /// numbering every day.
     private var orderIndexes: [String: Int32] = [:]
     private var owners: [Int32: Owner] = [:]
-    /// The other customers under whom an order has appeared. The partitions are read one after another, so the customer
-    /// who lost a moved order may come after the one who has it.
+    /// The other customers under whom an order has appeared. An order can move from one customer to another. Because
+    /// the partitions are read one after another, the former owner's record may be read after the current owner's.
     private var otherOwners: [Int32: [Owner]] = [:]
     /// Maps a customer's id in the files to their id in the live records. Both are indexes into the ledger's customers.
     private var liveIDs: [Int32: Int32] = [:]
@@ -67,7 +67,8 @@ package final class LiveRecords {
     package func add(customer: String, order: (id: String, time: Int64)?, isImported: Bool) -> Bool {
         let customer = survivor(of: customer)
         importer.links.addLiveCustomer(customer)
-        // Profiles that come without orders must also fit the ids of an earlier import.
+        // Ids from an earlier import are normally ignored. They count if this import has only profiles, which must
+        // match those ids too.
         if !isImported || importer.tables.isEmpty { recordCustomerID(customer) }
         guard let order else { return false }
         let isInSpan = !isImported && fileTimeRange.contains(order.time)
@@ -93,7 +94,8 @@ package final class LiveRecords {
         return true
     }
 
-    /// Adds the record with which the intake took a moved order away from a customer.
+    /// Adds a record that removes an order from its former customer. The intake (the daemon's mapping stage) writes one
+    /// when an order moves to another customer.
     package func addRemoval(of order: String, from customer: String) {
         guard let index = orderIndexes[order], let former = ledger.index(ofCustomer: survivor(of: customer)) else {
             return

@@ -85,19 +85,20 @@ extension OrderReader {
         return inheritsCustomerFromAbove && !namesAnotherBuyer(row) ? lastCustomer : nil
     }
 
-    /// Returns whether the row says anything about its buyer that the previous customer's row did not, even if it is only
-    /// `guest`.
+    /// Returns whether the row has a buyer cell that is not empty and differs from the previous customer's row. Any
+    /// text counts, even `guest`.
     private func namesAnotherBuyer(_ row: Row) -> Bool {
         zip(columns.buyerColumns, lastBuyerCells).contains { !row[$0].isEmpty && row.text($0) != $1 }
     }
 
-    /// Returns the name of the row's guest. The name next to a placeholder address is a placeholder too.
+    /// Returns the name of the row's guest, or nil. If the row's email address is a placeholder, the name is assumed to
+    /// be one too.
     private func guest(_ row: Row) -> String? {
         guard let name = name(row, columns.guestName) else { return nil }
         return columns.customers.contains { CustomerText.isPlaceholderAddress(row.text($0)) } ? nil : name
     }
 
-    /// Returns the name that the cells form together, or nil if none of them names anybody.
+    /// Joins the cells into one name. Returns nil if all of them are empty or placeholders.
     private func name(_ row: Row, _ parts: [Int]) -> String? {
         guard parts.contains(where: { CustomerText.identifier(row[$0]) != nil }) else { return nil }
         return CustomerText.identifier(parts.map(row.text).joined(separator: " "))
@@ -109,7 +110,7 @@ extension OrderReader {
         return id
     }
 
-    /// Keeps the row's email address if `customer` is another id, so that the two can be linked.
+    /// Records the row's email address if it differs from the id `customer`, so that the two can be linked later.
     func noteAddress(_ row: Row, ofOrder index: Int32, customer: String) {
         guard let links, columns.customers.count > 1 || !knownCustomers.file.isEmpty else { return }
         let ids = columns.customers.map { identifier(row, $0) }

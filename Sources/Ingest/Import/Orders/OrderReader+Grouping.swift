@@ -9,7 +9,8 @@ extension OrderReader {
     /// Returns the index of the row's order, or the reason why it has none.
     func orderIndex(_ row: Row, _ values: inout RowValues) -> Result<Int, ExclusionReason> {
         let (time, amount, status) = (values.time?.timestamp, values.amount, values.status)
-        // If the number does not identify the order, the guest's name must. Otherwise another row may have an id.
+        // If the order number is missing or reused, the guest's name is needed to identify the order. Otherwise the
+        // name is not used yet, because another row of the order may have a customer id.
         if time != nil, columns.areNumbersReused || columns.orderKey.map({ row[$0].isEmpty }) ?? true {
             values.customer = values.customer ?? values.guest
         }

@@ -1,4 +1,5 @@
-// Reads the rows of one table into the order ledger.
+// Reads the rows of one imported table into the order ledger, which collects the orders of all tables. Each row is also
+// counted in the reconciliation, which shows that no row or amount gets lost.
 import Codec
 import Model
 
@@ -57,9 +58,9 @@ final class OrderReader {
     /// The statuses that the user excluded with `--no-sales`.
     let nonSaleStatuses: Set<String>
     let knownCustomers: KnownCustomers
-    /// Where the attributes and dimensions go, and the columns that have them.
+    /// The store for customer attributes and order dimensions (such as categories), and the columns to read them from.
     var portraits: (store: ImportedPortraits, columns: [PortraitColumn])?
-    /// It is nil without `identity`.
+    /// The links between email addresses and accounts. It is nil unless the configuration has `identity`.
     var links: CustomerLinks?
 
     /// The maximum number of a column's unknown statuses that a refusal lists.
@@ -110,7 +111,7 @@ final class OrderReader {
         }
     }
 
-    /// Adds the row to the reconciliation, and then either to an order or to what is left out.
+    /// Counts the row in the reconciliation, and then either adds it to an order or records why it is left out.
     private func read(_ row: Row) {
         let account = ledger.reconciliation
         if isHeader(row) {
@@ -198,7 +199,8 @@ final class OrderReader {
         lastCustomer = customer
     }
 
-    /// Gives the row and its order the same currency. Returns false if the row names another one than the order has.
+    /// Gives the row and its order the same currency. Returns false if the row states a different currency from the
+    /// order's.
     private func shareCurrency(_ values: inout RowValues, with index: Int) -> Bool {
         let order = ledger.orders[index]
         if order.currency < 0 && values.currency >= 0 {
@@ -313,7 +315,8 @@ final class OrderReader {
     }
 
     /// Returns the reason for excluding this line from an order that counts, if there is one. Some shops cancel single
-    /// items, and the order then consists of the remaining ones. The first line that counts excludes those above it.
+    /// items, and the order then consists of the remaining ones. If an order starts with lines that do not count, they
+    /// are excluded here when its first line that counts is read.
     private func excludeLine(_ status: OrderStatus?, _ index: Int) -> ExclusionReason? {
         func reason(_ status: OrderStatus?) -> ExclusionReason? {
             status == .gone ? .gone : status == .open ? .open : status == .returned ? .returnedItem : nil

@@ -9,7 +9,7 @@ extension Importer {
         else { return }
         let (one, other) = (tables[pair.one].table, tables[pair.other].table)
         let advice =
-            one.sheet.map { "name the one that counts, as in --sheet \($0.shellQuoted)" } ?? "import only one of them"
+            one.sheet.map { "choose one of them, as in --sheet \($0.shellQuoted)" } ?? "import only one of them"
         throw Refusal(
             "\(one.name) and \(other.name) seem to list the same sales under different numbers: \(reason). If so, \(advice). If they are "
                 + "different sales, import one after the other",
@@ -49,8 +49,8 @@ extension Importer {
         for order in settlement.orders where order.amount > 0 {
             let entry = ledger.orders[Int(order.ledgerIndex)]
             let (sale, layout) = (Sale(customer: entry.customer, amount: order.amount), layouts[Int(entry.table)])
-            // Only compare the period that both tables cover. A subscription costs the same after a move to a new shop
-            // system.
+            // Compare only the period that both tables cover. A shop that moved to a new system has the same
+            // subscription amounts in both tables, but in different periods.
             guard let earlier = unmatched.updateValue((layout, order.time), forKey: sale), earlier.layout != layout,
                 order.time - earlier.time <= OrderLedger.maxDateDifference,
                 order.time <= spans[earlier.layout]?.last ?? .min || earlier.time >= spans[layout]?.first ?? .max
@@ -66,7 +66,7 @@ extension Importer {
                 && match.count * 3 > min(spans[pair.one]?.count ?? 0, spans[pair.other]?.count ?? 0) * 2
         }
         return found.min { ($0.key.one, $0.key.other) < ($1.key.one, $1.key.other) }.map {
-            ($0.key, "\($0.value.count) times a customer has the same sum in both")
+            ($0.key, "\($0.value.count) sales have the same customer and amount in both")
         }
     }
 

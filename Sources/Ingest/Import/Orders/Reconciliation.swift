@@ -51,9 +51,10 @@ struct Tally: Equatable {
     }
 }
 
-/// Both sides of the import's account. `OrderReader` adds each row to `read`, whatever becomes of it. The other side is
-/// booked where a row's fate is decided, and the imported sums are those of the events. Neither side is derived from
-/// the other, so a row or an amount that gets lost shows up in `difference`.
+/// A double-entry check of the import. On one side, `OrderReader` adds every row to `read`, whether or not it is
+/// imported. The other side is recorded by the code that imports a row or leaves it out, and its imported sums are
+/// those of the events. Neither side is derived from the other, so a row or an amount that gets lost shows up in
+/// `difference`.
 final class Reconciliation {
     /// An amount that is not part of a row's own amount. The raw value appears in the report.
     enum Adjustment: String, CaseIterable {
@@ -64,7 +65,8 @@ final class Reconciliation {
 
     struct Exclusion {
         var tally = Tally()
-        /// The rows at which a user finds what was left out. Of an order with several rows, only the first is listed.
+        /// The row numbers at which the user can find what was left out. For an order with several rows, only the first
+        /// is listed.
         var rowNumbers: [Int] = []
     }
 

@@ -1,4 +1,5 @@
-// Finds the sale that a return belongs to: by order number, by product or by amount.
+// Finds the sale that an imported return belongs to: by order number, by product or by amount. The ledger holds
+// everything that was read from the files, and the settled orders are those of them that count.
 
 struct SaleMatcher {
     private let ledger: OrderLedger

@@ -1,4 +1,6 @@
-// Computes the final state of the orders after all rows are read: which orders count, their amounts, and their refunds.
+// Computes the final state of the imported orders after all rows are read: which orders count, their amounts, and their
+// refunds. This step is called settling here, and has nothing to do with payment settlement. Its input is the ledger,
+// which holds the orders as they were read.
 import Model
 
 /// An order's final state, ready to be encoded as an event.
@@ -23,6 +25,7 @@ struct SettledReturn {
     var id: String
 }
 
+/// The final orders, cancellations and refunds of an import.
 struct Settlement {
     /// The orders that count, sorted by time.
     private(set) var orders: [SettledOrder] = []
@@ -40,7 +43,8 @@ struct Settlement {
     private var settledIndexes: [Int32] = []
     private var account: Reconciliation { ledger.reconciliation }
 
-    /// Settles the orders, and books all their rows and amounts in the ledger's reconciliation.
+    /// Computes the final state of each order. It also records each row and amount in the ledger's reconciliation, as
+    /// either imported or left out.
     init(_ ledger: OrderLedger, _ tables: [ParsedTable], now: Int64) {
         (self.ledger, self.now) = (ledger, now)
         settledIndexes = Array(repeating: -1, count: ledger.orders.count)
@@ -251,7 +255,7 @@ struct Settlement {
         let haveOriginalNumbers = ledger.returns.contains {
             !$0.isOriginalCertain && sales.sale(named: $0.original) != nil
         }
-        // The returns that name their sale come first, so that no other return uses it up.
+        // Process the returns that name their sale first, so that no other return uses up that sale's amount.
         let queue = ledger.returns.enumerated().filter { _, refund in
             ledger.orders[Int(refund.order)].isReturn && !ledger.orders[Int(refund.order)].isReplaced
         }.map { index, refund in

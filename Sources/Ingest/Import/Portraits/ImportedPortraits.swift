@@ -1,4 +1,6 @@
-// Keeps the attributes and dimensions of imported orders and customers. Each different text is stored once.
+// Stores the portrait (profile) data of an import: customer attributes such as `region`, and order dimensions such as
+// `category`. Each distinct string is stored once. A field is an index into the schema's attributes followed by its
+// dimensions.
 import Codec
 import Model
 
@@ -19,7 +21,8 @@ final class ImportedPortraits {
     }
 
     var schema = PortraitSchema()
-    /// The usual names for which the files have values, whether they are declared or not.
+    /// The standard attributes and dimensions (`PortraitSchema.usual`) for which the files have values, whether or not
+    /// the configuration declares them.
     var found = PortraitSchema()
     /// The columns that are read, in all tables.
     var columns: [PortraitColumn] = []
@@ -28,15 +31,17 @@ final class ImportedPortraits {
     var profiles: [Profile] = []
     /// The time of the profiles in ms since 1970, or nil if nothing says when the customers were exported.
     var profileTime: Int64?
-    /// The time of the customer export, if it is known.
+    /// The timestamp for consents that customers have refused, in ms since 1970. It is the time of the customer export,
+    /// or nil if that is unknown.
     var refusalTime: Int64?
-    /// The number of rows of the customer export that have values, but no id that fits the orders.
+    /// The number of rows in the customer export that have values, but no id of the kind that the orders use.
     var unidentifiedRows = 0
 
     private var texts: [String] = []
     private var textIndexes: [String: Int32] = [:]
     private var profileValues: [Value] = []
-    /// After `finish`, they are sorted by order and field, and the values of order `n` begin at `starts[n]`.
+    /// The values of all orders. After `finish`, they are sorted by order and field, and the values of order `n` begin
+    /// at `starts[n]`.
     private var orderValues: [Value] = []
     private var starts: [Int32] = []
     /// For an order whose first lines were cancelled, the index in `orderValues` at which its other lines begin.
@@ -94,8 +99,8 @@ final class ImportedPortraits {
         profileValues += values
     }
 
-    /// Unites the values of each order's lines. An order that another table supersedes supplies the fields that the
-    /// other table lacks.
+    /// Merges the values of each order's lines. If an order appears in several tables, the superseded copies supply the
+    /// fields that the copy that counts lacks.
     func finish(_ ledger: OrderLedger) {
         textIndexes = [:]
         if orderValues.isEmpty { return }
@@ -136,7 +141,7 @@ final class ImportedPortraits {
 
     // MARK: Writing
 
-    /// Appends the order's members to a JSON object, each after a comma.
+    /// Appends the order's dimensions and attributes as members of an open JSON object, each preceded by a comma.
     func appendValues(ofOrder order: Int32, hidesContacts: Bool, to buffer: ByteBuffer) {
         if starts.isEmpty { return }
         let values = orderValues[Int(starts[Int(order)])..<Int(starts[Int(order) + 1])]
@@ -154,6 +159,7 @@ final class ImportedPortraits {
         appendAttributes(values.prefix { isAttribute($0.field) }, hidesContacts: hidesContacts, to: buffer)
     }
 
+    /// Returns the profile's values for the consents that the customer has refused.
     func refusals(of profile: Profile) -> [Value] {
         profileValues[profile.values].filter {
             schema.attributes[Int($0.field)].type == .consent && texts[Int($0.text)] == "false"
@@ -172,7 +178,8 @@ final class ImportedPortraits {
             buffer.append(text: "\(isFirst ? ",\"attributes\":{" : ",")\"\(attribute.name)\":")
             isFirst = false
             switch attribute.type {
-            // An export may be older than an opt-out, and a file of events cannot be marked as backfill.
+            // A granted consent is written as `implied`, so that it cannot override an opt-out. The export may be older
+            // than the opt-out, and a file of events has no Kafka header that could mark it as backfill.
             case .consent where text == "true": buffer.appendJSON("implied")
             case .flag, .consent: buffer.append(text: text)
             default: buffer.appendJSON(attribute.type == .contact && hidesContacts ? "…" : text)

@@ -1,4 +1,5 @@
-// Settles which attributes and dimensions an import reads, and turns a customer export into profile events.
+// Imports portraits (customer profiles). It decides which customer attributes and order dimensions are read, and turns
+// a customer export into `profile` events.
 import Codec
 import Model
 
@@ -6,7 +7,7 @@ extension Importer {
     /// The attributes and dimensions that the events carry.
     package var schema: PortraitSchema { portraits.schema }
     package var profileCount: Int { portraits.profiles.count }
-    /// Whether there are profiles, but nothing says how old they are.
+    /// Whether there are profiles whose export time is unknown.
     package var lacksProfileTime: Bool { profileCount > 0 && portraits.profileTime == nil }
 
     /// Chooses the schema, and checks the values of `--column` against it and the tables.
@@ -38,12 +39,12 @@ extension Importer {
             let all = candidates.flatMap { $0.columns.map(\.text) }.filter { seen.insert($0).inserted }
             let hint = Spelling.nearest(column, among: all).map { "; did you mean '\($0)'?" } ?? "."
             throw Refusal(
-                "--column: no table has a column '\(column)' for \(name)\(hint) There are \(all.joined(separator: ", "))"
+                "--column: no table has a column '\(column)' for \(name)\(hint) The columns are \(all.joined(separator: ", "))"
             )
         }
     }
 
-    /// Returns the table's columns for the declared names, and lists them for the report.
+    /// Returns the table's columns for the declared attributes and dimensions, and records them for the report.
     func portraitColumns(_ usual: UsualColumns, _ dateOrder: DateOrder?, _ decimalSeparator: UInt8?) -> [PortraitColumn]
     {
         let columns = PortraitColumn.all(
@@ -52,7 +53,8 @@ extension Importer {
         return columns
     }
 
-    /// Reads the customer export. Call this after the orders are settled, and before the shop's prefixes are added.
+    /// Reads the customer export. Call this after the orders' final state has been computed, and before the shop's id
+    /// prefixes are added.
     func readProfiles(_ customerTables: [Table]) throws(Refusal) {
         if schema.attributes.isEmpty { return }
         let (buyers, zone) = (Set(customers), zone ?? .utc)
@@ -67,10 +69,12 @@ extension Importer {
             stated += ([table.file] + table.titles).flatMap { ExportTime.times(in: $0, zone, choices.dateOrder) }
                 .filter { $0 > Limits.earliestTime }
         }
-        // A date without a time stands for the end of its day, but the export may be from its morning.
+        // A date without a time was parsed as the end of that day. The export may be from the morning, so use the start
+        // of the day instead.
         stated = stated.map { zone.day(of: $0 + 1) > zone.day(of: $0) ? $0 + 1 - CivilTime.millisecondsPerDay : $0 }
-        // A time that is too early only lets live values win. One that is too late would override them, and would move
-        // the clock of a replay.
+        // Date the profiles as early as the evidence allows. If the time is too early, the only effect is that values
+        // from live events win. If it were too late, the profiles would override those values, and would advance the
+        // clock of a replay.
         let limits = [choices.exportTime ?? stated.max(), settlement.orders.last?.time].compactMap { $0 }
         let fallback = latestInRows.max().flatMap { $0 > Limits.earliestTime ? $0 : nil }
         portraits.profileTime = (limits.min() ?? fallback).map { min($0, environment.now) }
@@ -98,7 +102,8 @@ extension Importer {
             try body(ImportedEvent(customer: customer, time: time, isAlreadyKnown: false, json: json.bytes))
         }
         for index in portraits.profiles.indices { try write(index, at: time, onlyRefusals: false) }
-        // A refusal held until the export, so it must win over a live grant from before then.
+        // A refused consent was still in force at the time of the export, so it must override a live grant from before
+        // then. Refused consents are therefore written again with the export time.
         guard let refusalTime = portraits.refusalTime.map({ min($0, limit) }), refusalTime > time else { return }
         for index in portraits.profiles.indices where !portraits.refusals(of: portraits.profiles[index]).isEmpty {
             try write(index, at: refusalTime, onlyRefusals: true)
@@ -107,7 +112,8 @@ extension Importer {
 
     // MARK: The report
 
-    /// The columns of a table whose values the report must not show. The customer's id is shown in any case.
+    /// Returns the columns with contact details, whose values the report must not show. The customer's id is always
+    /// shown.
     func contactColumns(_ parsed: ParsedTable) -> Set<Int> {
         let contacts = portraits.columns.filter { $0.table === parsed.table && $0.type == .contact }
         if contacts.isEmpty { return [] }
@@ -141,7 +147,7 @@ extension Importer {
         }
         if portraits.unidentifiedRows > 0 {
             text +=
-                "  Left out: \(portraits.unidentifiedRows.counted("row")) of --customers without an id that fits the orders\n"
+                "  Left out: \(portraits.unidentifiedRows.counted("row")) of --customers without an id of the kind that the orders use\n"
         }
         let complete = schema.adding(portraits.found)
         if complete != schema && !environment.declaresUsualNames {

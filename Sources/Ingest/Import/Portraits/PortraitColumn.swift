@@ -1,4 +1,5 @@
-// Reads one declared name from the rows of a table, and converts its values to the forms that native events use.
+// Reads one customer attribute (such as `region`) or order dimension (such as `category`) from the rows of an imported
+// table, and converts its values to the forms that rfmd's input events use.
 import Model
 
 struct PortraitColumn {
@@ -8,7 +9,8 @@ struct PortraitColumn {
     let type: PortraitSchema.AttributeType
     let sources: [PortraitSource]
     let table: Table
-    /// Whether the column is a box at the checkout. Leaving it unticked is no refusal of a consent.
+    /// Whether the column records a checkbox at the checkout. Leaving that box unticked does not mean that consent was
+    /// refused.
     private var isCheckoutBox = false
     private var dateOrder: DateOrder?
     private var decimalSeparator: UInt8?
@@ -23,8 +25,8 @@ struct PortraitColumn {
         (self.sources, self.table, self.today) = (sources, table, today)
     }
 
-    /// Returns the columns that the table has for the names of `schema`. A table of customers has no dimensions.
-    /// `dateOrder` and `decimalSeparator` apply to a column whose own values do not settle them.
+    /// Returns the table's columns for the attributes and dimensions in `schema`. A table of customers has no
+    /// dimensions. `dateOrder` and `decimalSeparator` apply to a column whose own values do not reveal its format.
     static func all(
         in usual: UsualColumns, _ schema: PortraitSchema, _ choices: ImportChoices, dateOrder: DateOrder?,
         decimalSeparator: UInt8?, now: Int64
@@ -87,7 +89,8 @@ struct PortraitColumn {
         switch type {
         case .text: return text
         case .contact:
-            // Marketplaces mask contacts, as in 138****1111. A name such as 李** still helps a reader.
+            // Marketplaces mask contact details, as in 138****1111, which makes them useless. A masked name such as 李**
+            // is kept, because it still helps to recognise the customer.
             if name != "name" && text.contains("**") { return nil }
             return name == "email" && (!text.contains("@") || CustomerText.isPlaceholderAddress(text)) ? nil : text
         case .date: return date(text, row[column], row.serialDateOffset)
@@ -116,7 +119,7 @@ struct PortraitColumn {
         guard let day = found else { return nil }
         let written = CivilTime.text(day * CivilTime.millisecondsPerDay).prefix(10)
         guard var date = Int64(written.filter { $0 != "-" }) else { return nil }
-        // A year of birth such as 65 is not 2065.
+        // A two-digit year of birth such as 65 means 1965, not 2065.
         if name == "born" && day > today && !text.contains(written.prefix(4)) { date -= 100_00_00 }
         return PortraitValue.isDate(date) ? PortraitValue.text(ofDate: date) : nil
     }

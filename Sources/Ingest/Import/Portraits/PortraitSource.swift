@@ -1,11 +1,12 @@
-// Takes the text of an attribute or a dimension from the cells of a row.
+// Describes where an imported row holds the value of a customer attribute or an order dimension, and extracts that
+// value.
 
 enum PortraitSource: Equatable {
     case cell(Int)
     case fullName(given: Int, family: Int)
     /// The values of one key in cells such as `name:Tea|quantity:1`.
     case members(String, [Int])
-    /// A part of a Chinese address.
+    /// The province or the city at the start of a Chinese address.
     case province(Int)
     case city(Int)
 
@@ -17,7 +18,7 @@ enum PortraitSource: Equatable {
         }
     }
 
-    /// Returns the row's values, of which none is empty.
+    /// Returns the row's non-empty values.
     func texts(_ row: Row) -> [String] {
         switch self {
         case .cell(let column): return PortraitSource.text(row, column).map { [$0] } ?? []
@@ -36,14 +37,14 @@ enum PortraitSource: Equatable {
         }
     }
 
-    /// Returns nil for an empty cell, and for the words that databases export in place of one.
+    /// Returns the cell's text, or nil if it is empty or a database's word for a missing value, such as `NULL`.
     private static func text(_ row: Row, _ column: Int) -> String? {
         let text = row.text(column)
         return text.isEmpty || text.utf8.count <= 4 && ["null", "\\n", "n/a", "nan"].contains(text.lowercased())
             ? nil : text
     }
 
-    /// Returns the province and the city with which an address begins, as far as they can be told from the street.
+    /// Returns the province and the city at the start of a Chinese address, as far as their suffixes identify them.
     private static func places(_ address: String) -> [String] {
         if let city = ["北京", "上海", "天津", "重庆"].first(where: address.hasPrefix) { return ["\(city)市", "\(city)市"] }
         var (rest, places) = (address[...], [String]())

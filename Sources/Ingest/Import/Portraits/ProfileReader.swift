@@ -1,4 +1,5 @@
-// Reads a table of customers into profiles, and gives each the id that the customer has in the orders.
+// Reads the rows of a customer export as profiles (sets of attributes), and gives each profile the id that its customer
+// has in the imported orders.
 import Model
 
 struct ProfileReader {
@@ -31,9 +32,12 @@ struct ProfileReader {
             let ids = Set(
                 table.sample.compactMap { row in identifier(source.columns.map { row[$0] }, source) })
             let count = ids.count { ledger.index(ofCustomer: $0) != nil }
-            // A name is no evidence unless the orders have it, because any id that is not a number is of its kind.
+            // A column of personal names is a candidate only if the orders contain some of those names. Its format
+            // proves nothing, because names fall into the catch-all kind of id.
             let isCandidate = count > 0 || source == chosen || identifiers.contains(source)
-            // The numbers have replaced the addresses in the orders, although most buyers may be guests.
+            // The column of customer numbers fits as soon as the orders use one of them. The import has already
+            // replaced known addresses with these numbers, but most buyers may be guests, whose ids are of another
+            // kind.
             let fits = CustomerNames.mostCommonKind(of: ids) == kind || count > 0 && source.columns[0] == number
             if isCandidate && fits && count > bestCount {
                 (main, bestCount) = (source, count)
@@ -49,7 +53,8 @@ struct ProfileReader {
         return text.withUTF8 { CustomerText.identifier(UnsafeRawBufferPointer($0), isPhone: isPhone) }
     }
 
-    /// Reads all rows. Returns the latest past time in them, which the export cannot precede.
+    /// Reads all rows, and returns the latest time in them that is not in the future. The export cannot be older than
+    /// that.
     func read(_ columns: [PortraitColumn], into portraits: ImportedPortraits, _ times: TimeParser, now: Int64)
         throws(Refusal) -> Int64?
     {
@@ -74,7 +79,8 @@ struct ProfileReader {
         func id(_ source: PortraitSource) -> String? { identifier(source.columns.map(row.text), source) }
         func known(_ id: String) -> Int32? { ledger.customer(withAlias: id) ?? ledger.index(ofCustomer: id) }
         let others = identifiers.compactMap(id)
-        // The other columns matter only without a main id, because a family may share an address.
+        // The other identifiers are matched only if the row has no main id, because several family members may share an
+        // address.
         guard let own = main.flatMap(id) else {
             return others.lazy.compactMap(known).first ?? (main == nil ? nil : others.first.map(ledger.customer))
         }

@@ -1,4 +1,5 @@
-// Finds the columns of the usual attributes and dimensions by their names.
+// Recognises the columns of the standard customer attributes (such as `region` or `email`) and order dimensions (such
+// as `category`) by their headers, in many languages. `PortraitSchema.usual` lists these standard names.
 import Model
 
 struct UsualColumns {
@@ -6,7 +7,7 @@ struct UsualColumns {
     /// The roles of the columns in a table of orders. It is nil for a table of customers.
     let roles: Columns?
 
-    /// Returns where the table has this name's values, in order of preference.
+    /// Returns the columns that hold the attribute or dimension `name`, in order of preference.
     func sources(of name: String) -> [PortraitSource] {
         guard let words = UsualColumns.words[name] else { return table.column(named: name).map { [.cell($0)] } ?? [] }
         let found = matches(words, for: name).map(PortraitSource.cell)
@@ -38,13 +39,14 @@ struct UsualColumns {
         }
     }
 
-    /// Returns whether the table has values for this name.
+    /// Returns whether the table has values for the attribute or dimension `name`.
     func has(_ name: String) -> Bool {
         sources(of: name).contains { $0.columns.contains { table.profiles[$0].filledRows > 0 } }
     }
 
-    /// Returns the best column, followed by those that have the same word for another party. The shipping country then
-    /// stands in for an empty billing country, but a province's code never mixes with its name.
+    /// Returns the best matching column, followed by those that have the same word with another prefix, such as
+    /// `Billing country` and `Shipping country`. The shipping country can then replace an empty billing country.
+    /// Columns with a different word are left out, so a province's code is never mixed with its name.
     private func matches(_ words: [String], for name: String) -> [Int] {
         var prefixes = UsualColumns.orderPrefixes
         if !PortraitSchema.usual.dimensions.contains(name) && words != UsualColumns.productCodes {
@@ -134,7 +136,7 @@ struct UsualColumns {
     private static let creationDates = list("created at, created, date created, created date, erstellt am, 创建时间")
     private static let chineseAddresses: Set = ["收货地址", "收货人地址", "收件地址", "收件人地址", "详细收货地址"]
 
-    /// The column names for each usual name, in order of preference.
+    /// The column headers for each standard attribute and dimension, in order of preference.
     private static let words: [String: [String]] = [
         "region": list(
             """
@@ -228,7 +230,7 @@ struct UsualColumns {
 }
 
 extension PortraitSchema {
-    /// The names that an import finds without being told their columns.
+    /// The standard attributes and dimensions. An import recognises their columns without a `--column` option.
     package static let usual = PortraitSchema(
         attributes: [
             .init("region", .text), .init("city", .text), .init("country", .text), .init("born", .date),
@@ -237,7 +239,7 @@ extension PortraitSchema {
             .init("name", .contact), .init("email", .contact), .init("phone", .contact),
         ], dimensions: ["category", "product", "channel", "store", "coupon"])
 
-    /// The usual names for which any of the tables has values.
+    /// Creates a schema of the standard attributes and dimensions for which any of the tables has values.
     init(foundIn tables: [UsualColumns]) {
         self.init(
             attributes: PortraitSchema.usual.attributes.filter { usual in tables.contains { $0.has(usual.name) } },
@@ -246,7 +248,8 @@ extension PortraitSchema {
             })
     }
 
-    /// The usual names for which an export of orders or of customers has values.
+    /// Creates a schema of the standard attributes and dimensions for which an export of orders or customers has
+    /// values.
     package init(foundIn file: any ImportFile) throws(Refusal) {
         var tables: [UsualColumns] = []
         for table in try TableFinder.contents(of: file, mayListCustomers: true).tables {
