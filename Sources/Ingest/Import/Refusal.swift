@@ -2,12 +2,14 @@
 
 package struct Refusal: Error, Equatable {
     package var message: String
-    /// The questions whose answers would settle the refusal. It is empty if no option helps.
+    /// The questions to ask the user. Each answer sets a command-line option that helps to resolve the error. The list
+    /// is empty if no option helps.
     package var questions: [Question] = []
 
     package init(_ message: String) { self.message = message }
 
-    /// Drops a question that should offer choices but has none, because it cannot be answered.
+    /// Creates a refusal with questions. A multiple-choice question without choices is dropped, because it cannot be
+    /// answered. The time zone and the currency are typed in, so they need no choices.
     init(_ message: String, asking questions: [Question]) {
         self.message = message
         self.questions = questions.filter { !$0.choices.isEmpty || ["zone", "currency"].contains($0.option) }
@@ -15,7 +17,7 @@ package struct Refusal: Error, Equatable {
 }
 
 /// Collects the refusals of one import, so that the user learns of all missing options at once. After a refusal, the
-/// import continues on an assumption only to find the others.
+/// import assumes a value and continues, but only in order to find further errors.
 final class Refusals {
     /// An option that applies to all tables, so that one refusal about it is enough.
     enum Option {

@@ -27,7 +27,7 @@ package final class SchemaRegistry: SchemaSource {
     private let options: RegistryOptions
     private let clock: () -> Int64
     private let client: WebClient
-    /// The results of earlier lookups. One that lacks a schema or a reference expires.
+    /// The results of earlier lookups. A result expires only if the schema or one of its references was not found.
     private var cache: [CacheKey: (lookup: SchemaLookup, expiresAt: Int64)] = [:]
     /// The responses by path. A schema with references takes several requests, whose responses are kept until it is
     /// complete.
@@ -132,8 +132,9 @@ package final class SchemaRegistry: SchemaSource {
         }
     }
 
-    /// Checks the URL after a plain 404. A file server that stands in for a registry has the directory of ids. A registry
-    /// that merely lacks the route for GUIDs reports an unknown number with its own error.
+    /// Returns true if the URL belongs to a registry, although a request got a 404 without a registry's error body. Two
+    /// kinds of server pass this check. A file server that stands in for a registry has the directory `/schemas/ids/`.
+    /// A real registry that only lacks the route for GUIDs returns its own error body for an unknown numeric id.
     private func isRegistry() throws(RequestFailure) -> Bool {
         if try response("/schemas/ids/").status != 404 { return true }
         let unknown = try response("/schemas/ids/\(Int32.max)")

@@ -104,7 +104,7 @@ extension SnapshotFailure {
 
 /// Owns a file descriptor, and closes it when the last reference goes away.
 final class Descriptor: @unchecked Sendable {
-    // Never changes. Keep a reference to this object for as long as the descriptor is in use.
+    // The descriptor never changes. Keep a reference to this object for as long as the descriptor is in use.
     let rawValue: Int32
     private let close: @Sendable (Int32) -> Void
     private let readStatus: @Sendable (Int32) -> FileStatus?

@@ -1,4 +1,4 @@
-// Read-only access to the daemon's snapshot folder, for followers.
+// Read-only access to the daemon's snapshot folder, for followers (threads that keep a copy of the daemon's state).
 import Glibc
 import Worker
 

@@ -1,9 +1,11 @@
-// The production `SnapshotStorage`, which keeps snapshots as files in one folder.
+// The production `SnapshotStorage`, which keeps snapshots as files in one folder. A snapshot holds the state of one
+// shard (the customers of one partition) after a numbered batch. Recovery loads it and replays the later batches from
+// the journal topic.
 import Glibc
 import Model
 import Worker
 
-/// Has no mutable state, so any thread may use it. Several processes of a group may share one folder.
+/// The storage has no mutable state, so any thread may use it. Several processes of a group may share one folder.
 package final class FileSnapshotStorage: SnapshotStorage {
     private let folder: SnapshotFolder
     /// The folder for replay mismatch reports.
@@ -131,7 +133,8 @@ package final class FileSnapshotStorage: SnapshotStorage {
         return oldestRemaining
     }
 
-    /// Removes all snapshots of a group, for every shard and genesis, and returns how many there were.
+    /// Removes all snapshots of a group, for every shard and including those from before a rebuild, and returns how
+    /// many there were.
     package func removeAll(group: String) throws(SnapshotFailure) -> Int {
         let groupPrefix = SnapshotName.prefix(ofGroup: group)
         let names = try folder.names().filter { SnapshotName($0)?.group == groupPrefix }

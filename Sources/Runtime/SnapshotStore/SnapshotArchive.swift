@@ -1,4 +1,5 @@
-// Reads and writes a standalone snapshot file at a path that the user chooses. No journal refers to it.
+// Reads and writes a standalone snapshot file at a path that the user chooses. Such a file is independent of the
+// journal topic, so recovery does not use it.
 import Glibc
 import Model
 import Worker

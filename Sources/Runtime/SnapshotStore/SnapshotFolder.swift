@@ -4,7 +4,8 @@ import Glibc
 import Model
 import Worker
 
-/// Shared by a `FileSnapshotStorage` and its writers. Only the counters are mutable, and `lock` guards them.
+/// This object is shared by a `FileSnapshotStorage` and its writers. Only the counters are mutable, and `lock` guards
+/// them.
 final class SnapshotFolder: @unchecked Sendable {
     let path: String
     let instance: String

@@ -2,8 +2,8 @@
 import Model
 import Worker
 
-/// Shared by the calling thread and the executor, which decompresses one chunk at a time up to the read-ahead limit.
-/// `lock` guards all mutable state, except where a comment says that the executor owns it.
+/// The loader is shared by the calling thread and the executor, which decompresses one chunk at a time up to the
+/// read-ahead limit. `lock` guards all mutable state, except where a comment says that the executor owns it.
 final class SnapshotLoader: @unchecked Sendable {
     /// Decompression pauses while this many bytes are queued. The engine consumes that much in a few ms.
     static let readAheadBytes = 4 << 20

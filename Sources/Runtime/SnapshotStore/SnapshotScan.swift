@@ -1,9 +1,11 @@
-// Reads every snapshot file in a folder, whether or not a recovery could use it, so that it can be searched.
+// Reads every snapshot file in a folder, whether or not a recovery could use it, so that a caller can search its
+// contents.
 import Model
 import Worker
 
 package enum SnapshotScan {
-    /// Returns the paths of the group's snapshots, and of all temporary files, whose names do not reveal their group.
+    /// Returns the paths of the group's snapshots, and of all temporary files, because a temporary file's name does not
+    /// reveal its group.
     package static func files(in folder: String, group: String) throws(SnapshotFailure) -> [String] {
         guard let names = FileCalls.system.names(folder) else { throw .failed("cannot be listed", folder) }
         let prefix = SnapshotName.prefix(ofGroup: group)
@@ -12,8 +14,8 @@ package enum SnapshotScan {
         }
     }
 
-    /// Calls `body` with the index and the decompressed bytes of each chunk. The file may lack its footer. A file that
-    /// is gone, empty or another group's has no chunks.
+    /// Calls `body` with the index and the decompressed bytes of each chunk. The file may lack its footer. `body` is
+    /// not called if the file no longer exists, is empty or belongs to another group.
     package static func read(
         _ path: String, group: String, _ body: (Int, UnsafeRawBufferPointer) throws(SnapshotFailure) -> Void
     ) throws(SnapshotFailure) {

@@ -3,9 +3,9 @@ import Glibc
 import Model
 import Worker
 
-/// Shared by the sink, which requests work, and the executor, which does it. The executor stops when the snapshot is
-/// published, is dropped or fails, and the temporary file is gone by then. `lock` guards all mutable state except
-/// `output`, which only the executor uses.
+/// The writer is shared by the `FileSnapshotSink`, which requests work, and the executor, which does it. The executor
+/// stops when the snapshot is published, is dropped or fails, and the temporary file is gone by then. `lock` guards all
+/// mutable state except `output`, which only the executor uses.
 final class SnapshotWriter: @unchecked Sendable {
     /// The stages that a file goes through, in order.
     enum Stage: Int, Comparable {

@@ -1,5 +1,5 @@
 // One customer's orders by day, and the same customer as of an earlier day. Training, the backtest and the risk history
-// all look into the past through this type.
+// all use this type to reconstruct the past.
 import Engine
 import Model
 import Rules
@@ -67,7 +67,7 @@ package struct CustomerOrders: Sendable {
     package func isUnknown(on day: Int64) -> Bool { rolledUp.map { firstDay <= day && day < $0.lastDay } ?? false }
 
     /// Returns the customer as of the end of `day`, or nil if they had not ordered yet or are unknown on that day. A
-    /// refund counts from the day of its order, because the state does not keep its own date.
+    /// refund counts from the day of its order, because the state does not keep the date of the refund.
     package func asOf(_ day: Int64) -> CustomerOrders? {
         if day < firstDay || isUnknown(on: day) { return nil }
         var past = self

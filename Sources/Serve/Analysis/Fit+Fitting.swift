@@ -15,18 +15,19 @@ extension Fit {
         _ source: Source, rules: Ruleset, covering others: [Ruleset] = [], currency: String, horizon: Int64? = nil,
         population: Population? = nil
     ) throws(Source.Failure) {
-        let census = try PopulationCounts(source, rules: rules)
+        let counts = try PopulationCounts(source, rules: rules)
         let population =
             if let population { population } else {
-                try Population(source, census, rules: rules, sampleSize: Population.sampleSize)
+                try Population(source, counts, rules: rules, sampleSize: Population.sampleSize)
             }
         self.init(
-            asOf: census.time, customers: Int64(population.customerCount), historyDays: population.historyDays,
+            asOf: counts.time, customers: Int64(population.customerCount), historyDays: population.historyDays,
             currency: currency, model: population.model(horizon: horizon), statistics: [:])
-        // The default quintiles let the fit serve any configuration that has no `scores` section.
+        // Always include the quintiles of the default scores, so that any configuration without a `scores` section can
+        // use this fit.
         let needed =
             ([rules] + others).flatMap { $0.statistics + $0.scores.quintiles.joined() }
             + ScoreSettings().quintiles.joined()
-        statistics = try Statistic.values(of: Set(needed), source, census, rules: rules.withoutRules(fit: self))
+        statistics = try Statistic.values(of: Set(needed), source, counts, rules: rules.withoutRules(fit: self))
     }
 }

@@ -29,7 +29,7 @@ struct CellTime: Equatable {
     /// Returns nil if the text is not a date or a date with a time.
     init?(_ text: UnsafeRawBufferPointer) {
         guard text.count >= 6, text.count <= 48 else { return nil }
-        // A run of digits such as 2000011111111111 is an order number.
+        // A run of digits such as 2000011111111111 is an order number, not a compact date.
         if text.count == 15 || text.count == 16, text.allSatisfy({ $0 &- 0x30 < 10 }) { return nil }
         if let parsed = TimeText(text) {
             let milliseconds: Int64

@@ -1,4 +1,5 @@
-// Discounts on price times quantity: an amount per row, an amount per order, or a percentage.
+// Finds and applies the discount columns of an imported table whose amounts are price times quantity. A discount is an
+// amount per row, an amount per order, or a percentage.
 import Codec
 import Intake
 import Model

@@ -1,4 +1,5 @@
-// Parses the amounts in rows into minor units, and determines their currencies.
+// Parses the amounts in the rows of an imported table into minor units, such as cents, and determines their currencies.
+// A currency is represented by its index in the `OrderLedger`, and -1 means none.
 import Intake
 import Model
 

@@ -90,7 +90,8 @@ final class TimeParser {
         return ParsedTime(timestamp: min(latest, noonTimestamp), latest: latest, utcOffset: noon - noonTimestamp)
     }
 
-    /// Returns a time in the future. It is probably a typing error, so it must not affect the export time.
+    /// Returns the result for a timestamp in the future. Such a time is probably a typing error, so `latest` is `.min`,
+    /// which keeps it out of the estimate of when the file was exported.
     private func future(_ timestamp: Int64) -> ParsedTime {
         ParsedTime(timestamp: timestamp, latest: .min, utcOffset: 0)
     }

@@ -1,4 +1,4 @@
-// The intake's interface to a schema registry.
+// The interface through which the intake (the stage that maps and repartitions source records) uses a schema registry.
 
 /// Looks up schemas by id. Implementations cache the results.
 package protocol SchemaSource: AnyObject {

@@ -13,7 +13,7 @@ final class WireFormatDecoder {
         case avro
     }
 
-    /// The text is valid until the next call to `read`.
+    /// A decoded key or value, and how it was encoded. The text is valid until the next call to `read`.
     typealias Decoded = (text: UnsafeRawBufferPointer, encoding: Encoding)
 
     enum Failure: Error {
@@ -103,7 +103,8 @@ final class WireFormatDecoder {
         }
     }
 
-    /// Accepts a payload that its schema id cannot decode if it is a valid JSON document, which describes itself.
+    /// Handles a payload that cannot be decoded with its schema id. A valid JSON document is accepted anyway, because
+    /// it needs no schema. For anything else, this throws `rejection`.
     private func json(_ payload: UnsafeRawBufferPointer, orReject rejection: Rejection) throws(Failure) -> Decoded {
         guard let root = document.read(payload), root.isContainer || root.isString else { throw .rejected(rejection) }
         return (payload, .json)
@@ -123,7 +124,7 @@ final class WireFormatDecoder {
         if let reader = readers[id] { return reader }
         switch schemas.schema(id, subject: subject) {
         case .unreachable(let reason): throw .waiting(reason)
-        // What the registry lacks is not cached here, because it may be registered later.
+        // An unknown schema is not cached here, because it may be registered later.
         case .unknown:
             // No registry issues the number 0. It is the first half of an 8-byte id, which Apicurio 2 writes.
             let expected = id == .number(0) ? WireFormatDecoder.apicurioAdvice : nil

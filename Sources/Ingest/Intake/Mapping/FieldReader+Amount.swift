@@ -41,11 +41,13 @@ extension FieldReader {
         return currency
     }
 
-    /// The money of one event. The ranges are in `buffer`, in the format of native events and without a sign.
+    /// The amounts of one event. Each range refers to text in `buffer`, which is an unsigned number in the format of
+    /// rfmd's own (native) events.
     struct Amounts {
         var currency: Currency
-        /// The amount without its excluded part.
+        /// The amount without the part that the mapping excludes, such as gift cards.
         var amount: Range<Int>?
+        /// The amount that has been refunded so far.
         var returned: Range<Int>?
         /// True if the record's own amount is zero.
         var isFree = false
@@ -75,7 +77,7 @@ extension FieldReader {
         return result
     }
 
-    /// Returns the part of the amount that is no sale, or nil if there is none.
+    /// Returns the part of the amount that does not count as a sale, such as gift cards, or nil if there is none.
     func excludedAmount(_ rule: MappingRule, _ currency: inout Currency) throws(Rejection) -> Decimal? {
         do throws(Rejection) {
             guard let excluded = try decimal(rule.excluded, rule, .amount, &currency) else { return nil }
@@ -209,7 +211,8 @@ extension FieldReader {
         return ((try? Decimal(UnsafeRawBufferPointer(digits.bytes)))?.withoutTrailingZeros, ())
     }
 
-    /// Returns a sum less its deductions. If it has any, the result is at least 0, and nil if `paths` select nothing.
+    /// Returns the sum over `paths` minus the configured deductions. If deductions are configured, the result is never
+    /// negative, and it is nil if `paths` select no value.
     private func netSum(
         _ paths: [RecordPath], _ quantityMembers: [MemberName], _ options: SourceMapping.ReadOptions,
         _ rule: MappingRule, _ field: Field, _ currency: inout Currency

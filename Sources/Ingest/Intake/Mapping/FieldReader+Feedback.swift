@@ -1,4 +1,5 @@
-// Reads the campaign, the kind and the arm of a feedback event from a record.
+// Reads a feedback event from a record. Feedback reports what happened to a marketing message. It has a kind (such as
+// opened or unsubscribed), a campaign and an arm (the variant of the campaign that the customer received).
 import Codec
 import Model
 
@@ -8,7 +9,7 @@ extension FieldReader {
         var campaign: String?
         var arm: String?
 
-        /// Appends the members of a native event, each after a comma.
+        /// Appends the fields as JSON members of an event in rfmd's own format. Each member is preceded by a comma.
         func append(to json: ByteBuffer) {
             for (field, text) in [(FeedbackField.campaign, campaign), (.feedback, kind.rawValue), (.arm, arm)] {
                 guard let text else { continue }
@@ -18,7 +19,8 @@ extension FieldReader {
         }
     }
 
-    /// An unsubscribe is never rejected: it is returned without a campaign or an arm that is unusable.
+    /// Reads the feedback of the current event. An unsubscribe is never rejected: if its campaign or arm is unusable,
+    /// it is returned without that field.
     func feedback(_ rule: MappingRule) throws(Rejection) -> Feedback {
         let name = try text(.feedback, rule)
         guard let kind = Array((name ?? "").utf8).withUnsafeBytes({ FeedbackKind(named: $0) }) else {
@@ -70,7 +72,8 @@ extension FieldReader {
 }
 
 extension SourceMapping.ReadOptions {
-    /// Returns the text for which `words` list the value, or nil if they do not. `*` applies only if no other pattern matches.
+    /// Translates a source value through `words`, and returns nil if no pattern there matches it. The pattern `*`
+    /// applies only if no other pattern matches.
     func word(for value: UnsafeRawBufferPointer) -> String? {
         let value = value.withoutZeroFraction
         let word =

@@ -16,7 +16,8 @@ final class MappingRule: Sendable {
     let isOptional: Bool
     private let sources: [[SourceMapping.Source]]
 
-    /// A profile is read only if there are attributes to set, or ids to link.
+    /// Prepares a rule. `links` is true if the further ids of a customer are to be linked (merged). A rule for profiles
+    /// becomes `skip` unless there are attributes to set or ids to link.
     init(_ event: SourceMapping.Event, schema: PortraitSchema = PortraitSchema(), links: Bool = false) {
         kind =
             event.kind == .profile && schema.attributes.isEmpty && (!links || event.also.isEmpty) ? .skip : event.kind
@@ -133,8 +134,8 @@ final class FieldReader {
 
     func status(_ rule: MappingRule) throws(Rejection) -> String { try statusAndPath(rule).name }
 
-    /// Returns the order status and the path at which it was found. The path is nil if the status comes from the
-    /// mapping itself.
+    /// Returns the order status (`counts`, `gone` or `pending`) and the path at which it was found. The path is nil if
+    /// the status comes from the mapping itself.
     func statusAndPath(_ rule: MappingRule) throws(Rejection) -> (name: String, path: RecordPath?) {
         let sources = rule.sources(.status)
         if sources.isEmpty { return ("counts", nil) }
@@ -249,7 +250,7 @@ final class FieldReader {
         return nil
     }
 
-    /// Returns every usable customer id that these sources have, without repeats.
+    /// Returns every usable customer id that these sources yield, without duplicates.
     func customerIDs(_ sources: [Source], _ rule: MappingRule) -> [[UInt8]] {
         var ids: [[UInt8]] = []
         for case .at(let paths, let options) in sources {
@@ -327,8 +328,8 @@ final class FieldReader {
 
     // MARK: Times
 
-    /// Returns a time in ms since 1970, or nil if there is none. A date without a time of day takes it from a later
-    /// path that has a time on the same date.
+    /// Returns a time in ms since 1970, or nil if there is none. If the first value is a date without a time of day,
+    /// and a later path has a time on the same date, that time is used.
     func time(_ rule: MappingRule, _ field: Field) throws(Rejection) -> Int64? {
         // The date-only value found so far, with its zone and the milliseconds still to be subtracted from it.
         var dateOnly: (milliseconds: Int64, zone: ZoneTable, subtractedMilliseconds: Int64)?
@@ -409,7 +410,7 @@ final class FieldReader {
             if milliseconds.magnitude <= UInt64(day) { return nil }
             if milliseconds >= 0 && milliseconds < 31 * day {
                 throw invalid(
-                    rule, field, "a time in '\(unit.rawValue)', but this would be in January 1970: is its unit right?")
+                    rule, field, "a time in '\(unit.rawValue)', but this would be in January 1970: check its unit")
             }
             // A number of days is a date alone, which starts at local midnight.
             let zone = unit == .days ? options.zone ?? dateZone : isLocal ? options.zone : nil

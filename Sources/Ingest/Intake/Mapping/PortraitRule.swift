@@ -1,8 +1,10 @@
-// Selects the sources of the declared attributes, dimensions and action from those that a mapping rule offers.
+// Determines where a mapping rule finds portrait data in a record. Portrait data consists of attributes (facts about a
+// customer), dimensions (facts about an order) and the action of a click, such as `cart`. Only the names that the
+// configuration declares are read.
 import Model
 
 extension SourceMapping {
-    /// A source of portrait data. It is read only if the schema declares its name.
+    /// A source of portrait data. The source is ignored unless the `PortraitSchema` declares its name.
     package struct PortraitSource: Sendable {
         package enum Target: Sendable, Equatable {
             case attribute(String)

@@ -1,5 +1,7 @@
-// Writes the attributes, dimensions and action of a native event. It converts only what depends on the source's format,
-// and leaves it to the shard to judge each value. It never rejects a record.
+// Writes portrait data into the JSON of an event in rfmd's own (native) format. Portrait data consists of attributes
+// (facts about a customer), dimensions (facts about an order) and the action of a click. The writer converts only what
+// depends on the source's format, and never rejects a record. The shard that applies the event validates each value
+// later.
 import Codec
 import Model
 
@@ -22,9 +24,10 @@ final class PortraitWriter {
     /// The paths of the event that was written last. They are collected only while this is not nil.
     var paths: PortraitPaths?
 
-    /// The most bytes of one dimension in one event. With all dimensions, the event still fits into a Kafka record.
+    /// The size limit of one dimension in one event, in bytes. An event still fits into a Kafka record if all its
+    /// dimensions reach this limit.
     private static let maxDimensionBytes = 64 << 10
-    /// This stands for a value that is too long or is no scalar. The shard drops and counts it.
+    /// The placeholder for a value that is too long or is not a scalar. The shard drops the placeholder and counts it.
     private static let unusable = "{}"
 
     init(_ fields: FieldReader, _ schema: PortraitSchema) {
@@ -32,14 +35,16 @@ final class PortraitWriter {
         actions = schema.actions.map { Array($0.utf8) }
     }
 
-    /// Appends the members for the current item of `fields`, each after a comma.
+    /// Appends the portrait data of the event that `fields` is reading, as JSON members that are each preceded by a
+    /// comma.
     func write(_ rule: MappingRule, to json: ByteBuffer) {
         var isFirst = true
         for attribute in rule.portrait.attributes {
             let start = json.count
             json.append(text: isFirst ? ",\"attributes\":{" : ",")
             appendKey(attribute.name, to: json)
-            // A customer record without a consent does not withdraw a refusal that was made elsewhere.
+            // In a profile, an empty value clears the attribute. Consent in a built-in format's customer record is
+            // exempt, because an empty value there must not undo an opt-out that was recorded elsewhere.
             let clears = rule.kind == .profile && !(rule.isOptional && attribute.type == .consent)
             if appendAttribute(attribute, clears: clears, to: json) {
                 isFirst = false
@@ -167,7 +172,8 @@ final class PortraitWriter {
         return text.count > 0
     }
 
-    /// Puts the native form of a scalar into `text`. Returns false if it is blank, or if `options` do not list it.
+    /// Puts the native form of a scalar into `text`. Returns false if the scalar is blank, or if `options.words` is in
+    /// use and has no translation for it.
     private func convert(_ scalar: Scalar, _ options: Options, isDate: Bool) -> Bool {
         text.removeAll()
         let bytes = scalar.bytes.trimmed
@@ -188,7 +194,8 @@ final class PortraitWriter {
         return text.count > 0
     }
 
-    /// Returns a time on the date, in ms since 1970, if the source writes dates in a form that the shard cannot read.
+    /// Parses a date that is a number or is text without a time of day, because the shard cannot read all such forms.
+    /// Returns a time on that date in ms since 1970, or nil for any other value.
     private static func date(_ scalar: Scalar, _ options: Options) -> Int64? {
         var time: Int64?
         if scalar.kind == .number {

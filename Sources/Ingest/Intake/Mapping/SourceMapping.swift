@@ -1,4 +1,5 @@
-// The validated configuration that maps the records of one source to native events.
+// The validated configuration that maps the records of one source topic to native events, which are events in rfmd's
+// own format.
 import Codec
 import Model
 
@@ -62,7 +63,8 @@ package struct SourceMapping: Sendable {
         /// A prefix for every id that is found.
         package var prefix = ""
         package var statuses = Statuses.native
-        /// The text that stands for each group of the source's values. If there are any, other values count as missing.
+        /// A translation table: a source value that matches one of `patterns` is replaced by `text`. If the table is
+        /// not empty, a value that matches no entry counts as missing.
         package var words: [(text: String, patterns: [TextPattern])] = []
 
         package init() {}
@@ -100,7 +102,8 @@ package struct SourceMapping: Sendable {
         }
     }
 
-    /// Maps the source's status values to `counts`, `gone` and `pending`.
+    /// Maps the source's status values to `counts` (a valid order), `gone` (cancelled or fully refunded) and `pending`
+    /// (unpaid).
     package struct Statuses: Sendable {
         package var counts: [TextPattern]
         package var gone: [TextPattern]
@@ -141,20 +144,23 @@ package struct SourceMapping: Sendable {
         package var when: [[Condition]]
         /// The sources of each field. The first source that has a value is used.
         package var fields: [Field: [Source]]
-        /// The sources of the part of the amount that is no sale, such as the gift cards in an order.
+        /// The sources of the part of the amount that does not count as a sale, such as the gift cards in an order.
         package var excluded: [Source] = []
         /// The sources of attributes, dimensions and the action, in order of precedence.
         package var portrait: [PortraitSource] = []
         /// The sources of the fields that only feedback has.
         package var feedback: [FeedbackField: [Source]] = [:]
-        /// The sources of the customer's further ids, from the strongest to the weakest. All their values count.
+        /// The sources of the customer's other ids, from the strongest id to the weakest. Every value of every source
+        /// is used, not only the first.
         package var also: [Source] = []
         /// The sources of the id that survives a merge.
         package var into: [Source] = []
-        /// The sources of the flag with which an erase request means the whole person, even if it names an alias.
+        /// The sources of an erase request's `person` flag. If the flag is true, the whole person is erased even if the
+        /// request names only an alias (an id that was merged into another).
         package var person: [Source] = []
-        /// True for a format's rule for customer records. It exists only while an attribute is declared, and it skips a
-        /// record that it cannot read, so that declaring an attribute causes no dead letters.
+        /// True for the rule with which a built-in format reads customer records. The rule is used only if an attribute
+        /// is declared or ids are linked. It skips any record that it cannot read, so that declaring an attribute
+        /// causes no dead letters.
         package var isOptional = false
 
         package init(kind: Kind, when: [[Condition]] = [], fields: [Field: [Source]] = [:]) {
@@ -182,13 +188,13 @@ package struct SourceMapping: Sendable {
     /// The time zone in which a date without a time of day is interpreted.
     package var dateZone = ZoneTable.utc
     package var money: MoneyRules
-    /// The declared names. No other portrait data is read.
+    /// The attributes, dimensions and click actions that the configuration declares. No others are read.
     package var schema = PortraitSchema()
-    /// Without it, `also` is not read in events, and merge requests are skipped.
+    /// The policy for merging customer ids. If it is nil, `Event.also` is not read and merge requests are skipped.
     package var identity: IdentityPolicy?
-    /// True if an order goes to the customer that its latest update names.
+    /// True if an order moves to another customer when its latest update names that customer.
     package var movesOrders = false
-    /// False if erase requests are rejected.
+    /// True if erase requests are accepted. Otherwise they are rejected.
     package var erases = false
 
     package init(topic: String, shop: String? = nil, events: [Event], money: MoneyRules) {
@@ -211,7 +217,7 @@ package struct SourceMapping: Sendable {
     /// while other connectors use it for instants.
     package var hasLocalConnectTimestamps = false
 
-    /// True if the source writes local times as numbers, which a field says with `zone: input`.
+    /// True if the source writes local times as numbers, which a field's mapping declares with `zone: input`.
     package var hasLocalNumericTimes: Bool {
         events.flatMap { $0.fields.values.joined() }.contains { source in
             if case .at(_, let options) = source { options.isLocalIfSchemaless } else { false }

@@ -16,7 +16,8 @@ package struct TopicSpecification: Sendable {
     }
 }
 
-/// Sendable because librdkafka's functions are thread-safe. Callbacks run only inside `poll`, on the calling thread.
+/// The class is `Sendable` because librdkafka's functions are thread-safe. Callbacks run only inside `poll`, on the
+/// calling thread.
 package final class KafkaAdmin: @unchecked Sendable {
     private let client: Client
     private static let timeout: Int32 = 10_000

@@ -1,12 +1,12 @@
-// Fetches the partition counts of the intake's source topics. The metadata request covers only those topics, so it is
-// cheap enough to send twice a second in a cluster of any size.
+// Fetches the partition counts of the source topics that the intake (rfmd's mapping and repartitioning stage) reads.
+// The metadata request covers only those topics, so it is cheap enough to send twice a second in a cluster of any size.
 import CRDKafka
 import Synchronization
 import Worker
 
-/// Creates its client on the first request, and again after a failed request.
+/// The counter creates its client on the first request, and again after a failed request.
 package final class SourcePartitionCounter: Sendable {
-    /// Accessed only while the mutex is held.
+    /// A client and its topic handles. It is accessed only while the mutex `metadataClient` is held.
     private final class MetadataClient: @unchecked Sendable {
         let client: Client
         /// Topic handles. librdkafka requests metadata for the topics that have one.

@@ -2,8 +2,8 @@
 import Synchronization
 import Worker
 
-/// May be called from any thread, but not concurrently. Creates its client on the first request, and again after a
-/// failed request.
+/// The counter may be called from any thread, but not concurrently. It creates its client on the first request, and
+/// again after a failed request.
 package final class TopicPartitionCounter: Sendable {
     private let options: ClientOptions
     private let admin = Mutex<KafkaAdmin?>(nil)

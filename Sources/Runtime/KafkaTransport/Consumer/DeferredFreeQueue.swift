@@ -47,8 +47,8 @@ final class DeferredFreeQueue: Sendable {
     /// The number of messages that broker threads have freed so far.
     var freedByBrokerThreads: Int { state.withLock(\.freedByBrokerThreads) }
 
-    /// Registers the interceptor. Call this before creating the client. `conf` does not retain this object, so it must
-    /// outlive the client.
+    /// Registers the interceptor. Call this method before creating the client. `conf` does not retain the queue, so the
+    /// caller must keep the queue alive for longer than the client.
     func attach(to conf: OpaquePointer) {
         rd_kafka_conf_interceptor_add_on_new(
             conf, DeferredFreeQueue.interceptorName, DeferredFreeQueue.onNew, Unmanaged.passUnretained(self).toOpaque())

@@ -1,11 +1,13 @@
-// Queries the end offset of every assigned partition a few times a second. This lets a shard's clock advance while its
-// inputs are idle.
+// Queries the end offset of every assigned partition a few times a second. A shard (the customer state of one
+// partition) needs these offsets to know that it has caught up, so that its clock can advance while its inputs are
+// idle.
 import CRDKafka
 import Glibc
 import Synchronization
 import Worker
 
-/// The topic that the intake writes events to, and the reader that tracks the intake's progress.
+/// The topic to which the intake (rfmd's mapping and repartitioning stage) writes events, and the reader that tracks
+/// the intake's progress.
 package struct IntakeInput: Sendable {
     var topic: String
     var progressReader: IntakeProgressReader
@@ -15,9 +17,9 @@ package struct IntakeInput: Sendable {
     }
 }
 
-/// Runs two background threads per consumer. One queries all responsive partitions together. The other retries the
-/// partitions whose last query failed, so that an unreachable broker does not delay the rest. Only results for the
-/// current assignment are kept.
+/// The prober runs two background threads per consumer. One queries all responsive partitions together. The other
+/// retries the partitions whose last query failed, so that an unreachable broker does not delay the rest. Only results
+/// for the current assignment are kept.
 final class EndOffsetProber: Sendable {
     private struct State {
         var partitions: [TopicPartition] = []
@@ -134,8 +136,8 @@ final class EndOffsetProber: Sendable {
         }
         let requestedAt = now()
         let progressReader = isIntakeOutput(partitions[0]) ? intake?.progressReader : nil
-        // Read this before the query, so that all events that the intake had committed by then lie below the returned
-        // end offset.
+        // Read the intake's progress before the query, so that all events that the intake had committed by then lie
+        // below the returned end offset.
         let readUntil = progressReader?.readUntil
         let result =
             progressReader?.highWatermarks(of: partitions, timeout: EndOffsetProber.timeoutMilliseconds)

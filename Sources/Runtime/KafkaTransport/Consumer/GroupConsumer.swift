@@ -14,8 +14,8 @@ final class ConsumerMembership: Membership, @unchecked Sendable {
     deinit { rd_kafka_consumer_group_metadata_destroy(pointer) }
 }
 
-/// Never pauses or seeks a partition. Backpressure comes from librdkafka, which stops fetching a partition while its
-/// queue is full.
+/// This consumer never pauses or seeks a partition. Backpressure comes from librdkafka, which stops fetching a
+/// partition while its queue is full.
 package final class GroupConsumer: RecordSource {
     let client: Client
     let freeQueue: DeferredFreeQueue

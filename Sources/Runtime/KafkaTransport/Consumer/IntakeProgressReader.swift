@@ -1,13 +1,14 @@
-// Tracks the intake's progress: tails its state topic for the read-until time, and queries the high watermarks of its
-// events topic.
+// Tracks the progress of the intake, the stage that maps source records and repartitions them into an events topic. The
+// reader tails the intake's state topic for the read-until time, up to which the intake has read all its sources. It
+// also queries the high watermarks of the events topic.
 import CRDKafka
 import Glibc
 import Model
 import Synchronization
 import Worker
 
-/// Each process has one, with its own thread. The read-until time expires while the brokers are unreachable or no
-/// process runs the intake.
+/// Each process has one reader, which has its own thread. The read-until time expires while the brokers are unreachable
+/// or no process runs the intake.
 package final class IntakeProgressReader: Sendable {
     /// A client that any thread may use, as librdkafka allows. It is destroyed when the last user releases it.
     private final class SharedClient: @unchecked Sendable {
@@ -93,7 +94,8 @@ package final class IntakeProgressReader: Sendable {
             return
         }
         defer { client.destroy() }
-        // A follower may start before the daemon has its first source, in which case the topic does not exist yet.
+        // A follower (a read-only replica of the daemon's state) may start before the daemon has its first source, in
+        // which case the topic does not exist yet.
         while !client.hasTopic(partition.topic) {
             if state.withLock(\.isStopping) { return }
             client.drainErrors()

@@ -7,8 +7,8 @@ package final class PartitionReader: LogReader {
     private let client: Client
     private let uncommittedClient: Client
     private let endsAtLastStableOffset: Bool
-    /// In ms. `range` makes two requests, and both must finish before the service manager's watchdog expects to hear
-    /// from the worker (20 s).
+    /// The timeout of one request, in ms. `range` makes two requests, and both must finish before the service manager's
+    /// watchdog expects to hear from the worker (20 s).
     private static let requestTimeout: Int32 = 4_000
     /// How many one-second polls to wait for the next record. This bounds the wait for an open transaction.
     private static let maxIdlePolls = 180

@@ -18,14 +18,15 @@ package struct PrefetchLimits: Sendable {
             max(Limits.waitingKilobytes / partitions, PrefetchLimits.minKilobytes), Limits.waitingKilobytes / 2)
     }
 
-    /// The limits for a follower. It has lower priority than the daemon, so it gets a quarter of a worker's memory
-    /// budget.
+    /// The limits for a follower, a thread that keeps a read-only copy of the daemon's state. It has lower priority
+    /// than the daemon, so it gets a quarter of a worker's memory budget.
     package init(followedPartitions partitions: Int) {
         records = PrefetchLimits.minRecords
         kilobytes = max(Limits.waitingKilobytes / 4 / max(1, partitions), 1_024)
     }
 
-    /// The limits for a destination of `rfmd deliver`. Its backlog belongs on disk, so it fetches only 16 MiB ahead.
+    /// The limits for a destination of `rfmd deliver`. A destination's backlog should wait on disk and not in memory,
+    /// so its consumer fetches only 16 MiB ahead.
     package init(deliveredPartitions partitions: Int) {
         records = PrefetchLimits.minRecords
         kilobytes = max(16_384 / max(1, partitions), 256)

@@ -9,7 +9,7 @@ import Model
 /// Only the producing thread uses this object, and that thread also serves the delivery reports. It must outlive its
 /// client.
 final class InFlightBuffers {
-    /// A run ends with the message that takes it past 128 KiB, so a block is somewhat larger than that.
+    /// A chunk ends with the message that takes it past 128 KiB, so a block is somewhat larger than that.
     private static let defaultBlockBytes = 160 << 10
 
     private struct Block {
@@ -28,23 +28,23 @@ final class InFlightBuffers {
 
     deinit { for block in blocks { block.memory.deallocate() } }
 
-    /// Copies a run of `messages` messages (at least one) into a block. The caller must call `release` once for each
-    /// message.
-    func store(_ run: UnsafeRawBufferPointer, messages: Int) -> (block: Int, bytes: UnsafeRawBufferPointer) {
-        precondition(messages > 0, "a run has messages")
+    /// Copies the bytes of a chunk into a block. `messages` is the number of messages in the chunk, and is at least
+    /// one. The caller must call `release` once for each message.
+    func store(_ chunk: UnsafeRawBufferPointer, messages: Int) -> (block: Int, bytes: UnsafeRawBufferPointer) {
+        precondition(messages > 0, "a chunk must have at least one message")
         let index = freeBlocks.popLast() ?? blocks.count
         if index == blocks.count { blocks.append(Block()) }
         freeBytes -= blocks[index].memory.count
-        // Allocate even for a run of empty messages, because librdkafka treats a value with a null pointer as a null
+        // Allocate even for a chunk of empty messages, because librdkafka treats a value with a null pointer as a null
         // value.
-        if blocks[index].memory.count < max(1, run.count) {
+        if blocks[index].memory.count < max(1, chunk.count) {
             blocks[index].memory.deallocate()
             blocks[index].memory = .allocate(
-                byteCount: max(run.count, InFlightBuffers.defaultBlockBytes), alignment: 64)
+                byteCount: max(chunk.count, InFlightBuffers.defaultBlockBytes), alignment: 64)
         }
-        blocks[index].memory.copyMemory(from: run)
+        blocks[index].memory.copyMemory(from: chunk)
         blocks[index].unreportedMessages = messages
-        return (index, UnsafeRawBufferPointer(rebasing: blocks[index].memory[..<run.count]))
+        return (index, UnsafeRawBufferPointer(rebasing: blocks[index].memory[..<chunk.count]))
     }
 
     /// Releases one message of a block, after its delivery report has arrived or librdkafka has rejected it.

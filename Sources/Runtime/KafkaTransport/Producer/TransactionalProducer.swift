@@ -163,18 +163,18 @@ package final class TransactionalProducer: TransactionSink {
         transaction = OpenTransaction()
     }
 
-    package func produce(_ run: MessageChunk) throws(TransportFailure) {
+    package func produce(_ chunk: MessageChunk) throws(TransportFailure) {
         try begin()
-        transaction?.topics = run.topics
-        let headers = run.headers.map { $0.isEmpty ? nil : TransactionalProducer.headers($0) }
+        transaction?.topics = chunk.topics
+        let headers = chunk.headers.map { $0.isEmpty ? nil : TransactionalProducer.headers($0) }
         defer { for list in headers { if let list { rd_kafka_headers_destroy(list) } } }
         var handles: [OpaquePointer] = []
-        for name in run.topics { handles.append(try topic(name)) }
-        if run.messages.isEmpty || transaction?.produceFailure != nil { return }
+        for name in chunk.topics { handles.append(try topic(name)) }
+        if chunk.messages.isEmpty || transaction?.produceFailure != nil { return }
         let first = transaction?.messages ?? 0
-        transaction?.messages += run.messages.count
-        let (block, bytes) = client.callbacks.inFlight.store(run.bytes, messages: run.messages.count)
-        for (index, message) in run.messages.enumerated() {
+        transaction?.messages += chunk.messages.count
+        let (block, bytes) = client.callbacks.inFlight.store(chunk.bytes, messages: chunk.messages.count)
+        for (index, message) in chunk.messages.enumerated() {
             if transaction?.produceFailure != nil { return }
             let opaque = MessageOpaque(index: first + index, block: block, isTracked: message.isTracked)
             try produce(message, opaque, bytes, handles[message.topic], headers[message.headers])

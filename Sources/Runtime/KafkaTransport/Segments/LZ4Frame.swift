@@ -3,11 +3,12 @@ internal import CLZ4
 import Model
 
 package enum LZ4Frame {
-    /// More than a batch of Kafka's can hold, so that a corrupt frame cannot exhaust the memory.
+    /// The limit on the decompressed size, which keeps a corrupt frame from exhausting the memory. No Kafka record
+    /// batch is this large.
     private static let maxBytes = 1 << 30
     private static let stepBytes = 64 << 10
 
-    /// Replaces the contents of `output`.
+    /// Replaces the contents of `output` with the decompressed frame.
     package static func decompress(_ frame: UnsafeRawBufferPointer, into output: ByteBuffer) throws(ByteReader
         .CorruptDataError)
     {

@@ -10,11 +10,12 @@ package enum SegmentFile {
 
     package typealias Visitor = (_ key: UnsafeRawBufferPointer?, _ value: UnsafeRawBufferPointer?) -> Void
 
-    /// A batch begins with its offset and its length. The other positions count from the end of these.
+    /// The size of a record batch's prefix, which holds its offset and its length. The byte positions below are
+    /// relative to the end of this prefix.
     private static let prefixBytes = 12
     private static let (formatAt, attributesAt, recordsAt) = (4, 10, 49)
 
-    /// Calls `body` with each record. A file that the broker has deleted meanwhile has none.
+    /// Calls `body` with each record. A file that the broker has deleted in the meantime counts as empty.
     package static func read(_ path: String, _ body: Visitor) throws(Failure) {
         guard let file = fopen(path, "re") else {
             if errno == ENOENT { return }
@@ -31,7 +32,8 @@ package enum SegmentFile {
         if ferror(file) != 0 { throw Failure(reason: "the file cannot be read") }
     }
 
-    /// Reads in pieces, so that a corrupt length allocates no more than the file holds.
+    /// Replaces the contents of `buffer` with the next `count` bytes, and returns false if the file has fewer. It reads
+    /// in pieces, so that a corrupt length allocates no more than the file holds.
     private static func fill(_ buffer: ByteBuffer, count: Int, from file: UnsafeMutablePointer<FILE>) -> Bool {
         buffer.removeAll()
         while buffer.count < count {
@@ -49,7 +51,7 @@ package enum SegmentFile {
         }
         let (codec, isTransactionMarker) = (batch[attributesAt] & 7, batch[attributesAt] & 0x20 != 0)
         if isTransactionMarker { return }
-        guard codec == 0 || codec == 3 else { throw Failure(reason: "a batch has another compression than LZ4") }
+        guard codec == 0 || codec == 3 else { throw Failure(reason: "a batch uses a codec other than LZ4") }
         let stored = UnsafeRawBufferPointer(rebasing: batch[recordsAt...])
         do throws(ByteReader.CorruptDataError) {
             // Compaction may leave a batch without records.
@@ -67,7 +69,7 @@ package enum SegmentFile {
         } catch { throw Failure(reason: "a batch is corrupt") }
     }
 
-    /// Reads bytes that follow their length. A negative length means null.
+    /// Reads a length-prefixed byte string. A negative length means null.
     private static func field(_ reader: inout ByteReader) throws(ByteReader.CorruptDataError) -> UnsafeRawBufferPointer?
     {
         let length = try number(&reader)

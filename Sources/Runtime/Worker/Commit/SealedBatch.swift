@@ -3,7 +3,7 @@
 import Codec
 import Model
 
-/// Everything that one transaction commits, with one part per shard.
+/// Everything that one transaction commits, with one part per shard (the customer state of one partition).
 ///
 /// It is safe to send because ownership moves to the committer: the worker never touches the buffers again.
 struct SealedBatch: @unchecked Sendable {
@@ -12,12 +12,14 @@ struct SealedBatch: @unchecked Sendable {
         /// The id of the shard's genesis, the journal record with which its current state began.
         var genesis: Digest
         var batch: UInt64
+        /// The engine's decisions, which the committer encodes as events. Each entry of `sections` gives the byte
+        /// offset from which a rules version applies to them.
         var effects: ByteBuffer
         var sections: [(from: Int, version: Digest)]
         var deadLetters: [DeadLetter]
         var journal: [UInt8]
         var offsets: [(TopicPartition, Int64)]
-        /// The records for the relay topic.
+        /// The states of customers who leave this shard in a merge. They are written to the relay topic.
         var handovers: [(customer: [UInt8], value: [UInt8])] = []
     }
 

@@ -11,8 +11,9 @@ package struct SentCounts: Sendable, Equatable {
         /// The name of the warning or of the ladder (a customer segmentation, such as tiers).
         package var name: String
         /// The old and the new rung (segment) of the ladder. `from` is empty for a new customer. For a warning, `to` is
-        /// the severity. For a playbook, `name` is its name, `from` the reason and `to` the arm. Feedback has only its
-        /// kind, in `from`.
+        /// the severity. For a playbook (an automated campaign), `name` is its name, `from` is the reason and `to` is
+        /// the arm (the variant of the campaign). For campaign feedback, `from` is the kind of feedback, and `name` and
+        /// `to` are empty.
         package var from: String
         package var to: String
     }
@@ -57,7 +58,8 @@ struct EffectTally {
             var change = SentCounts.Change(
                 kind: effect.kind, type: encoder.type(of: effect), name: text(effect.name), from: text(effect.from),
                 to: text(effect.to))
-            // Records can name any number of campaigns and arms, and a merge names a customer.
+            // Drop the names that would make the number of groups unbounded: feedback can name any number of campaigns
+            // and arms, and a merge names a customer.
             if effect.kind == .feedback || effect.kind.isDeparture { (change.name, change.to) = ("", "") }
             sent.events[change, default: 0] += count
         }

@@ -174,7 +174,8 @@ final class FollowedShard {
 
     // MARK: Replaying
 
-    /// Replays the next slice or reads more records. Returns false if there was nothing to do.
+    /// Replays the next slice (a group of records that is applied in one step) or reads more records. Returns false if
+    /// there was nothing to do.
     func advance(_ source: any RecordSource) throws(FollowError) -> Bool {
         guard let shard else { return false }
         let didReadJournal = try readJournal(source)

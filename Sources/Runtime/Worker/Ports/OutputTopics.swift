@@ -8,15 +8,18 @@ package struct OutputTopics: Sendable {
     package var warnings: String
     /// The topic of pending and withdrawn downgrades. It is used only if a ladder has a grace period.
     package var downgrades = "rfm.pending-downgrades"
-    /// The topic of customers who enter or leave a tag. It is used while there are tags, and when the last is removed.
+    /// The topic of customers who enter or leave a tag. It is used while there are tags, and when the last tag is
+    /// removed.
     package var tags = "rfm.tags"
-    /// The topics of due and withdrawn actions, and of entries, skips and feedback. Both are used while there are
-    /// playbooks, and when the last is removed. Feedback needs only the second.
+    /// The topics of playbooks (automated campaigns). `actions` receives the actions that become due or are withdrawn.
+    /// `trials` records which customers entered a playbook or were skipped, and the feedback on campaigns. Both are
+    /// used while there are playbooks, and when the last playbook is removed. Feedback alone needs only `trials`.
     package var actions = "rfm.actions"
     package var trials = "rfm.trials"
     /// The topic of merged and erased ids.
     package var identity = "rfm.identity"
-    /// With `identity` or `erasure`, commands write native events to this source of the intake, and not to `events`.
+    /// The topic to which rfmd's commands write their events if `identity` or `erasure` is configured. The intake reads
+    /// it like any other source. Without those settings, the commands write directly to `events`.
     package var requests = "rfm.requests"
     /// The topic on which shards pass the states of merged customers to the intake.
     package var relay = "rfm.relay"
@@ -29,7 +32,8 @@ package struct OutputTopics: Sendable {
     package var events = "rfm.events"
     /// The topic in which the intake stores its own state.
     package var intake = "rfm.intake"
-    /// The topic of the cockpit's alerts. It is in none of the lists below, because the daemon does not use it.
+    /// The topic of the alerts that the cockpit (rfmd's web interface) raises. It is in none of the lists below,
+    /// because the daemon does not use it.
     package var alerts = "rfm.alerts"
 
     package init(ladders: [String: String], warnings: String, deadLetters: String, journal: String, versions: String) {

@@ -304,7 +304,7 @@ package protocol TransactionSink: AnyObject {
     /// reuse the chunk's memory. They are indexed from 0 across all chunks of the transaction.
     ///
     /// A problem with a message may be reported here or by `commit`. If this throws, the transaction has failed.
-    func produce(_ run: MessageChunk) throws(TransportFailure)
+    func produce(_ chunk: MessageChunk) throws(TransportFailure)
     /// Adds the offsets to the transaction and commits it. Returns `.committed` only when the commit is certain. If
     /// this throws, the outcome is unknown.
     ///
@@ -339,8 +339,8 @@ package enum CommitOutcome: Equatable, Sendable {
 /// because another thread does the work.
 package protocol Housekeeper: AnyObject, Sendable {
     /// Keeps a shard's newest `keep` snapshots, and trims the journal up to the record of the oldest one kept.
-    /// `offsets` maps the batches that the caller knows to their offsets in `journal`. Snapshots of another genesis do
-    /// not count towards `keep`.
+    /// `offsets` maps the batches that the caller knows to their offsets in `journal`. Snapshots from before a rebuild,
+    /// which have a different `genesis` (the id of the journal's first record), do not count towards `keep`.
     func cleanUp(
         group: String, shard: Int32, genesis: Digest, keep: Int, journal: TopicPartition, offsets: [UInt64: Int64])
 }

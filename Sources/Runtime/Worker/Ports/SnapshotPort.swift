@@ -102,7 +102,7 @@ package protocol SnapshotStorage: AnyObject, Sendable {
     /// than `keep`, so that there are always `keep` recovery points.
     ///
     /// `isCurrent` says whether a snapshot belongs to the current journal. Batch numbers restart after a rebuild, and
-    /// snapshots of the previous genesis must not displace the new ones.
+    /// snapshots from before the rebuild must not displace the new ones.
     func prune(group: String, shard: Int32, keep: Int, isCurrent: (SnapshotIdentity) -> Bool) -> UInt64?
     /// Saves diagnostic data about a bug next to the snapshots, in a file named after `shard` and `batch`. Returns the
     /// file's path.

@@ -52,11 +52,12 @@ struct AssignmentRecovery {
                 options.topics.versions, group: options.group, session.reader, progress: context.progress)
             session.ports.fits.updateIfNewer(fits)
         } catch { throw .transport(error) }
-        // Removing a tag or a playbook emits events, so its topics may still hold a transaction of an earlier session.
+        // Also check the output topics that only earlier rules used. Removing a tag or a playbook emits events, so
+        // those topics may still hold an open transaction of an earlier session.
         let used = journals.reduce(configured) { $0.union($1.optionalOutputs(in: session.versions.stored)) }
         if used != configured { _ = try stableOffsets(using: used) }
-        // Any fit (the statistics that rules use) in these journals was published before they were read, so no shard
-        // goes back to an older one.
+        // Choose the fit (the statistics that rules use) now. Every fit that these journals refer to was published
+        // before they were read, so no shard goes back to an older fit.
         session.versions.refreshFit(from: session.ports.fits)
         var recovered: [RecoveredShard] = []
         for (index, journal) in zip(shards, journals) {

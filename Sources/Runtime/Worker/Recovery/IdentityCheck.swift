@@ -1,5 +1,7 @@
-// Decides whether the existing state allows `identity` and `erasure` to be added or removed. It runs before the process
-// creates a topic or starts the intake, so that a refused start changes nothing.
+// Decides whether the existing state allows the settings `identity` (merging customer ids) and `erasure` (deleting a
+// person's data) to be added or removed. Either setting routes every input through the intake, the stage that maps and
+// repartitions records. The check runs before the process creates a topic or starts the intake, so that a refused start
+// changes nothing.
 import Codec
 import Intake
 import Model
@@ -23,12 +25,14 @@ package struct IdentityCheck: Sendable {
 
     private func lacksErasure(_ existing: [String: Int32]) -> Bool { !erases && existing[topics.erased] != nil }
 
-    /// The relay topic is created only after this check has passed.
+    /// Returns true if `identity` is being added to an existing state: there is a journal, but no relay topic. Merges
+    /// need that topic, and it is created only after this check has passed.
     private func addsIdentity(_ existing: [String: Int32]) -> Bool {
         merges && existing[topics.journal] != nil && existing[topics.relay] == nil
     }
 
-    /// The requests topic shows that every input has gone through the intake at some time.
+    /// Returns true if an input that is now read directly may have gone through the intake before. If the requests
+    /// topic exists, `identity` or `erasure` was once configured, so every input went through the intake at that time.
     private func mayLeaveIntake(_ existing: [String: Int32]) -> Bool {
         !directInputs.isEmpty && [topics.requests, topics.intake, topics.journal].allSatisfy { existing[$0] != nil }
     }

@@ -24,8 +24,8 @@ struct JournalHistory {
     /// The offset of each record, by batch.
     var offsets: [UInt64: Int64] { Dictionary(entries.map { ($0.record.batch, $0.offset) }) { $1 } }
 
-    /// Returns the optional outputs of the rules versions with which batches ended. `versions` holds the encoded
-    /// versions.
+    /// Returns the optional output topics that these batches may have used, according to the rules version that was
+    /// active at the end of each batch. `versions` holds the encoded rules versions by digest.
     func optionalOutputs(in versions: [Digest: [UInt8]]) -> OptionalOutputs {
         Set(entries.lazy.map(\.record.version)).reduce([]) { outputs, digest in
             outputs.union(versions[digest]?.withUnsafeBytes { Version(encoded: $0) }?.optionalOutputs ?? [])

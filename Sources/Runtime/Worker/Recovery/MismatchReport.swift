@@ -5,8 +5,8 @@ import Engine
 import Model
 
 enum MismatchReport {
-    /// Saves both journal records and the replayed effects next to the snapshots, and returns the error message for the
-    /// operator.
+    /// Saves both journal records and the replayed effects (the engine's decisions) next to the snapshots, and returns
+    /// the error message for the operator.
     static func save(
         expected: JournalRecord, replayed: JournalRecord, _ shard: Shard, _ storage: any SnapshotStorage, group: String
     ) -> String {

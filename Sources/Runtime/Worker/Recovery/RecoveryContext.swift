@@ -18,7 +18,8 @@ struct RecoveryContext {
     let group: String
     let topics: OutputTopics
     let bounds: BatchBounds
-    /// The input topics of the configured rules version. The set is empty for a follower.
+    /// The input topics of the configured rules version. The set is empty for a follower, which only keeps a read-only
+    /// copy of the daemon's state.
     let inputs: Set<String>
     let clock: TrustedClock
     let storage: any SnapshotStorage
@@ -32,8 +33,8 @@ struct RecoveryContext {
     let pause: () throws(TransportFailure) -> Void
     /// Tells the watchdog that the thread is alive, in code that cannot throw.
     let feedWatchdog: () -> Void
-    /// Whether batches of an older engine may be replayed. A follower does not replay them, because equal results do
-    /// not prove that its state equals the daemon's.
+    /// Whether batches that were written by an older revision of the rules engine may be replayed. A follower does not
+    /// replay them, because equal results do not prove that its state equals the daemon's.
     var replaysOlderEngines = false
 
     /// How long a broker may report a missing topic, or an end offset below the one already read, before recovery

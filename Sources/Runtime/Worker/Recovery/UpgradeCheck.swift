@@ -1,6 +1,6 @@
-// Decides whether this build may take over a consumer group's state from a build with another engine
-// (docs/development/decisions/0045). It runs before the process writes anything, because the other build cannot start
-// again once this one has committed a batch.
+// Decides whether this build may take over a consumer group's state from a build with another revision of the rules
+// engine (docs/development/decisions/0045). It runs before the process writes anything, because the other build cannot
+// start again once this one has committed a batch.
 //
 // It restores every shard (the customer state of one partition) as a worker would, replays the batches that no snapshot
 // covers, and discards the result. It covers all shards of the group, whichever process they will be assigned to.
@@ -47,15 +47,16 @@ package struct UpgradeCheck {
             let journal = try readJournal(of: index)
             guard let last = journal.last?.record else { continue }
             if context.versions.stored[last.version] == nil { try readVersions() }
-            // This release has committed to the group already. The other build cannot start any more, so a refusal
-            // would leave the group without any build that runs.
+            // Accept if this release has already committed a batch for the group. The other build cannot start any
+            // more, so a refusal would leave the group without any build that runs.
             if isOfThisRelease(last.version) { return }
             if storedVersion(last.version)?.hasCompatibleEngine == true { acceptsDifferences = true }
-            // Without any starting point here, the snapshots may be on another host, whose process checks the shard.
-            let isElsewhere =
+            // Skip a shard that has neither a local snapshot nor a complete journal to restore from. Its snapshots may
+            // be on another host, and the process there checks it.
+            let mayBeOnAnotherHost =
                 journal.entries.first?.record.batch != 0 && listing.damaged.isEmpty
                 && !listing.usable.contains { journal.index(of: $0) != nil }
-            if !isElsewhere { restores.append(ShardRestore(context, shard: index, journal, listing)) }
+            if !mayBeOnAnotherHost { restores.append(ShardRestore(context, shard: index, journal, listing)) }
         }
         if restores.isEmpty { return }
         context.observe(.checkingUpgrade)
@@ -76,7 +77,9 @@ package struct UpgradeCheck {
         } catch { throw .transport(error) }
     }
 
-    /// Release 27faa4e has the same engine, but it cannot read the rules versions that this release writes.
+    /// Returns true if this release wrote the rules version. Comparing the engine revision is not enough: release 0.1.0
+    /// (commit 27faa4e) has the same one, but cannot read the rules versions that this release writes. Only the newer
+    /// versions have `readsSignsOfLife` set.
     private func isOfThisRelease(_ digest: Digest) -> Bool {
         storedVersion(digest).map { $0.hasCompatibleEngine && $0.readsSignsOfLife } ?? false
     }
@@ -95,7 +98,8 @@ package struct UpgradeCheck {
         } catch {
             switch error {
             case .lost(let reason):
-                // If the other build is still running the shard, it has only replaced the snapshots that were listed.
+                // If the journal has grown, the other build is still running the shard. Nothing is lost then: that
+                // build has only replaced the listed snapshots with newer ones.
                 if try readJournal(of: restore.index).end != restore.journal.end { return }
                 throw restore.refusal(lost: reason)
             case .otherEngine(let reason): throw .refused("\(reason). \(Worker.otherBuildInstructions)")

@@ -5,7 +5,7 @@ import Engine
 package struct EventCollector {
     /// Whether an imported order is dated back to when it was placed (see `RecordDecoder.backdateImportedOrder`).
     let backdatesImportedOrders: Bool
-    /// The event is valid only during the call.
+    /// Receives each decoded event. The event is valid only during the call.
     let receive: (EngineInput) -> Void
     /// Receives each step of an erasure or a merge, with its customer.
     package let receiveControl: (ControlRecord, UnsafeRawBufferPointer) -> Void

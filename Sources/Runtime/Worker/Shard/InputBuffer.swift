@@ -72,8 +72,8 @@ struct InputBuffer {
     }
 
     /// Returns the time as of which this input is known to be completely fetched. Returns nil if fetching has not
-    /// reached the sampled end offset, or if the sample is too old at `wallTime`. For the intake's topic, the result is
-    /// limited to the time up to which the intake has read its sources.
+    /// reached the sampled end offset, or if the sample is too old at `wallTime`. For the topic that the intake (rfmd's
+    /// repartitioning stage) writes, the result is limited to the time up to which the intake has read its sources.
     func caughtUpAt(_ sample: EndOffsetSample?, wallTime: Int64) -> Int64? {
         guard let sample, readUpTo >= sample.offset, wallTime - sample.requestedAt <= Limits.endOffsetMaxAgeMilliseconds
         else {

@@ -137,8 +137,8 @@ extension Shard {
         }
     }
 
-    /// How many records earlier than its customer's state a record's own bytes are prefetched. Another thread wrote
-    /// them some time ago, so they are unlikely to be in this CPU's cache.
+    /// How many records the prefetch of record bytes runs ahead of the prefetch of customer state. Another thread wrote
+    /// those bytes some time ago, so they are unlikely to be in this CPU's cache.
     private static let prefetchDistance = 8
     /// The maximum number of cache lines to prefetch from a record's value.
     private static let maxPrefetchLines = 4

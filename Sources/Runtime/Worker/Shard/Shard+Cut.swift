@@ -22,12 +22,12 @@ extension Shard {
         return engine.hasDue(at: max(clock, caughtUpAt ?? clock)) ? slice : nil
     }
 
-    /// Returns true if the shard has only seen backfill, so that its clock is still before `emitFrom` although the wall
-    /// clock has passed it. A rules version installed now would emit no events, so the clock must first advance to the
-    /// end of the backfill period.
+    /// Returns true if the shard has only seen backfill (old records that emit no events), so that its clock is still
+    /// before `emitFrom` although the wall clock has passed it. A rules version installed now would emit no events, so
+    /// the clock must first advance to the end of the backfill period.
     ///
-    /// A version that only changes the inputs has nothing to emit, and an input that moves to the intake may still hold
-    /// backfill.
+    /// Returns false if `next` changes only the inputs, `identity` or `erasure`. Such a version has no events to emit,
+    /// and an input that moves to the intake (the repartitioning stage) may still hold backfill.
     func mustEndBackfill(before next: Version, wallTime: Int64) -> Bool {
         guard applier.version.clockMode == .wall, let clock = engine.clock else { return false }
         guard clock < engine.emitFrom && engine.emitFrom <= wallTime && inputs.allSatisfy({ $0.bufferedCount == 0 })

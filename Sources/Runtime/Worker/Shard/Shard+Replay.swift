@@ -26,7 +26,8 @@ extension Shard {
             guard let version = versions[slice.version] else {
                 preconditionFailure("the journal refers to a rules version that recovery did not load")
             }
-            // An older engine may have had no timer due at this point where this one has.
+            // Fire any due timers before the version is installed. If an older engine wrote the journal, it may have
+            // had none due at this point although this engine has.
             while !engine.isSettled { engine.finishSlice(advancingTo: nil) }
             install(version, slice: slice)
         } else {

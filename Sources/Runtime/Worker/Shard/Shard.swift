@@ -15,6 +15,7 @@ struct JournalPosition {
 
 final class Shard {
     let index: Int32
+    /// The contents of the shard's first journal record, which identifies this state and says where its inputs began.
     let genesis: Genesis
     /// The applier for the active rules version.
     var applier: RecordApplier
@@ -48,7 +49,7 @@ final class Shard {
     /// The record counts since the status was last published, by topic.
     var counts: [String: TopicRecordCounts] = [:]
     var lateness = DurationHistogram(bounds: DurationHistogram.long)
-    /// The portrait values that were dropped since the status was last published.
+    /// The number of attribute and dimension values that were dropped since the status was last published.
     var droppedPortraitValues: UInt64 = 0
     /// How many of the engine's fired timers have already been added to the metrics.
     var reportedDeadlines: UInt64 = 0

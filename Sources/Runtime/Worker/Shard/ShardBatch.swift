@@ -31,6 +31,7 @@ struct ShardBatch {
     var effects = ByteBuffer(capacity: 1 << 14)
     var sections: [(from: Int, version: Digest)] = []
     var deadLetters: [DeadLetter] = []
+    /// The states of customers who leave this shard in a merge, encoded for the relay topic.
     private(set) var handovers: [(customer: [UInt8], value: [UInt8])] = []
     /// The rejections, handovers and record counts, which the batch digest covers in addition to the effects.
     var outcomes = ByteBuffer(capacity: 256)

@@ -7,9 +7,10 @@ import Rules
 package enum VersionCompatibility {
     package typealias CompiledVersion = (version: Version, rules: Ruleset)
 
-    /// The problem with `identity` on a state whose genesis has no fixed hash key.
+    /// The error message for enabling `identity` (merging customer ids) on an old state in which each shard hashes
+    /// order ids with its own key.
     package static let identityNeedsRecount =
-        "'identity' needs a recount. An earlier release began this state, and hashed order ids differently in each shard, so an "
+        "'identity' needs a recount. An earlier release created this state and hashed order ids differently in each shard, so an "
         + "order that two merged customers share would count twice. Run 'rfmd recount', or remove 'identity'"
 
     /// Returns a message that explains the incompatibility and how to resolve it, or nil if the versions are

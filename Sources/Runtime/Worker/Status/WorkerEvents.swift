@@ -17,7 +17,8 @@ package enum WorkerEvent: Sendable, Equatable {
     case live(shard: Int32, batch: UInt64)
     /// The shard's state could not be recovered and was discarded. `lost` gives the reason.
     case rebuilt(shard: Int32, lost: String)
-    /// Another engine wrote the state, and `UpgradeCheck` is replaying the batches that no snapshot covers.
+    /// Another revision of the rules engine wrote the state, and `UpgradeCheck` is replaying the batches that no
+    /// snapshot covers.
     case checkingUpgrade
     /// The shard was taken over from an older engine, although this many replayed batches had different results.
     case replayDiffered(shard: Int32, batches: Int, first: UInt64)
@@ -64,9 +65,10 @@ package enum WorkerEvent: Sendable, Equatable {
     case sourceTakenOver(topic: String)
     /// A source record cannot be decoded yet and blocks the records after it. This is repeated at growing intervals.
     case intakeBlocked(TopicPartition, offset: Int64, reason: String)
-    /// The oldest open merge has waited this long for the shard of its old id. This is repeated at growing intervals.
+    /// Merges of customers are not finishing: the oldest has waited this long for the shard that holds the id being
+    /// merged away. This is repeated at growing intervals.
     case mergesStalled(count: Int, milliseconds: Int64)
-    /// A merged customer had too many entries, so their oldest orders were reduced to totals.
+    /// After a merge, a customer exceeded the limit on stored entries, so their oldest orders were reduced to totals.
     case mergeOverflowed(shard: Int32)
     /// The operator accepted the loss of source records, and the intake continues at another offset.
     case sourceLost(TopicPartition, from: Int64, to: Int64)

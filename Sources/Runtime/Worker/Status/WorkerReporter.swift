@@ -167,8 +167,9 @@ struct WorkerReporter {
         }
     }
 
-    /// Reports inputs whose end offsets are unavailable. The intake's topic is exempt while the intake is running,
-    /// because it is normal for it to have no end offset until the intake has caught up with its sources.
+    /// Reports inputs whose end offsets are unavailable. The topic that the intake (rfmd's repartitioning stage) writes
+    /// is exempt while the intake is running, because it is normal for it to have no end offset until the intake has
+    /// caught up with its sources.
     private mutating func reportUnresponsiveInputs(_ session: WorkerSession, _ now: Int64) {
         let (source, clock) = (session.context.member.source, session.context.ports.clock)
         let partitions = session.shards.flatMap { $0.shard.inputs.map(\.partition) }.filter {

@@ -18,19 +18,20 @@ package struct Backtest: Sendable, Equatable {
     /// The number of sampled customers who had ordered by the cut, and of those who did not order within the horizon.
     package let customers: Int
     package let churned: Int
-    /// The AUC of `churn_risk`, of the days since the last order, and of having few purchase days. All are nil if
-    /// everyone or nobody churned, and the first also if there is no model.
+    /// The AUC of `churn_risk`, of the days since the last order, and of having few purchase days. All three are nil if
+    /// everyone or nobody churned. `riskAUC` is also nil if there is no model.
     package let riskAUC: Double?
     package let recencyAUC: Double?
     package let frequencyAUC: Double?
     /// True if the model ranks customers better than recency does, by more than chance explains.
     package let isBetterThanRecency: Bool?
     package let calibration: Calibration?
-    /// The data that the measures above need but the stored state does not keep. If there is any, they are estimates.
+    /// The kinds of data that the measures above need but the stored state does not keep. Unless the list is empty,
+    /// those measures are estimates.
     package let gaps: [ShopHistory.Gap]
-    /// The ladders. There are none if nobody had ordered by the cut.
+    /// The result for each ladder. The list is empty if nobody had ordered by the cut.
     package let ladders: [Ladder]
-    /// The precision of the warnings, or nil if there are none or the history is too short to check any.
+    /// The precision of the warnings, or nil if no warning is configured or the history is too short to check any.
     package let warnings: WarningPrecision?
 
     /// What was known about one customer at the cut.
@@ -77,7 +78,8 @@ package struct Backtest: Sendable, Equatable {
         warnings = WarningPrecision(history, split, fitAtCut: fit)
     }
 
-    /// The Brier score of giving every customer the share that churned in the end, or nil without customers.
+    /// The Brier score of a baseline that predicts the observed churn rate for every customer, or nil if there are no
+    /// customers.
     package var constantBrier: Double? {
         customers == 0 ? nil : Double(churned) * Double(customers - churned) / (Double(customers) * Double(customers))
     }

@@ -2,8 +2,8 @@
 import Engine
 import Model
 
-/// Selects customers by a hash of their id, and halves the selection whenever it has too many buyers or events. The
-/// result does not depend on the order of the events.
+/// The sample selects customers by a hash of their id, and halves the selection whenever it has too many buyers or
+/// events. The result does not depend on the order of the events.
 package struct EventSample: Sendable {
     package static let maxCustomers = 2 * Population.sampleSize
     package static let maxEvents = 4_000_000
@@ -14,7 +14,7 @@ package struct EventSample: Sendable {
     private var maxHash = UInt64.max
     private let cut: Int64
     private let limits: (customers: Int, events: Int)
-    /// The customers with an order, and the number of events, up to the cut.
+    /// The sampled customers who had ordered by the cut. `eventCount` is the number of sampled events up to the cut.
     private var buyers: Set<UInt64> = []
     private var eventCount = 0
 
@@ -34,7 +34,8 @@ package struct EventSample: Sendable {
         keep(StoredEvent(input, customer: customer))
     }
 
-    /// Adds events whose merges have been applied, so that each person is selected as a whole.
+    /// Adds the events of a log in which merged customer ids are already resolved, so that all events of one person are
+    /// sampled together.
     package mutating func add(_ log: EventLog) {
         log.forEachEvent { event, id in
             var event = event
@@ -45,7 +46,7 @@ package struct EventSample: Sendable {
     }
 
     private mutating func keep(_ event: StoredEvent) {
-        // No result needs events this long after the cut.
+        // Drop an event that follows the cut by more than the order retention period, because no result needs it.
         if event.knownAt > cut + Int64(Limits.orderRetentionDays) * CivilTime.millisecondsPerDay { return }
         events.append(event)
         if event.knownAt > cut { return }

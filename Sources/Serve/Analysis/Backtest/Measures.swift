@@ -79,7 +79,8 @@ package struct Calibration: Sendable, Equatable {
     }
 }
 
-/// Measures how well the rungs (segments) of a ladder separate customers by their later revenue.
+/// Measures how well the rungs (segments) of a ladder (a customer segmentation) separate customers by their later
+/// revenue.
 package struct Separation: Sendable, Equatable {
     package struct Rung: Sendable, Equatable {
         package var name: String
@@ -91,8 +92,8 @@ package struct Separation: Sendable, Equatable {
 
     /// The rungs from best to worst.
     package let rungs: [Rung]
-    /// The Gini coefficient of revenue over the rungs, as a share of that over single customers. It is nil if all
-    /// customers spent the same.
+    /// The Gini coefficient of revenue across the rungs, divided by the Gini coefficient across individual customers.
+    /// It is nil if all customers spent the same.
     package let value: Double?
 
     /// Computes the separation. `rungIndices` holds each customer's index in `names`, and must not be empty.

@@ -26,13 +26,14 @@ package struct ShopHistory: Sendable {
     package let sampledShare: Double
     /// The last day with an order, or yesterday if that is earlier. It is nil if there is no order.
     package let lastDay: Int64?
-    /// The same settings without any ladder or warning.
+    /// The settings of `version`, compiled without any ladder (customer segmentation) or warning.
     let emptyRuleset: Ruleset
     let events: [StoredEvent]
-    /// The state's own customers, or nil if the events come from files. The model learns from them, so that it never
-    /// takes the invented dates of rolled-up orders for real ones.
+    /// The customers as the stored state has them, or nil if the events come from files. The model learns from these
+    /// customers and not from `events`, so that it never mistakes the generated dates of rolled-up orders for real
+    /// ones.
     let statePopulation: Population?
-    private var losses = MissingData()
+    private var missingData = MissingData()
 
     /// `now` is the wall-clock time in ms.
     package init(_ sample: EventSample, version: Version, now: Int64) {
@@ -42,22 +43,22 @@ package struct ShopHistory: Sendable {
     /// Rebuilds the past of a sample of the customers. Each known order becomes a purchase of its net amount.
     package init<Source: CustomerSource>(_ source: Source, version: Version, now: Int64) throws(Source.Failure) {
         let rules = version.ruleset(with: nil).withoutRules(fit: nil)
-        let census = try PopulationCounts(source, rules: rules)
-        let (query, sample) = (Query(against: rules), Sample(Population.sampleSize, of: census.customers))
+        let counts = try PopulationCounts(source, rules: rules)
+        let (query, sample) = (Query(against: rules), Sample(Population.sampleSize, of: counts.customers))
         let readsPortraits = version.withoutPlaybooks.ruleset(with: nil).readsPortraits
         let parts = try source.scan { engine, _ in
-            ShopHistory.rebuild(CustomerReader(engine, query, at: census.time), sample, withPortraits: readsPortraits)
+            ShopHistory.rebuild(CustomerReader(engine, query, at: counts.time), sample, withPortraits: readsPortraits)
         }
         // The order of the shards must not affect the result.
         let events = parts.flatMap(\.events).sorted { $0.customer < $1.customer }
         self.init(
-            events, share: min(1, Double(Population.sampleSize) / Double(max(1, census.customers))),
+            events, share: min(1, Double(Population.sampleSize) / Double(max(1, counts.customers))),
             lastOrderAt: events.lazy.map(\.occurredAt).max(),
-            try Population(source, census, rules: rules, sampleSize: Population.sampleSize), version, now: now)
-        losses = MissingData(
-            hasClicks: parts.contains(where: \.losses.hasClicks),
-            hasRefunds: parts.contains(where: \.losses.hasRefunds),
-            lastRolledUpDay: parts.map(\.losses.lastRolledUpDay).max() ?? .min)
+            try Population(source, counts, rules: rules, sampleSize: Population.sampleSize), version, now: now)
+        missingData = MissingData(
+            hasClicks: parts.contains(where: \.missingData.hasClicks),
+            hasRefunds: parts.contains(where: \.missingData.hasRefunds),
+            lastRolledUpDay: parts.map(\.missingData.lastRolledUpDay).max() ?? .min)
     }
 
     private init(
@@ -72,26 +73,27 @@ package struct ShopHistory: Sendable {
         lastDay = end.map { min(version.zone.day(of: $0), version.zone.day(of: now) - 1) }
     }
 
-    /// A mistyped year must not move the end of the data. Returns the time of the last order before a year without any,
-    /// if at most one order in a hundred follows. Returns nil if there is no such gap.
+    /// Finds the real end of the data, so that a few orders with a mistyped year do not move it. If there is a gap of
+    /// more than a year between orders, and at most 1% of the orders follow it, returns the time of the last order
+    /// before the gap. Otherwise returns nil.
     static func endBeforeStrayOrders(_ times: [Int64]) -> Int64? {
         let last = times.sorted().suffix(times.count / 100 + 1)
         return zip(last, last.dropFirst()).first { $1 - $0 > 365 * CivilTime.millisecondsPerDay }?.0
     }
 
     private static func rebuild(_ reader: CustomerReader, _ sample: Sample, withPortraits: Bool) -> (
-        events: [StoredEvent], losses: MissingData
+        events: [StoredEvent], missingData: MissingData
     ) {
-        var (events, losses) = ([StoredEvent](), MissingData())
+        var (events, missingData) = ([StoredEvent](), MissingData())
         let zone = reader.query.rules.zone
         for ordinal in 0..<reader.customerCount where sample.contains(ordinal, reader) {
             var orders = reader.orders(of: ordinal).filter { !$0.isRefunded }.map { (at: $0.at, amount: $0.netAmount) }
             if let rolledUp = reader.rolledUp(of: ordinal) {
                 orders = spread(rolledUp, zone) + orders
-                losses.lastRolledUpDay = max(losses.lastRolledUpDay, zone.day(of: rolledUp.last))
+                missingData.lastRolledUpDay = max(missingData.lastRolledUpDay, zone.day(of: rolledUp.last))
             }
-            if reader.hasRefund(ordinal) { losses.hasRefunds = true }
-            if !orders.isEmpty && reader.hasClicked(ordinal) { losses.hasClicks = true }
+            if reader.hasRefund(ordinal) { missingData.hasRefunds = true }
+            if !orders.isEmpty && reader.hasClicked(ordinal) { missingData.hasClicks = true }
             let customer = reader.idHash(ordinal)
             var portrait = RebuiltPortrait(ordinal, reader, isNeeded: withPortraits)
             for (number, order) in orders.enumerated() {
@@ -101,11 +103,11 @@ package struct ShopHistory: Sendable {
                         portrait: portrait.take(orderAt: order.at)))
             }
         }
-        return (events, losses)
+        return (events, missingData)
     }
 
-    /// Generates evenly spaced orders that add up to the given totals. Their number is capped so that one customer can
-    /// hold them.
+    /// Generates evenly spaced orders that add up to the given totals. Their number is capped to stay within the
+    /// engine's limit on entries per customer.
     static func spread(_ totals: CustomerReader.RolledUp, _ zone: ZoneTable) -> [(at: Int64, amount: Int64)] {
         let (firstDay, count) = (zone.day(of: totals.first), min(totals.orders, Int64(Limits.entriesPerCustomer / 2)))
         let span = zone.day(of: totals.last) - firstDay
@@ -136,8 +138,8 @@ package struct ShopHistory: Sendable {
 
     /// Returns what is missing for a result on `day` that needs each order of the last `days` days.
     func gaps(on day: Int64, days: Int64 = Int64(Limits.orderRetentionDays), readsClicks: Bool = false) -> [Gap] {
-        (readsClicks && losses.hasClicks ? [.clicks] : []) + (losses.hasRefunds ? [.refundDates] : [])
-            + (losses.lastRolledUpDay > day - days ? [.rolledUpOrders] : [])
+        (readsClicks && missingData.hasClicks ? [.clicks] : []) + (missingData.hasRefunds ? [.refundDates] : [])
+            + (missingData.lastRolledUpDay > day - days ? [.rolledUpOrders] : [])
     }
 
     func gaps(on day: Int64, _ inputs: RuleInputs) -> [Gap] {
@@ -148,7 +150,7 @@ package struct ShopHistory: Sendable {
 }
 
 extension ZoneTable {
-    /// Returns the first and the last millisecond of a local day.
+    /// Returns the first millisecond of a local day. `end(of:)` returns the last.
     func start(of day: Int64) -> Int64 { timestamp(ofLocal: day * CivilTime.millisecondsPerDay) }
     package func end(of day: Int64) -> Int64 { start(of: day + 1) - 1 }
 }

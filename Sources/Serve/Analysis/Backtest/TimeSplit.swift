@@ -22,7 +22,8 @@ package struct TimeSplit: Sendable, Equatable {
     package init(_ history: ShopHistory, cut given: Int64?, horizon: Int64?) throws(Refusal) {
         guard let lastDay = history.lastDay else { throw Refusal(message: "there is no order to learn from") }
         let all = history.population(on: lastDay)
-        // Events long after the cut are not kept, so the day of the first order is not known here.
+        // The sample drops events that are long after the cut. If that leaves no customer, the day of the first order
+        // is unknown, so this message cannot name it.
         if let given, all.customerCount == 0, given < lastDay {
             throw Refusal(
                 message:
@@ -35,7 +36,8 @@ package struct TimeSplit: Sendable, Equatable {
         let days = horizon ?? history.population(on: cut).usualHorizon
         (self.cut, self.horizon) = (cut, days)
         if given != nil && (cut < firstDay || cut + days > lastDay) {
-            // A derived horizon depends on the cut, so the advice keeps to the one that the message names.
+            // A derived horizon would change with the cut, so the suggested cuts assume the horizon that the message
+            // names.
             let lastCut = cut < firstDay ? latest : lastDay - days
             let condition = horizon == nil && cut >= firstDay ? " with a horizon of \(days)d" : ""
             let problem =
@@ -59,8 +61,9 @@ package struct TimeSplit: Sendable, Equatable {
         }
     }
 
-    /// Returns the shortest horizon, in days and a multiple of seven, that is at least as long as the one that the
-    /// churn model would derive that many days before the end.
+    /// Returns the default horizon in days. The horizon and the default cut depend on each other, so this tries whole
+    /// weeks, shortest first. It accepts a length if the churn model derives no longer horizon at a cut that many days
+    /// before the end.
     private static func derivedHorizon(_ history: ShopHistory, _ all: Population) -> Int64 {
         let range = Population.derivedHorizons
         // `asOf` is fast but includes later refunds, so its result is confirmed with the exact population.

@@ -65,8 +65,9 @@ package struct WarningPrecision: Sendable, Equatable {
         }
     }
 
-    /// The period follows the cut if there is room for it. The default cut leaves none, so the period then ends at the
-    /// last day that a whole horizon follows. It is the longest before which a model could be fitted.
+    /// Returns the days on which raised warnings are counted. The period starts right after the cut if enough days can
+    /// be checked from there. Otherwise, as with the default cut, it ends on the last day that still has a whole
+    /// horizon after it. Its length is then the longest of `periods` that leaves enough earlier data to fit a model.
     private static func period(_ history: ShopHistory, _ split: TimeSplit, needsModel: Bool) -> ClosedRange<Int64>? {
         let last = split.lastDay - split.horizon
         // The engine must still know the orders of the period's first day when the last horizon ends.

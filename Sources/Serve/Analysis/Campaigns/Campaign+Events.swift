@@ -1,12 +1,14 @@
-// Measures a list of recipients against the events of a shop's files, however old the campaign is.
+// Measures a marketing campaign from a list of its recipients and the orders in a shop's event files. This works
+// however old the campaign is.
 import Codec
 import Engine
 import Model
 import Rules
 
 extension Campaign {
-    /// Adds the recipients, and measures those whose window has ended by `end`, in ms. A recipient who is not in the
-    /// events has spent nothing. Returns the number of recipients who are in them.
+    /// Adds the recipients, and sums the orders of those whose measurement window has ended by `end`, in ms. A
+    /// recipient who does not appear in the events counts as having spent nothing. Returns the number of recipients who
+    /// do appear.
     package mutating func add(_ recipients: [ListedRecipient], _ events: EventLog, version: Version, until end: Int64)
         -> Int
     {

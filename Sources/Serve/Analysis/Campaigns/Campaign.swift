@@ -1,7 +1,10 @@
-// The counts and sums from which a campaign's results are computed (docs/campaigns.md). Money is in minor units.
+// The counts and sums from which a marketing campaign's results are computed (docs/campaigns.md). A customer who enters
+// a campaign is assigned to a group: either an arm (one variant of the campaign) or the holdout (a control group that
+// is not contacted). Money is in minor units.
 import Model
 
-/// One phase of a playbook, or a campaign that has only one.
+/// One phase of a playbook (a campaign that rfmd runs whenever a trigger fires), or a whole one-off or external
+/// campaign.
 package struct Campaign: Sendable {
     package enum Kind: String, Sendable {
         case playbook
@@ -14,16 +17,18 @@ package struct Campaign: Sendable {
     package var phase: String?
     /// How long after their entry a customer's orders count, in ms.
     package var window: Int64
-    /// The planned share of each group, including the holdout. It is empty if rfmd did not draw the groups.
+    /// The planned share of each group, including the holdout. It is empty if rfmd did not assign the customers to the
+    /// groups.
     package var shares: [String: Double] = [:]
     package var economics = CampaignEconomics()
-    /// True for a playbook that has never been in the cockpit's configuration.
+    /// True if the costs are unknown, because the playbook has never been in the configuration of the cockpit (rfmd's
+    /// web interface).
     package var lacksCosts = false
     /// The groups by the name of their arm, or by `Assignment.holdoutName`.
     package var groups: [String: CampaignGroup] = [:]
-    /// The number of skips by reason.
+    /// How often the playbook skipped a customer, by reason.
     package var skipped: [String: Int] = [:]
-    /// The first and the latest entry, and when the next customer will be measured, in ms.
+    /// The times at which the first and the latest customer entered, and at which the next one will be measured, in ms.
     package var firstEntryAt: Int64?
     package var lastEntryAt: Int64?
     package var nextResultAt: Int64?
@@ -38,16 +43,18 @@ package struct Campaign: Sendable {
 
 package struct CampaignGroup: Sendable {
     package var entered = 0
-    /// It is nil if neither the sender nor feedback has reported on this group.
+    /// The number of delivered messages. It is nil if neither the sender (`rfmd deliver`) nor feedback events from
+    /// another system have reported on this group.
     package var delivered: Int?
     /// True if `delivered` comes from feedback alone, which may cover only some of the recipients.
     package var isDeliveredPartial = false
     package var opened = 0
     package var clicked = 0
     package var unsubscribed = 0
-    /// The measured customers by their rung on the first ladder at entry. The empty name stands for an unknown rung.
+    /// The outcomes of the measured customers, keyed by the rung (segment) of the first ladder (segmentation) that they
+    /// were on when they entered. The empty name stands for an unknown rung.
     package var outcomes: [String: OutcomeSums] = [:]
-    /// The same customers in a window of the same length that ends at their entry.
+    /// The outcomes of the same customers in a window of the same length that ends at their entry.
     package var before = OutcomeSums()
 
     package init() {}
@@ -62,7 +69,7 @@ package struct OutcomeSums: Sendable, Equatable {
     package var spend = 0.0
     package var spendSquared = 0.0
     package var spendTimesOrders = 0.0
-    /// The spend above the limit, which is in no other sum.
+    /// The spend above `CampaignEconomics.spendLimit`, which the other sums leave out.
     package var hiddenSpend = 0.0
 
     package init() {}
@@ -91,10 +98,11 @@ package struct OutcomeSums: Sendable, Equatable {
     }
 }
 
-/// What turns revenue into profit. It is not part of the rules version, and a change applies to past results too.
+/// The margin and the costs from which profit is computed. They are not part of the rules version, so a change applies
+/// to past results too.
 package struct CampaignEconomics: Sendable, Equatable {
     package struct Costs: Sendable, Equatable {
-        /// These may be fractions of a minor unit.
+        /// The cost per customer and the cost per order. Both may be fractions of a minor unit.
         package var perCustomer: Double
         package var perOrder: Double
 
@@ -105,16 +113,16 @@ package struct CampaignEconomics: Sendable, Equatable {
 
     /// The share of revenue that is profit before the campaign's costs.
     package var margin = 1.0
-    /// The most that one customer's spend counts.
+    /// The cap on the spend that is counted for one customer.
     package var spendLimit: Int64?
-    /// The costs by arm, and those of any other arm. The holdout has none.
+    /// The costs by arm. `defaultCosts` applies to any arm that is not listed. The holdout has no costs.
     package var costs: [String: Costs] = [:]
     package var defaultCosts = Costs()
 
     package init() {}
 }
 
-/// What the configuration says about measuring.
+/// The configured settings for measuring campaigns.
 package struct CampaignSettings: Sendable, Equatable {
     package var playbooks: [String: CampaignEconomics] = [:]
     /// The defaults for one-off and external campaigns. The window is in ms.

@@ -1,4 +1,6 @@
-// Turns a campaign's sums into uplift, profit and a verdict (docs/campaigns.md). Money is in minor units.
+// Turns a marketing campaign's sums into uplift, profit and a verdict (docs/campaigns.md). Each arm (a variant of the
+// campaign) is compared with the holdout (a control group that is not contacted). Without a holdout, it is compared
+// with the same customers before the campaign. Money is in minor units.
 import Model
 
 package struct CampaignResult: Sendable {
@@ -6,6 +8,8 @@ package struct CampaignResult: Sendable {
         case holdout
         case beforeAfter = "before_after"
     }
+    /// Whether a campaign or an arm makes a profit (`pays`) or a loss (`costs`). It is `broken` if there is a
+    /// `Problem`.
     package enum Verdict: String, Sendable {
         case pays, costs
         case tooEarly = "too_early"
@@ -19,7 +23,8 @@ package struct CampaignResult: Sendable {
 
     package struct Group: Sendable {
         package let name: String
-        /// The entries, deliveries and feedback of the whole group. They are not known by rung.
+        /// The counts of entries, deliveries and feedback. They exist only for a whole group, and are nil in the
+        /// breakdown by rung (customer segment).
         package let counts: CampaignGroup?
         /// The outcomes of the customers who have been measured.
         package let sums: OutcomeSums
@@ -31,13 +36,15 @@ package struct CampaignResult: Sendable {
     /// An arm's value per customer minus the baseline's.
     package struct Uplift: Sendable {
         package let value: Double
-        /// It is nil without a holdout, and until both groups have `Experiment.minBuyers` buyers.
+        /// The confidence interval of `value`. It is nil without a holdout, and until both groups have
+        /// `Experiment.minBuyers` buyers.
         package let interval: ClosedRange<Double>?
     }
 
     package struct Arm: Sendable {
         package let group: Group
-        /// These are nil until both groups have a measured customer.
+        /// The uplifts in conversion, revenue and profit. All three are nil until both the arm and the baseline have a
+        /// measured customer.
         package fileprivate(set) var conversionUplift: Uplift?
         package fileprivate(set) var revenueUplift: Uplift?
         package fileprivate(set) var profit: Uplift?
@@ -51,15 +58,17 @@ package struct CampaignResult: Sendable {
         package var roi: Double? { cost > 0 ? totalProfit.map { $0 / cost } : nil }
     }
 
-    /// The results among the customers of one rung. They are exploratory: α is not divided among the rungs.
+    /// The results among the customers of one rung (customer segment). They are exploratory, because the significance
+    /// level is not corrected for the number of rungs.
     package struct Rung: Sendable {
-        /// It is nil for the customers whose rung at entry is unknown.
+        /// The rung's name, or nil for the customers whose rung at entry is unknown.
         package let name: String?
         package let baseline: Group
         package let arms: [Arm]
     }
 
-    /// An arm is not being delivered if it has this many entries, and less than this share of them was delivered.
+    /// An arm counts as undelivered if at least `entries` customers have entered it, and the message was delivered to
+    /// less than `share` of them.
     private static let deliveryCheck = (entries: 100, share: 0.05)
 
     package let campaign: Campaign
@@ -68,12 +77,13 @@ package struct CampaignResult: Sendable {
     package let baseline: Group
     package private(set) var arms: [Arm] = []
     package private(set) var byRung: [Rung] = []
-    /// It is nil for a before-and-after comparison.
+    /// The verdict on the whole campaign, or nil for a before-and-after comparison.
     package private(set) var verdict: Verdict?
     package private(set) var problem: Problem?
     /// How many more customers must be measured before a verdict is likely, if the present difference is the true one.
     package private(set) var customersNeeded: Int?
-    /// The relative lift in conversion that the largest arm could reveal by now.
+    /// The smallest relative lift in conversion that could be detected in the largest arm with the customers measured
+    /// so far.
     package private(set) var detectableLift: Double?
 
     package var entered: Int { campaign.groups.values.reduce(0) { $0 + $1.entered } }
@@ -104,7 +114,7 @@ package struct CampaignResult: Sendable {
 
         comparison = .holdout
         baseline = Group(name: holdoutName, counts: holdout, sums: holdout.total)
-        // An arm that nobody can have entered is not a comparison.
+        // Divide the significance level among the arms. An arm with no customers and no planned share is not counted.
         let compared = groups.count { $0.counts.entered > 0 || campaign.shares[$0.name, default: 0] > 0 }
         let alpha = Experiment.alpha / Double(max(1, compared))
         arms = groups.map { name, counts in
@@ -153,7 +163,7 @@ package struct CampaignResult: Sendable {
             verdict = .costs
         } else {
             verdict = .tooEarly
-            // One arm is enough for `pays`, but `costs` takes all of them.
+            // The verdict `pays` needs only one profitable arm, but `costs` needs every arm to lose money.
             let open = arms.filter { $0.verdict == .tooEarly }
             let promising = open.filter { ($0.profit?.value ?? 0) > 0 }.compactMap(\.customersNeeded)
             let all = open.compactMap(\.customersNeeded)
@@ -168,8 +178,9 @@ package struct CampaignResult: Sendable {
         }
     }
 
-    /// Only the sender's count is complete: feedback may cover just a few recipients. On a playbook's first day, the
-    /// actions may still be waiting for a digest or a retry.
+    /// Returns true if almost none of an arm's messages were delivered. It relies only on the count from
+    /// `rfmd deliver`, because feedback events may cover just a few recipients. It returns false on a playbook's first
+    /// day, when messages may still be waiting for a retry or for a digest (a summary message).
     private func isUndelivered(_ group: Group) -> Bool {
         guard campaign.kind == .playbook, let counts = group.counts, !counts.isDeliveredPartial,
             let delivered = counts.delivered

@@ -1,4 +1,5 @@
-// The statistics of a randomised experiment whose results people look at every day (docs/campaigns.md#the-method).
+// The statistics of a randomised experiment whose results people look at every day (docs/campaigns.md#the-method). An
+// arm is a group of customers who get one variant of a campaign, and the holdout is the control group.
 import Glibc
 
 package enum Experiment {
@@ -16,26 +17,29 @@ package enum Experiment {
         }
     }
 
-    /// The chance that an interval ever misses the truth, however often it is looked at.
+    /// The significance level: the chance that a confidence interval ever misses the true value, however often the
+    /// results are checked.
     package static let alpha = 0.05
     /// An interval needs this many buyers in both groups, because it rests on a normal approximation.
     package static let minBuyers = 10
     /// The number of customers at which the interval is tightest. It must not depend on the data.
     private static let tunedFor = 5_000.0
     private static let sampleRatioAlpha = 0.001
-    /// The 80th percentile of the normal distribution. It makes an effect show four times in five.
+    /// The 80th percentile of the normal distribution. It gives a statistical power of 80%.
     private static let powerQuantile = 0.842
-    /// An effect that takes more customers than this to show counts as one that never shows.
+    /// An effect counts as undetectable if detecting it would take more customers than this.
     private static let maxCustomers = 1e9
 
-    /// Returns the half-width of the asymptotic confidence sequence in standard errors. A single look would use 1.96.
+    /// Returns the half-width of the asymptotic confidence sequence in standard errors. A test that is evaluated only
+    /// once would use 1.96.
     package static func width(customers: Double, alpha: Double) -> Double {
         let u = customers * (-2 * log(alpha) + log(1 - 2 * log(alpha))) / tunedFor
         return ((u + 1) / u * log((u + 1) / (alpha * alpha))).squareRoot()
     }
 
     /// Returns the standard error of the difference of two means, from the larger of Welch's and the pooled variance.
-    /// Welch's alone is not enough: a small holdout often lacks the big spenders, and then looks both poor and certain.
+    /// Welch's alone is not enough: a small holdout often lacks the big spenders, so that both its mean and its
+    /// variance are too low.
     package static func standardError(_ a: Moments, _ b: Moments) -> Double {
         let pooled = ((a.count - 1) * a.variance + (b.count - 1) * b.variance) / max(1, a.count + b.count - 2)
         return max(a.variance / a.count + b.variance / b.count, pooled * (1 / a.count + 1 / b.count)).squareRoot()
@@ -51,7 +55,7 @@ package enum Experiment {
     package static func hasSampleRatioMismatch(_ groups: [(customers: Int, share: Double)]) -> Bool {
         let total = Double(groups.reduce(0) { $0 + $1.customers })
         guard total > 0, groups.count > 1 else { return false }
-        // With two groups, both tests are the same test.
+        // Divide the significance level among the groups, unless there are only two, whose tests are equivalent.
         let k = width(customers: total, alpha: sampleRatioAlpha / Double(groups.count > 2 ? groups.count : 1))
         return groups.contains { group in
             let deviation = (total * group.share * (1 - group.share)).squareRoot()
@@ -59,30 +63,32 @@ package enum Experiment {
         }
     }
 
-    /// Returns the factor by which both groups must grow for their present difference to show four times in five.
-    /// It is nil if the difference is too small ever to show. Neither group may be empty.
+    /// Returns the factor by which both groups must grow for their present difference to be detected with 80% power.
+    /// The result is nil if the difference is too small ever to be detected. Neither group may be empty.
     static func growthNeeded(arm: Moments, holdout: Moments, alpha: Double) -> Double? {
         let (customers, error) = (arm.count + holdout.count, standardError(arm, holdout))
-        func shows(_ growth: Double) -> Bool {
+        func isDetectable(_ growth: Double) -> Bool {
             let k = width(customers: customers * growth, alpha: alpha)
             return abs(arm.mean - holdout.mean) > (k + powerQuantile) * error / growth.squareRoot()
         }
         var (low, high) = (1.0, maxCustomers / customers)
-        guard shows(high) else { return nil }
+        guard isDetectable(high) else { return nil }
         for _ in 0..<40 {
             let middle = (low * high).squareRoot()
-            if shows(middle) { high = middle } else { low = middle }
+            if isDetectable(middle) { high = middle } else { low = middle }
         }
         return high
     }
 
-    /// Returns the relative lift in conversion that so many customers reveal four times in five under daily looks.
-    /// `holdout` is their share in the holdout, and `conversion` is the share who buy anyway. It is nil if no lift shows.
+    /// Returns the smallest relative lift in conversion that this many customers can detect with 80% power, if the
+    /// results are checked daily. `holdout` is the share of them in the holdout, and `conversion` is the share who buy
+    /// without the campaign. The result is nil if no lift is detectable.
     package static func detectableLift(
         customers: Int, holdout: Double, conversion: Double, alpha: Double = Experiment.alpha
     ) -> Double? {
         guard customers > 0, holdout > 0, holdout < 1, conversion > 0, conversion < 1 else { return nil }
-        // The sequence slowly widens again above `tunedFor`, but the many earlier looks make up for that.
+        // Cap the size at `tunedFor`. The confidence sequence slowly widens again above that size, but the many earlier
+        // checks make up for it.
         let z = width(customers: min(Double(customers), tunedFor), alpha: alpha) + powerQuantile
         // With p for the conversion, this solves d² = a·p(1 − p) + b·(p + d)(1 − p − d) for the difference d.
         let (a, b) = (z * z / (Double(customers) * holdout), z * z / (Double(customers) * (1 - holdout)))
