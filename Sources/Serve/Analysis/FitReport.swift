@@ -48,7 +48,7 @@ package struct FitReport: Sendable, Equatable {
 }
 
 extension Version {
-    /// Compiles the rules with another fit. They must be known to be valid.
+    /// Compiles the rules with another fit. The caller must already know that the rules are valid.
     package func ruleset(with fit: Fit?) -> Ruleset {
         do { return try with(fit).ruleset() } catch {
             preconditionFailure("rules that compile with one fit do not compile with another: \(error)")

@@ -42,7 +42,8 @@ package struct Moves: Sendable, Equatable {
     private init(_ reader: CustomerReader) {
         let rules = reader.query.rules
         customers = reader.customerCount
-        // Nothing is decided about a customer during a merge, and they may have no rung yet.
+        // Skip customers whose ids are being merged. The engine decides nothing about them until the merge ends, and
+        // they may have no rung yet.
         for ordinal in 0..<customers where !reader.isBeingMerged(ordinal) {
             let change = reader.change(of: ordinal)
             warningsRaisedWithoutEvent += change.mutedWarnings
@@ -67,7 +68,8 @@ package struct Moves: Sendable, Equatable {
         }
     }
 
-    /// For each ladder on which somebody would move, their number and their share of all customers, from 0 to 1.
+    /// For each ladder on which somebody would move, the number of customers who would move and their share of all
+    /// customers, from 0 to 1.
     package var ladders: [(name: String, moved: Int, share: Double)] {
         Dictionary(counts.map { ($0.key.ladder, $0.value) }, uniquingKeysWith: +).sorted { $0.key < $1.key }
             .map { ($0.key, $0.value, Double($0.value) / Double(customers)) }

@@ -8,7 +8,8 @@ enum Newton {
         var hessian: [[Double]]
     }
 
-    /// Real shops need fewer than 30 steps. This bounds the time on a likelihood that rises for ever.
+    /// The limit on steps, which bounds the time spent on a likelihood that rises for ever. Real shops need fewer than
+    /// 30.
     private static let maxSteps = 100
 
     /// Returns the point near `start` at which a function is smallest. No variable changes by more than `maxStep` at a

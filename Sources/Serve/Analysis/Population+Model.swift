@@ -12,7 +12,7 @@ extension ChurnModel {
     /// The intercept and the four weights, which a fit file calls w0 to w4.
     package var coefficients: [Double] { [intercept] + weights.indices.map { weights[$0] } }
 
-    /// Parses a horizon such as `90d` or `13w` into days. Returns nil unless it is as `expectedHorizon` says.
+    /// Parses a horizon such as `90d` or `13w` into days. Returns nil if it is malformed or out of range.
     package static func horizon(_ text: String) -> Int64? {
         guard let unit: Int64 = text.last == "d" ? 1 : text.last == "w" ? 7 : nil, let count = Int32(text.dropLast())
         else { return nil }
@@ -71,7 +71,7 @@ extension Population {
     }
 
     /// The 80th percentile of the gaps between purchase days that ended in the last 400 days, rounded up to whole weeks
-    /// and kept within 14 to 182 days. It is the longest if nobody has ordered again.
+    /// and kept within 14 to 182 days. It is 182 days if nobody has ordered again.
     package var usualHorizon: Int64 {
         var gaps: [Int64] = []
         for customer in customers {
@@ -87,7 +87,8 @@ extension Population {
         return min(max((gap + 6) / 7 * 7, range.lowerBound), range.upperBound)
     }
 
-    /// Returns the past days on which the model is trained, latest first. Each is followed by a complete horizon.
+    /// Returns the cuts, which are the past days on which the model is trained, latest first. Each is followed by a
+    /// complete horizon.
     package func trainingCuts(horizon: Int64) -> [Int64] {
         let earliest = max(today - Int64(Limits.orderRetentionDays), firstDay + ChurnModel.minHistoryDays)
         return stride(from: today - horizon, through: earliest, by: -Population.daysBetweenCuts).filter(isKnown)

@@ -26,20 +26,20 @@ package struct Population: Sendable {
     }
 
     init<Source: CustomerSource>(
-        _ source: Source, _ census: PopulationCounts, rules: Ruleset, sampleSize: Int
+        _ source: Source, _ counts: PopulationCounts, rules: Ruleset, sampleSize: Int
     ) throws(Source.Failure) {
-        let (query, sample) = (Query(against: rules), Sample(sampleSize, of: census.customers))
+        let (query, sample) = (Query(against: rules), Sample(sampleSize, of: counts.customers))
         let parts = try source.scan { engine, _ -> [(hash: UInt64, orders: CustomerOrders)] in
-            let reader = CustomerReader(engine, query, at: census.time)
+            let reader = CustomerReader(engine, query, at: counts.time)
             return (0..<reader.customerCount).compactMap { ordinal in
                 guard sample.contains(ordinal, reader) else { return nil }
                 return CustomerOrders(ordinal, reader).map { (reader.idHash(ordinal), $0) }
             }
         }
         customers = parts.joined().sorted { $0.hash < $1.hash }.map(\.orders)
-        customerCount = census.customers
-        today = rules.zone.day(of: census.time)
-        firstDay = census.firstDay ?? today
+        customerCount = counts.customers
+        today = rules.zone.day(of: counts.time)
+        firstDay = counts.firstDay ?? today
     }
 
     /// Returns true if the shop can be reconstructed as of `day`.

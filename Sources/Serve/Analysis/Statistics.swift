@@ -4,19 +4,19 @@ import Model
 import Rules
 
 extension Statistic {
-    /// A statistic has no value if fewer customers than this have one.
+    /// A statistic is computed only if at least this many customers have a value for its expression.
     package static let minCustomers = 20
     /// The number of customers above which statistics come from a sample.
     package static let sampleSize = 250_000
 
     /// Returns the value of each statistic by name. `rules` must have the model if a statistic reads it.
     static func values<Source: CustomerSource>(
-        of statistics: Set<Statistic>, _ source: Source, _ census: PopulationCounts, rules: Ruleset
+        of statistics: Set<Statistic>, _ source: Source, _ counts: PopulationCounts, rules: Ruleset
     ) throws(Source.Failure) -> [String: Decimal?] {
         var values = Dictionary(statistics.map { ($0.name, Decimal?.none) }) { first, _ in first }
-        let sample = Sample(sampleSize, of: census.recentCustomers)
+        let sample = Sample(sampleSize, of: counts.recentCustomers)
         for query in queries(Set(statistics.map(\.expression)).sorted(), rules) {
-            let parts = try source.scan { engine, _ in measure(CustomerReader(engine, query, at: census.time), sample) }
+            let parts = try source.scan { engine, _ in measure(CustomerReader(engine, query, at: counts.time), sample) }
             for (index, expression) in query.source.values.enumerated() {
                 let sorted = parts.flatMap { $0[index] }.sorted()
                 for statistic in statistics where statistic.expression == expression && sorted.count >= minCustomers {

@@ -16,8 +16,8 @@ package final class Cockpit: Sendable {
         /// The configured horizon of the churn model in days, or nil if each fit derives it.
         package var fitHorizon: Int64?
         /// While the daemon has no churn model, the cockpit fits one for display only. If this is true, the first
-        /// request that needs that fit waits for it. A long-running server calls `refreshDisplayFitIfDue` instead.
-        /// In the same way, a request then measures campaigns, instead of `updateCampaignsIfDue`.
+        /// request that needs that fit waits for it. A long-running server calls `refreshDisplayFitIfDue` instead. If
+        /// this is true, requests also measure campaigns, which a long-running server does with `updateCampaignsIfDue`.
         package var fitsOnDemand = false
         package var source = DataSource.daemon
         package var version: String

@@ -1,4 +1,4 @@
-// Says where the cockpit's customers come from, so that the page can tell a live shop from the demo and from files.
+// Describes the source of the customers that the cockpit (rfmd's dashboard) shows: a live daemon, the demo, or files.
 import Model
 
 package enum DataSource: Sendable {

@@ -3,7 +3,8 @@
 package struct Destination: Sendable, Equatable {
     package enum Language: String, Sendable, CaseIterable { case en, zh }
 
-    /// An attribute of the type `contact`, and the socket of the cockpit that knows its values.
+    /// An attribute of the type `contact`, such as an email address, and the socket of the cockpit (rfmd's query
+    /// server), where its values are looked up.
     package struct Contact: Sendable, Equatable {
         package var attribute: String
         package var socket: String
@@ -24,19 +25,21 @@ package struct Destination: Sendable, Equatable {
     package var identifier: String?
     /// The contact that is looked up for each customer, or nil if nothing is looked up.
     package var contact: Contact?
-    /// The filter does not apply to actions.
+    /// The events that this destination receives. The filter does not apply to the actions of playbooks (automated
+    /// campaigns), which `actions` selects.
     package var filter = EventFilter()
     package var actions = ActionPolicy()
     /// The names of all tags. A marketing system has a profile property for each.
     package var tags: [String] = []
 
-    /// For a chat: the least time between two digests in ms, their language, a word that each of them contains, and the
-    /// address of the cockpit that they link to.
+    /// The settings of a chat: the minimum interval between two digests (summary messages) in ms, their language, a
+    /// word that each of them contains, and the address of the cockpit that they link to.
     package var digestInterval: Int64 = 300_000
     package var language = Language.en
     package var keyword: String?
     package var cockpitLink: String?
-    /// The display names of rungs in `language`, by ladder and rung, and the currency of amounts.
+    /// The display names of rungs (segments) in `language`, by ladder (segmentation) and rung, and the currency of
+    /// amounts.
     package var rungLabels: [String: [String: String]] = [:]
     package var currency = "USD"
 
@@ -58,20 +61,21 @@ package struct Destination: Sendable, Equatable {
 }
 
 extension Destination {
-    /// Returns the number of messages that count towards `queueLimit`. Customers without the contact may be many, so
-    /// their refused messages must not stop the reading.
+    /// Returns the number of messages that count towards `queueLimit`. If a contact is looked up, refused messages do
+    /// not count: many customers may lack that contact, and their messages must not stop the reading from Kafka.
     package func fill(_ counts: QueueCounts) -> Int64 {
         counts.stored - (contact != nil && !kind.isChat ? counts.refused : 0)
     }
 
-    /// Whether a marketing system must not get the event. One about a merged-away id could create a profile there, and
-    /// only the lookup of a contact tells that id from the survivor's.
+    /// Whether a marketing system must not get the event. That is so if the customer has refused consent, or if the
+    /// event may be about an id that was merged away, which could create a profile there. Only a contact lookup can
+    /// distinguish such an id from the one that remains.
     func withholds(_ event: OutputEvent) -> Bool {
         (event.hasRefusedConsent || event.mayCloseFormerID && contact == nil) && kind.isMarketing
     }
 
-    /// Makes a receiver's or libcurl's words safe to store and to log. It removes this destination's secrets, what
-    /// `mask` hides and every control character, and keeps 256 bytes.
+    /// Makes an error text from a receiver or from libcurl safe to store and to log. It removes this destination's
+    /// secrets, what `mask` hides and every control character, and keeps 256 bytes.
     package func redacted(_ text: String, mask: ContactMask? = nil) -> String {
         let whole = ([url, key, siteID, proxy].compactMap(\.self) + secrets).map { $0.revealed() }
         // A receiver may quote any part of a URL, and libcurl names its host.

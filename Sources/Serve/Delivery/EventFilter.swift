@@ -1,7 +1,7 @@
 // Selects the events that a destination receives.
 
-/// An empty list selects everything. A list applies only to the events that have its subject, so `warnings` does not hold
-/// back a rung change.
+/// Lists of accepted values. An empty list accepts everything. Each list applies only to the events that have such a
+/// field, so `warnings` does not filter out a change of rung (segment) on a ladder (segmentation).
 package struct EventFilter: Sendable, Equatable {
     package var types: [String] = []
     package var ladders: [String] = []
@@ -11,7 +11,7 @@ package struct EventFilter: Sendable, Equatable {
     package var to: [String] = []
     package var warnings: [String] = []
     package var tags: [String] = []
-    /// `event`, `deadline`, `version` or `merge`.
+    /// The accepted causes: `event`, `deadline` (a timer), `version` (new rules) or `merge`.
     package var causes: [String] = []
 
     package init() {}

@@ -1,4 +1,5 @@
-// Parses one of rfmd's own CloudEvents in structured mode (docs/events.md), for filters and for the kinds of destinations.
+// Parses one of rfmd's own CloudEvents in structured mode (docs/events.md), for filters and for the kinds of
+// destinations. A ladder is a segmentation of the customers, and a rung is one of its segments.
 import Intake
 import Model
 
@@ -11,7 +12,7 @@ package struct OutputEvent: Sendable {
         case merged, erased
         /// A customer's present state, from `rfmd deliver sync`. Its data is a line of `rfmd query --json`.
         case profile
-        /// The sample of `rfmd deliver test`.
+        /// The sample event that `rfmd deliver test` sends.
         case test
     }
 
@@ -23,14 +24,15 @@ package struct OutputEvent: Sendable {
         case string(String)
     }
 
-    /// What the sender needs to know about a playbook's action, or about its withdrawal.
+    /// What the sender needs to know about an action (a playbook's request to contact a customer), or about its
+    /// withdrawal.
     struct Action: Sendable {
         var route: ActionPolicy.Route
         /// The id that an action and its withdrawal share.
         var trial: String
-        /// It is nil for a withdrawal.
+        /// The playbook's phase and the time at which the action expires, or nil for a withdrawal.
         var due: (phase: String, expiresAt: Int64)?
-        /// Whether it is withdrawn because the customer was erased.
+        /// Whether the action is withdrawn because the customer was erased.
         var isErased = false
     }
 
@@ -44,7 +46,7 @@ package struct OutputEvent: Sendable {
     package let kind: Kind
     /// The time of the decision, in ms.
     package let time: Int64
-    /// It is nil for an alert, which is about the whole customer base.
+    /// The customer's id. It is nil for an alert, which is about the whole customer base.
     package let customer: String?
     package let ladder: String?
     package let from: String?
@@ -54,7 +56,7 @@ package struct OutputEvent: Sendable {
     private(set) var action: Action?
     /// Whether the customer had refused a consent, and granted none, at the time of the event.
     package let hasRefusedConsent: Bool
-    /// `event`, `deadline`, `version` or `merge`.
+    /// What caused the event: `event`, `deadline` (a timer), `version` (new rules) or `merge`.
     package let cause: String?
     /// Every scalar in `data` with its path, such as `["values", "spend", "90d"]`, in the order of the JSON. The elements
     /// of an array all have the array's path. `distance` and `prevention` are left out.
@@ -106,7 +108,8 @@ package struct OutputEvent: Sendable {
         body.withUnsafeBytes { OutputEvent($0, document, readsFields: false)?.time }
     }
 
-    /// Whether the event ends something because of a merge. The event does not say whether it is about the old id.
+    /// Whether a merge of two ids ended a warning, a pending downgrade, a tag or an action. Such an event may be about
+    /// the id that was merged away, but does not say so.
     var mayCloseFormerID: Bool {
         cause == "merge" && [.warningResolved, .downgradeWithdrawn, .tagLeft, .actionWithdrawn].contains(kind)
     }

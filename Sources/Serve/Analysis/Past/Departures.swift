@@ -1,4 +1,5 @@
-// Applies merges and erasures to events that were collected before them, as if each person had always had one id.
+// Applies merges and erasures of customer ids to events that were collected before them, as if each person had always
+// had one id. A departure is the merge or the erasure of one id. The survivor is the id that remains after a merge.
 import Model
 
 struct Departures: Sendable {
@@ -6,7 +7,7 @@ struct Departures: Sendable {
     private struct Departure: Sendable {
         var position: Int
         var id: [UInt8]
-        /// It is nil for an erasure.
+        /// The customer into whom the id was merged, or nil for an erasure.
         var survivor: Person?
     }
 
@@ -22,7 +23,8 @@ struct Departures: Sendable {
     }
 
     private var pending: [Departure] = []
-    /// What has become of the first customer with each id.
+    /// Whether each id was merged or erased, by the id's digest. If an id was reused, this describes its first
+    /// customer.
     private var fates: [Digest: Fate] = [:]
     /// The former ids of each survivor.
     private(set) var formerIDs: [[UInt8]: [[UInt8]]] = [:]
@@ -33,13 +35,14 @@ struct Departures: Sendable {
 
     func fate(of id: UnsafeRawBufferPointer) -> Fate? { fates.isEmpty ? nil : fates[Digest(of: id)] }
 
-    /// Goes through the events from the last to the first, because an id may begin a new customer after its erasure.
-    /// `digest` returns the digest of an event's id.
+    /// Assigns the events of merged ids to their survivors, and removes those of erased ids. It goes from the last
+    /// event to the first, because an id may begin a new customer after its erasure. `digest` returns the digest of an
+    /// event's id.
     mutating func apply(to events: inout [StoredEvent], digest: (StoredEvent) -> Digest) {
         if pending.isEmpty { return }
         var isErased = Array(repeating: false, count: events.count)
         // By survivor: the ids that carried attributes before a merge, and the positions of those events.
-        var statements: [Digest: (ids: Set<Digest>, positions: [Int])] = [:]
+        var attributeEvents: [Digest: (ids: Set<Digest>, positions: [Int])] = [:]
         for index in (-1..<events.count).reversed() {
             while let departure = pending.last, departure.position > index {
                 pending.removeLast()
@@ -50,7 +53,7 @@ struct Departures: Sendable {
                 fates[Digest(of: departure.id)] = fate
                 guard case .merged(let person) = fate else { continue }
                 formerIDs[person.id, default: []].append(departure.id)
-                if statements[Digest(of: person.id)] == nil { statements[Digest(of: person.id)] = ([], []) }
+                if attributeEvents[Digest(of: person.id)] == nil { attributeEvents[Digest(of: person.id)] = ([], []) }
             }
             if index < 0 { break }
             let named = digest(events[index])
@@ -63,12 +66,13 @@ struct Departures: Sendable {
             case nil: break
             }
             guard events[index].hasPortrait else { continue }
-            statements[survivor]?.ids.insert(named)
-            statements[survivor]?.positions.append(index)
+            attributeEvents[survivor]?.ids.insert(named)
+            attributeEvents[survivor]?.positions.append(index)
         }
-        // The stricter consent holds, so a grant from before a merge must not overturn the other id's refusal.
-        for statement in statements.values where statement.ids.count > 1 {
-            for index in statement.positions { events[index].weakenConsent() }
+        // After a merge, the stricter of the two ids' consents applies. So a consent that one id granted before the
+        // merge must not overturn the other id's refusal.
+        for group in attributeEvents.values where group.ids.count > 1 {
+            for index in group.positions { events[index].weakenConsent() }
         }
         if isErased.contains(true) { events = events.indices.filter { !isErased[$0] }.map { events[$0] } }
     }

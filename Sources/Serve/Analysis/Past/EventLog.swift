@@ -1,4 +1,5 @@
-// Keeps decoded events in memory with their customers' ids, so that they can be played through an engine several times.
+// Keeps decoded events in memory with their customers' ids, so that they can be replayed through an engine several
+// times.
 import Codec
 import Engine
 import Model
@@ -23,7 +24,7 @@ package struct EventLog: Sendable {
         }
     }
 
-    /// Notes the erasure or the merge of an id. It takes effect in `applyDepartures`.
+    /// Records the erasure or the merge of an id. The change takes effect in `applyDepartures`.
     package mutating func add(_ record: ControlRecord, of id: UnsafeRawBufferPointer) {
         if record.kind == .erase { departures.add(Array(id), into: nil, after: events.count) }
         if record.kind == .leave { merge(Array(id), into: record.survivor) }
@@ -51,7 +52,8 @@ package struct EventLog: Sendable {
         return UnsafeRawBufferPointer(rebasing: ids[start..<start + Int(event.customer & 0xFFFF)])
     }
 
-    /// Adds the events that `make` returns for the customer with this id. It receives the value for their `customer`.
+    /// Adds the events that `make` returns for the customer with this id. `make` receives the value to store in each
+    /// event's `customer`.
     mutating func add(id: UnsafeRawBufferPointer, _ make: (UInt64) -> [StoredEvent]) { events += make(store(id)) }
 
     /// Adds the events of another log after this one's.
@@ -82,7 +84,7 @@ package struct EventLog: Sendable {
             }
         }
         if countLate(events.lazy.map(\.occurredAt)) <= tolerance { return false }
-        // A further update of an order has the time of the order, but belongs where it was made.
+        // A second or later update of an order carries the order's time, but is sorted by the time of the update.
         var orders: Set<UInt64> = []
         let times = events.map { $0.isOrderUpdate && !orders.insert($0.order).inserted ? $0.knownAt : $0.occurredAt }
         if countLate(times) <= tolerance { return false }
@@ -123,8 +125,9 @@ package struct EventLog: Sendable {
     /// Applies the events in their order as `rfmd replay` does, and then fires the timers up to `end`. Returns the
     /// number of events that a limit of the engine refused.
     ///
-    /// With several `parts`, it applies only the events of the customers in the part with this index. An effect is valid
-    /// only during the call of `onEffect`. `progress` receives the share of the events that has been passed, in percent.
+    /// With several `parts`, it applies only the events of the customers in the part with this index. An effect is
+    /// valid only during the call of `onEffect`. `progress` receives the share of the events that has been processed,
+    /// in percent.
     @discardableResult
     package func play(
         _ engine: Engine, until end: Int64, part: Int = 0, of parts: Int = 1, onEffect: ((Effect) -> Void)? = nil,

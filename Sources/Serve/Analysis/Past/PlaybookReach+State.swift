@@ -1,4 +1,5 @@
-// Estimates the reach of playbooks from a stored state, by replaying the rebuilt past of a bounded sample of its customers.
+// Estimates how many customers each playbook (an automated campaign) would have reached. It rebuilds the past events of
+// a bounded sample of the stored customers, and replays them.
 import Codec
 import Engine
 import Model
@@ -47,7 +48,7 @@ extension PlaybookReach {
         }
     }
 
-    /// Returns the gaps of the state that affect this playbook.
+    /// Returns the reasons why this playbook's numbers are estimates: the data that its rules need and the state lacks.
     private func estimates(_ playbook: Playbook, _ version: Version, _ rules: Ruleset, _ gaps: RebuiltEvents.Gaps)
         -> [Estimate]
     {
@@ -75,7 +76,8 @@ extension PlaybookReach {
 }
 
 extension Version {
-    /// Returns what the rule of a tag or of a playbook's `when` reads. It has the same scope as the rule of a warning.
+    /// Returns the data that the rule of a tag or of a playbook's `when` reads. Such a rule can use the same names as a
+    /// warning's rule, so it is compiled as one.
     fileprivate func inputs(ofRule rule: String) -> RuleInputs? {
         var version = withoutPlaybooks
         version.warnings = [WarningSource(name: "rule", severity: .low, rule: rule)]

@@ -1,4 +1,5 @@
-// Says whom each playbook reached in the last quarter of a replay, and what lift so many customers could reveal.
+// The number of customers that each playbook (an automated campaign) reached in the last 90 days of a replay, and the
+// smallest lift in conversion that an experiment with that many customers could detect.
 import Model
 import Rules
 
@@ -12,7 +13,7 @@ package struct PlaybookReach: Sendable {
 
     package struct Counts: Sendable {
         package let playbook: PlaybookSource
-        /// The number of different customers who entered.
+        /// The number of different customers who entered the playbook.
         package var customers = 0
         package var heldOut = 0
         package var actions = 0
@@ -22,10 +23,12 @@ package struct PlaybookReach: Sendable {
         package var estimates: [Estimate] = []
 
         package var entered: Int { heldOut + actions }
-        /// A trigger counts when its wait ends.
+        /// The number of times that the playbook was triggered. A trigger is counted when the playbook's waiting time
+        /// ends.
         package var triggered: Int { entered + skipped.values.reduce(0, +) }
 
-        /// Returns the relative lift in conversion that these customers could reveal with this share held out.
+        /// Returns the relative lift in conversion that could be detected with these customers, if the share `holdout`
+        /// of them is the control group.
         package func detectableLift(holdout: Double) -> Double? {
             conversion.flatMap { Experiment.detectableLift(customers: customers, holdout: holdout, conversion: $0) }
         }
@@ -38,10 +41,10 @@ package struct PlaybookReach: Sendable {
         }
     }
 
-    /// The length of the quarter, in ms.
+    /// The length of the reported period, in ms.
     package static let period = 90 * CivilTime.millisecondsPerDay
 
-    /// The end of the quarter, which is included, in ms.
+    /// The end of the reported period, inclusive, in ms.
     package let end: Int64
     /// The playbooks in the order of the configuration.
     package var playbooks: [Counts]

@@ -1,4 +1,5 @@
-// Collects the entries and skips of an engine's playbooks during a replay whose end is not known in advance.
+// Counts the customers who enter or are skipped by each playbook (an automated campaign), during a replay whose end is
+// not known in advance.
 import Engine
 import Model
 import Rules
@@ -17,11 +18,11 @@ package final class ReachCounter {
 
     private let reader: CustomerReader
     private let playbooks: [PlaybookSource]
-    /// The records of each playbook, and the number at which those that are too old are next removed.
+    /// The records of each playbook. When their number reaches `trimAt`, those that are too old are removed.
     private var records: [[Record]]
     private var trimAt: [Int]
     private static let minTrimCount = 4_096
-    /// Orders of this age, in ms, are still retained one by one.
+    /// Orders up to this age, in ms, are still stored individually.
     private static let orderRetention = Int64(Limits.orderRetentionDays - 1) * CivilTime.millisecondsPerDay
 
     package init(_ engine: Engine) {
@@ -29,7 +30,8 @@ package final class ReachCounter {
         (records, trimAt) = (playbooks.map { _ in [] }, playbooks.map { _ in ReachCounter.minTrimCount })
     }
 
-    /// Takes any effect of the engine. Call it between slices.
+    /// Records an effect (a decision of the engine) if it is a playbook's entry or skip, and ignores any other. Call it
+    /// between slices, when the engine is not applying records.
     package func record(_ effect: Effect) {
         guard effect.kind == .trialEntered || effect.kind == .trialSkipped,
             let index = playbooks.firstIndex(where: { $0.name.utf8.elementsEqual(effect.name) }),
@@ -67,8 +69,9 @@ package final class ReachCounter {
         return PlaybookReach(end: end, playbooks: counts)
     }
 
-    /// An open window would understate the conversion, so this uses the latest quarter whose windows have all ended.
-    /// As in a campaign's results, only a customer's first entry counts.
+    /// Returns the share of entered customers who ordered within `window` of their entry. A window that is still open
+    /// would understate that share, so this uses the latest quarter whose windows have all ended. As in a campaign's
+    /// results, only a customer's first entry counts.
     private func conversion(_ records: [Record], window: Int64, until end: Int64) -> Double? {
         let start = end - min(window + PlaybookReach.period, ReachCounter.orderRetention)
         var (measured, buyers) = (Set<Int>(), 0)

@@ -24,8 +24,8 @@ package struct RebuiltEvents: Sendable {
     private(set) var unsorted = EventLog()
     package private(set) var gaps = Gaps()
 
-    /// Rebuilds the events before `end` of the customers with these ordinals. It only copies, so that it holds up the
-    /// owner of the engine for a short time.
+    /// Rebuilds the events before `end` of the customers with these ordinals. It only copies data and does not sort it,
+    /// so that the thread that owns the engine is blocked only briefly.
     package init(_ reader: CustomerReader, _ ordinals: some Sequence<Int>, before end: Int64) {
         for ordinal in ordinals {
             reader.withID(ordinal) { id in
@@ -55,8 +55,9 @@ package struct RebuiltEvents: Sendable {
         let orders = rolledUp.map { (at: $0.at, netAmount: $0.amount, isRefunded: false) } + reader.orders(of: ordinal)
         var events: [StoredEvent] = []
         var portrait = RebuiltPortrait(ordinal, reader, isNeeded: reader.query.rules.readsPortraits)
-        // A click stands for whatever made the customer known before their first order. If they never clicked and
-        // there are profiles, a profile does, so that it does not count as activity.
+        // If the customer was first seen before their first order, a click stands in for that first event. If they
+        // never clicked and attributes are declared, a profile event is used instead, because it does not count as
+        // activity.
         let isProfile = !reader.hasClicked(ordinal) && !reader.query.rules.schema.attributes.isEmpty
         let times = reader.eventTimes(of: ordinal)
         if times.first < orders.lazy.map(\.at).min() ?? .max {
@@ -66,7 +67,8 @@ package struct RebuiltEvents: Sendable {
                     portrait: portrait.take(orderAt: nil)))
         }
         for (number, order) in orders.enumerated() {
-            // A fully refunded order does not count, but it is a sign of life. Its amount no longer matters.
+            // A fully refunded order does not count, but it shows that the customer was active. Its amount no longer
+            // matters.
             events.append(
                 StoredEvent(
                     customer: customer, number: number, at: order.at, amount: order.isRefunded ? 1 : order.netAmount,

@@ -1,15 +1,16 @@
-// Turns a stored portrait back into the data of events, so that rules that read it can be played over a rebuilt past.
-// The attributes are today's, because the state keeps no earlier values.
+// Turns a stored portrait (a customer's attributes and the dimensions of their orders, such as categories) back into
+// event data, so that rules that read it can be replayed over rebuilt events. The attributes are today's, because the
+// state keeps no earlier values.
 import Engine
 import Model
 import Rules
 
 struct RebuiltPortrait {
     private var attributes: [UInt8] = []
-    /// The dimensions of the orders of each time.
+    /// The encoded dimensions of each order, by order time.
     private var orders: [Int64: [[UInt8]]] = [:]
 
-    /// It is empty unless `isNeeded` is true.
+    /// Reads the customer's portrait. The result is empty unless `isNeeded` is true.
     init(_ ordinal: Int, _ reader: CustomerReader, isNeeded: Bool) {
         guard isNeeded else { return }
         let (portrait, schema, buffer) = (reader.portrait(of: ordinal), reader.query.rules.schema, ByteBuffer())
@@ -33,7 +34,7 @@ struct RebuiltPortrait {
         }
     }
 
-    /// Returns the data for the next event. The first one gets the attributes.
+    /// Returns the portrait data for the next event. Only the first event gets the attributes.
     mutating func take(orderAt time: Int64?) -> [UInt8] {
         defer { attributes = [] }
         return attributes + (time.flatMap { orders[$0]?.popLast() } ?? [])

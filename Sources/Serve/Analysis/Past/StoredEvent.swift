@@ -64,10 +64,10 @@ struct StoredEvent: Sendable {
 
     var hasPortrait: Bool { extras?.portrait.isEmpty == false }
 
-    /// Makes a consent that this event grants an implied one, which does not overturn a refusal.
+    /// Treats any consent that this event grants as merely implied, so that it cannot overturn a refusal.
     mutating func weakenConsent() { isLiveProfile = false }
 
-    /// Applies the event when it became known, with `customer` as the customer's id.
+    /// Applies the event at the time when it became known, with `customer` as the customer's id.
     func apply(to engine: Engine) { withUnsafeBytes(of: customer) { _ = apply(to: engine, customer: $0, at: knownAt) } }
 
     func apply(to engine: Engine, customer: UnsafeRawBufferPointer, at time: Int64) -> Outcome {

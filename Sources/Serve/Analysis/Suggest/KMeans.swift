@@ -11,8 +11,9 @@ struct KMeans {
     /// The centres, best first by `merit`. There are fewer than four if the customers are too alike.
     private(set) var centres: [SIMD3<Double>] = []
 
-    /// Tries five starts and keeps the tightest result. Four are the quartiles by each value and by all three together.
-    /// The fifth finds small and distant groups. `customers` must not be empty.
+    /// Tries five initial clusterings and keeps the result with the lowest error. Four of them are the quartiles by
+    /// each value and by all three together. The fifth, `farthestFirst`, finds small and distant groups. `customers`
+    /// must not be empty.
     init(_ customers: [RFM], minorUnits: Double) {
         self.minorUnits = minorUnits
         let logarithms = customers.map(point)
@@ -31,7 +32,8 @@ struct KMeans {
         centres = tightest.sorted { KMeans.merit($0) > KMeans.merit($1) }
     }
 
-    /// Weighs the three standardised values equally. A long silence counts against a cluster.
+    /// Scores a cluster by weighing the three standardised values equally. A long time since the last order lowers the
+    /// score.
     private static func merit(_ centre: SIMD3<Double>) -> Double { centre.y + centre.z - centre.x }
 
     func cluster(of customer: RFM) -> Int { KMeans.nearest(to: point(customer), centres).index }

@@ -26,7 +26,8 @@ struct ProposedLadder {
         rungs.append(("rest", [rest]))
     }
 
-    /// The borders of clusters are curves, which a rule cannot state. A tree approximates them with thresholds.
+    /// Makes a rung of each K-Means cluster. The borders of clusters are curves, which a rule cannot express, so a
+    /// decision tree approximates them with thresholds.
     init(clustersOf customers: [RFM], minorUnits: Double) {
         let model = KMeans(customers, minorUnits: minorUnits)
         let rows = customers.map { customer in

@@ -32,7 +32,7 @@ package struct Suggestions: Sendable, Equatable {
     private static let daysPerMonth: Int64 = 30
 
     /// A ladder, and the rung that its compiled rules gave each customer with an order, by ordinal.
-    private struct Placement {
+    private struct RungAssignment {
         var ladder: LadderSource
         var rungs: [Int: Int] = [:]
         var agreement: Double?
@@ -45,7 +45,7 @@ package struct Suggestions: Sendable, Equatable {
         gaps = history.gaps(on: days[0], days: Int64(Statistic.populationDays))
         let playback = Playback(history, until: days[0])
         var values: [Int64: [(ordinal: Int, values: RFM)]] = [:]
-        var placements: [[Method: Placement]] = []
+        var assignments: [[Method: RungAssignment]] = []
         for day in days {
             playback.advance(to: day)
             values[day] = Suggestions.values(playback.reader(), on: day)
@@ -56,12 +56,12 @@ package struct Suggestions: Sendable, Equatable {
             let revenue = earlier.map {
                 Playback.outcome(of: $0.ordinal, reader, after: day - split.horizon, days: split.horizon).spend
             }
-            var placed: [Method: Placement] = [:]
+            var byMethod: [Method: RungAssignment] = [:]
             for method in Method.allCases {
                 let ladder = Suggestions.propose(method, now.map(\.values), earlier.map(\.values), revenue, history)
-                placed[method] = ladder.map { Suggestions.place(now, on: $0, named: method, playback, history) }
+                byMethod[method] = ladder.map { Suggestions.assignRungs(now, on: $0, named: method, playback, history) }
             }
-            placements.append(placed)
+            assignments.append(byMethod)
         }
 
         playback.advance(to: split.cut + split.horizon)
@@ -70,17 +70,17 @@ package struct Suggestions: Sendable, Equatable {
         let revenue = ordinals.map {
             Double(Playback.outcome(of: $0, reader, after: split.cut, days: split.horizon).spend)
         }
-        for (method, placement) in placements.last ?? [:] {
-            let indexes = zip(placements, placements.dropFirst()).compactMap { before, after -> Double? in
+        for (method, assignment) in assignments.last ?? [:] {
+            let indexes = zip(assignments, assignments.dropFirst()).compactMap { before, after -> Double? in
                 guard let before = before[method]?.rungs, let after = after[method]?.rungs else { return nil }
                 return adjustedRandIndex(before.compactMap { ordinal, rung in after[ordinal].map { (rung, $0) } })
             }
             let separation = Separation(
-                names: placement.ladder.rungs.map(\.name), rungIndices: ordinals.compactMap { placement.rungs[$0] },
+                names: assignment.ladder.rungs.map(\.name), rungIndices: ordinals.compactMap { assignment.rungs[$0] },
                 revenue: revenue)
             proposals[method] = Proposal(
-                ladder: placement.ladder, separation: separation, stability: indexes.isEmpty ? nil : indexes.mean,
-                agreement: placement.agreement)
+                ladder: assignment.ladder, separation: separation, stability: indexes.isEmpty ? nil : indexes.mean,
+                agreement: assignment.agreement)
         }
     }
 
@@ -93,8 +93,9 @@ package struct Suggestions: Sendable, Equatable {
         }
     }
 
-    /// Percentiles and clusters come from the customers who ordered in the last year. The tree learns how the values
-    /// of one horizon `earlier` led to the `revenue` since then.
+    /// Proposes a ladder with one method. Percentiles and clusters come from the customers who ordered in the last
+    /// year. The tree is trained on `earlier`, the customers' values one horizon ago, to predict their `revenue` since
+    /// then.
     private static func propose(
         _ method: Method, _ now: [RFM], _ earlier: [RFM], _ revenue: [Int64], _ history: ShopHistory
     ) -> ProposedLadder? {
@@ -113,26 +114,26 @@ package struct Suggestions: Sendable, Equatable {
     private static func hasRecentOrder(_ customer: RFM) -> Bool { customer.x < Statistic.populationDays }
 
     /// Compiles the ladder's text and evaluates it, so that what is measured is exactly what a user would paste.
-    private static func place(
+    private static func assignRungs(
         _ customers: [(ordinal: Int, values: RFM)], on ladder: ProposedLadder, named method: Method,
         _ playback: Playback, _ history: ShopHistory
-    ) -> Placement {
+    ) -> RungAssignment {
         var version = history.version
         let source = ladder.source(name: "by_\(method.rawValue)", currencyExponent: version.money.exponent)
         (version.ladders, version.warnings, version.tags, version.scores) = ([source], [], [], nil)
         let rules = version.ruleset(with: nil)
         let reader = playback.reader(rules)
-        var placement = Placement(ladder: source)
+        var assignment = RungAssignment(ladder: source)
         for (ordinal, _) in customers {
-            placement.rungs[ordinal] =
+            assignment.rungs[ordinal] =
                 rules.ladders[0].code.decide(reader.features(ordinal), reader.query.constants).rung
         }
         if let (model, ofRung) = ladder.clusters {
             let matches = customers.filter { hasRecentOrder($0.values) }.map { ordinal, values in
-                placement.rungs[ordinal].map { ofRung[$0] } == model.cluster(of: values) ? 1.0 : 0
+                assignment.rungs[ordinal].map { ofRung[$0] } == model.cluster(of: values) ? 1.0 : 0
             }
-            placement.agreement = matches.mean
+            assignment.agreement = matches.mean
         }
-        return placement
+        return assignment
     }
 }

@@ -1,4 +1,5 @@
-// Looks up the contacts of given customers, for the sender of `rfmd deliver` and for lists that hold only ids.
+// Looks up the contacts (personal data such as names and email addresses) of given customers, for the sender process
+// (`rfmd deliver`) and for lists that hold only ids.
 import Engine
 import HTTPServer
 import Intake
@@ -61,8 +62,8 @@ extension Cockpit {
         return ids.filter { seen.insert($0).inserted }
     }
 
-    /// Returns the names of those customers who have one. Returns nil if the user may see no contacts, or if none is
-    /// declared.
+    /// Returns the names of those customers who have one. Returns nil if the user may see no contacts, or if the
+    /// configuration declares none.
     func displayNames(of ids: [[UInt8]], _ rules: Ruleset, for principal: Principal) -> [[UInt8]: String]? {
         guard PortraitFields(rules, showsContacts: principal.canEdit).hasContacts else { return nil }
         return lookUp(ids, resolvesFormerIDs: true) { $0.displayName($1) }.found
@@ -72,8 +73,9 @@ extension Cockpit {
         let values = Mutex<[[UInt8]: Value]>([:])
     }
 
-    /// Reads the portraits of the customers with these ids, including their contacts. A sender must not get a survivor's
-    /// contacts for a former id, because it would send them that id's outdated events.
+    /// Reads the portraits (attributes and tags) of the customers with these ids, including their contacts. With
+    /// `resolvesFormerIDs`, an id that was merged away finds the customer that it was merged into. The sender must not
+    /// get those contacts, because it would send that customer the old id's outdated events.
     private func lookUp<Value: Sendable>(
         _ ids: [[UInt8]], resolvesFormerIDs: Bool = false,
         _ read: @escaping @Sendable (PortraitFields, Portrait) -> Value?

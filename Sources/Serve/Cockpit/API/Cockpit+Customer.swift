@@ -20,7 +20,7 @@ extension Cockpit {
         -> HTTPResponse?
     {
         let isText = request.parameters["as"] == "text"
-        let result = ResultBox()
+        let result = SharedResult()
         let (display, distributions) = (try displayFit(), try indexDistributions())
         let metadata = shards.query { shard in
             guard
@@ -46,7 +46,7 @@ extension Cockpit {
         }
     }
 
-    private final class ResultBox: Sendable {
+    private final class SharedResult: Sendable {
         let bytes = Mutex<[UInt8]?>(nil)
     }
 }

@@ -8,7 +8,8 @@ import Rules
 extension Cockpit {
     /// Returns which days of the history were reconstructed.
     func reconstructedPast() throws(Problem) -> ReconstructedPast {
-        // This is read first, so that a reconstruction which ends meanwhile is not reported as both over and absent.
+        // Read the flag before the store. Otherwise a reconstruction that ends in between would be reported as neither
+        // running nor stored.
         let isRunning = reconstructor.isRunning
         return ReconstructedPast(
             isRunning: isRunning,

@@ -110,7 +110,8 @@ extension Cockpit {
     func reportExport(_ request: HTTPRequest, _ principal: Principal, rows: Int) {
         if principal.isLocalProcess && request.path.hasSuffix(".txt") { return }
         var logged = request.parameters
-        // A search text may be a contact, a former id or an erased id, none of which may reach the log.
+        // Hide the search text, because it may be a contact, a former id or an erased id, none of which may reach the
+        // log.
         if logged["q"] != nil {
             let hasContacts = (try? AllShards(shards).activeRules())?.rules.schema.fields(of: .contact) != []
             if hasContacts || shards.query({ _ in }).removesCustomers { logged["q"] = "(hidden)" }

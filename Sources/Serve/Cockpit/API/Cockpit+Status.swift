@@ -10,15 +10,19 @@ import Synchronization
 import Worker
 
 extension Cockpit {
+    /// Responds with the names that the running configuration declares, such as its ladders (segmentations), their
+    /// rungs (segments) and its warnings.
     func names() throws(Problem) -> HTTPResponse {
-        let box = NamesBox()
+        let collected = CollectedShardInfo()
         shards.query { shard in
-            box.version.withLock { $0 = $0 ?? (shard.version, shard.engine.rules) }
-            if box.hasClicks.withLock({ $0 }) { return }
+            collected.version.withLock { $0 = $0 ?? (shard.version, shard.engine.rules) }
+            if collected.hasClicks.withLock({ $0 }) { return }
             let reader = CustomerReader(shard.engine)
-            if (0..<reader.customerCount).contains(where: reader.hasClicked) { box.hasClicks.withLock { $0 = true } }
+            if (0..<reader.customerCount).contains(where: reader.hasClicked) {
+                collected.hasClicks.withLock { $0 = true }
+            }
         }
-        guard let (version, rules) = box.version.withLock({ $0 }) else { throw .noShardsAvailable(shards) }
+        guard let (version, rules) = collected.version.withLock({ $0 }) else { throw .noShardsAvailable(shards) }
         return json { json in
             json.array("ladders") {
                 for ladder in version.ladders {
@@ -69,11 +73,11 @@ extension Cockpit {
             json.number("currency_digits", Int64(version.money.exponent))
             json.array("windows") { for days in rules.windows.sorted() { json.number(nil, Int64(days)) } }
             json.string("customer_link", options.customerLink)
-            json.bool("has_clicks", box.hasClicks.withLock { $0 })
+            json.bool("has_clicks", collected.hasClicks.withLock { $0 })
         }
     }
 
-    private final class NamesBox: Sendable {
+    private final class CollectedShardInfo: Sendable {
         let version = Mutex<(Version, Ruleset)?>(nil)
         let hasClicks = Mutex(false)
     }

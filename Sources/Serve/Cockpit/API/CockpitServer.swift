@@ -6,7 +6,7 @@ import Intake
 package struct CockpitServer: Sendable {
     private let cockpit: Cockpit
     package let authenticator: Authenticator
-    /// It is nil if a link is the only way to sign in.
+    /// The users who sign in with a password, or nil if a link is the only way to sign in.
     private let users: UserStore?
 
     package init(_ cockpit: Cockpit, _ authenticator: Authenticator, _ users: UserStore?) {

@@ -35,13 +35,13 @@ struct Route: Sendable {
     enum Compatibility: Sendable {
         /// Accepts only the declared method and parameters.
         case strict
-        /// Also accepts `legacyParameters`, and the other one of GET and POST unless that has a route of its own.
+        /// Also accepts `legacyParameters`, and both GET and POST unless the other method has a route of its own.
         case legacy
         /// Also accepts `legacyParameters`. The other method gets 405.
         case legacyParametersOnly
         /// Also accepts `legacyParameters`. The other method gets 404.
         case legacyParametersOr404
-        /// Also accepts any parameter, and the other one of GET and POST unless that has a route of its own.
+        /// Also accepts any parameter, and both GET and POST unless the other method has a route of its own.
         case unchecked
     }
 

@@ -116,7 +116,9 @@ extension Backtest: HistoricalReportContent {
 
     private var warningLines: [String] {
         guard let warnings else {
-            return ["No warning was checked: the rules have none, or no raise is followed by a whole horizon."]
+            return [
+                "No warning was checked: the rules have none, or none was raised a full horizon before the data ends."
+            ]
         }
         let (first, last) = (warnings.days.lowerBound, warnings.days.upperBound)
         let model = warnings.fit.missingModelReason.map { " That fit had no model, because \($0)." } ?? ""

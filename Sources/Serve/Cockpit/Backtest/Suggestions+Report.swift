@@ -28,7 +28,7 @@ extension Suggestions: HistoricalReportContent {
                 return ["\(method.title): none, because \(method.requirement).", ""]
             }
             let approximation = proposal.agreement.map {
-                " Rules can only approximate clusters: these give \(ReportText.percent($0)) of the customers the rung of their cluster. The figures are those of the rules."
+                " Rules can only approximate clusters: these give \(ReportText.percent($0)) of the customers the rung of their cluster. The results shown are those of the rules."
             }
             let heading =
                 "\(method.title). Separation: \(ReportText.number(proposal.separation.value)). Stability: \(ReportText.number(proposal.stability))\(ReportText.estimateLabel(gaps)).\(approximation ?? "")"
@@ -37,7 +37,7 @@ extension Suggestions: HistoricalReportContent {
         if proposals.isEmpty { return sections.dropLast() }
         return sections + [
             ReportText.separationNote
-                + " Stability is 1 if every customer stays with the same others when the ladder is proposed again a month later, and about 0 if the groups are unrelated. Preview a ladder with 'rfmd whatif' before you use it."
+                + " Stability is 1 if the customers are grouped in the same way when the ladder is proposed again a month later, and about 0 if the groups are unrelated. Preview a ladder with 'rfmd whatif' before you use it."
         ]
     }
 }

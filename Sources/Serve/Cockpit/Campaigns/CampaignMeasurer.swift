@@ -1,4 +1,5 @@
-// Measures what the members of campaigns bought, from the orders in the shards, and stores it for good.
+// Measures what the members of campaigns bought, from the orders in the shards, and stores the results permanently. A
+// member is a customer in a campaign, whether they were contacted or held out as the control group.
 import Analysis
 import Engine
 import History
@@ -12,7 +13,8 @@ struct CampaignMeasurer: Sendable {
     /// The number of members that one query looks up, during which the shards apply no updates.
     var batchSize = 10_000
 
-    /// A shard that lags by more than this, in ms, may be in a recount, and then lacks orders that are older than its clock.
+    /// The largest lag, in ms, at which a shard is measured. A shard that lags more may be rebuilding its state after
+    /// `rfmd recount`, and then lacks some orders from before its clock.
     private static let maxLag: Int64 = 60_000
     /// For this long after a member's measurement, in ms, orders that are imported later still count.
     static let correctionPeriod = 7 * CivilTime.millisecondsPerDay
@@ -30,8 +32,9 @@ struct CampaignMeasurer: Sendable {
         }
     }
 
-    /// Measures the recently measured members again, because nothing shows whether an import was complete at that time.
-    /// Only further orders replace an outcome, so a recount that has lost orders changes nothing.
+    /// Measures the recently measured members again, because an import may still have been running at the first
+    /// measurement. An outcome is replaced only by one with more orders, so a recount that has lost orders changes
+    /// nothing.
     func correctRecent(now: Int64) throws(DatabaseFailure) {
         func hasGrown(_ new: WindowTotals?, _ old: WindowTotals?) -> Bool { new?.orders ?? -1 > old?.orders ?? -1 }
         var previous: MemberMeasurement?
@@ -67,7 +70,8 @@ struct CampaignMeasurer: Sendable {
         else { return nil }
         var outcomes = members.map { _ in MemberOutcome(after: WindowTotals(), before: WindowTotals()) }
         for (index, outcome) in parts.flatMap(\.outcomes) { outcomes[index] = outcome }
-        // Beyond the retention, nobody is measured. Otherwise only those who did not buy would be.
+        // A window that starts before the oldest retained orders gets no outcome for any member. Otherwise only the
+        // members who did not buy would be measured, which would bias the result.
         let keptFrom = parts.map(\.keptFrom).max() ?? .min
         return zip(members, outcomes).map { member, outcome in
             var member = member
@@ -78,9 +82,10 @@ struct CampaignMeasurer: Sendable {
         }
     }
 
-    /// Returns the earliest time from which a shard certainly still keeps all orders one by one.
+    /// Returns the earliest time from which a shard certainly still keeps all orders individually. Older orders may be
+    /// rolled up into totals.
     static func keptFrom(_ engine: Engine, at clock: Int64?) -> Int64 {
-        // With files, an archive keeps all orders.
+        // When the data comes from files, an archive keeps all orders.
         guard let clock, engine.archive == nil else { return .min }
         // Orders are rolled up by calendar day, so the oldest day may be gone.
         let kept = Int64(engine.rules.retentionDays - 1) * CivilTime.millisecondsPerDay

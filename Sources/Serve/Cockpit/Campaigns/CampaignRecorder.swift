@@ -1,4 +1,5 @@
-// Keeps the campaign store up to date with the configuration, the sender and the shards, and caches its summaries.
+// Keeps the campaign store up to date with the configuration, the delivery counts of the sender (`rfmd deliver`) and
+// the orders in the shards. It also caches the campaigns' summaries.
 import Analysis
 import Codec
 import History
@@ -23,7 +24,7 @@ package final class CampaignRecorder: Sendable {
     private struct Cache {
         var summaries: [CampaignSummary]
         var revision: Int64
-        /// Until then the summaries are used even if the store has changed.
+        /// Until this time, the summaries are used even if the store has changed.
         var keptUntil: Int64
     }
 
@@ -38,7 +39,7 @@ package final class CampaignRecorder: Sendable {
     /// Summaries that took longer than this, in ms, are kept for ten times as long as they took.
     private static let slowSummary: Int64 = 500
 
-    /// Opens the store at `path`, and applies the configured economics to what it holds.
+    /// Opens the store at `path`, and applies the configured margins and costs to the stored campaigns.
     package init(
         _ path: String, _ settings: CampaignSettings, reportProblem: @escaping @Sendable (String) -> Void
     ) throws(DatabaseFailure) {
@@ -109,7 +110,8 @@ package final class CampaignRecorder: Sendable {
         if corrects { try measurer.correctRecent(now: options.now()) }
     }
 
-    /// Makes each person one member of a campaign. Updates spend at most a twentieth of the time on this.
+    /// Combines the members of a campaign whose ids have been merged, so that each person counts once. Updates spend at
+    /// most a twentieth of the time on this.
     func applyMerges(_ shards: FollowedShards, now: Int64) throws(DatabaseFailure) {
         guard store.exists, (try? AllShards(shards).activeRules())?.version.mergesCustomers == true else { return }
         let startedAt = TrustedClock.monotonic()
@@ -122,7 +124,8 @@ package final class CampaignRecorder: Sendable {
         }
     }
 
-    /// The store keeps the economics, so that a playbook's results outlive its configuration.
+    /// Saves each playbook's margin, spend limit and costs in the store, so that a playbook's results outlive its
+    /// configuration.
     private func saveEconomics() throws(DatabaseFailure) {
         func record(_ costs: CampaignEconomics.Costs) -> CampaignRecord.Costs {
             .init(perCustomer: costs.perCustomer, perOrder: costs.perOrder)
@@ -134,7 +137,8 @@ package final class CampaignRecorder: Sendable {
         }
     }
 
-    /// An arm can have counts at several destinations, because its destination can change within a phase.
+    /// Saves how many actions the sender has delivered for each arm (variant) of each playbook. The counts of all
+    /// destinations are added up, because an arm's destination can change while it is being measured.
     private func saveDelivered(_ senderStatus: String) throws(DatabaseFailure) {
         let document = Document()
         var counts: [[String]: Int] = [:]
@@ -166,6 +170,6 @@ package final class CampaignRecorder: Sendable {
         }
     }
 
-    /// Makes a user's change show at once.
+    /// Clears the cached summaries, so that a user's change shows at once.
     func invalidateSummaries() { cache.withLock { $0 = nil } }
 }

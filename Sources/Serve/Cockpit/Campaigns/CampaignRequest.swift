@@ -8,11 +8,12 @@ import Rules
 struct CampaignRequest {
     let request: HTTPRequest
 
-    /// The times in ms from 1973 to 2286. Unix time in seconds lies below them, and in microseconds above.
+    /// The accepted times of sending, in ms, from 1973 to 2286. A Unix time given by mistake in seconds lies below this
+    /// range, and one in microseconds above it.
     private static let sendingTimes: Range<Int64> = 100_000_000_000..<10_000_000_000_000
     private static let maxCost = 1e9
 
-    /// A name must fit into a path, from which browsers remove `.` and `..`.
+    /// Throws unless the campaign's name can be part of a URL path, from which browsers remove `.` and `..`.
     static func check(name: String) throws(Problem) {
         let hasControls = name.unicodeScalars.contains { $0.properties.generalCategory == .control }
         if (1...Limits.campaignNameBytes).contains(name.utf8.count), !hasControls, name != ".", name != ".." { return }
@@ -35,7 +36,7 @@ struct CampaignRequest {
         return value
     }
 
-    /// Returns the held-out share in buckets.
+    /// Returns the size of the holdout (the control group), as a number out of `Assignment.buckets`.
     func holdout() throws(Problem) -> Int {
         let most = Double(PlaybookSource.holdouts.upperBound) / Double(Assignment.buckets)
         let share = try number("holdout", in: 0...most, "expected a share from 0 to below 1, such as 0.2") ?? 0.2
@@ -64,7 +65,7 @@ struct CampaignRequest {
     func recipients() throws(Problem) -> [CampaignMember] {
         if request.body.isEmpty { return [] }
         let document = Document()
-        let rows: [Result<CampaignMember, Mistake>]? = request.body.withUnsafeBytes { bytes in
+        let rows: [Result<CampaignMember, RecipientError>]? = request.body.withUnsafeBytes { bytes in
             guard let list = document.read(bytes)?.member("recipients"), list.isArray else { return nil }
             return list.children.map(CampaignRequest.member)
         }
@@ -75,18 +76,18 @@ struct CampaignRequest {
         }
         var members: [CampaignMember] = []
         for (index, row) in rows.enumerated() {
-            do throws(Mistake) { members.append(try row.get()) } catch {
+            do throws(RecipientError) { members.append(try row.get()) } catch {
                 throw Problem(400, "invalid recipient", "recipient \(index + 1): \(error.text)")
             }
         }
         return members
     }
 
-    private struct Mistake: Error {
+    private struct RecipientError: Error {
         var text: String
     }
 
-    private static func member(_ row: Intake.Node) -> Result<CampaignMember, Mistake> {
+    private static func member(_ row: Intake.Node) -> Result<CampaignMember, RecipientError> {
         let cells = row.isArray ? Array(row.children) : []
         guard cells.count == 3 else { return .failure(.init(text: "expected a customer id, an arm and a time")) }
         let (id, arm, time) = (cells[0], cells[1], cells[2])

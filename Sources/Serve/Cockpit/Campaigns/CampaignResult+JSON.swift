@@ -46,7 +46,8 @@ extension CampaignResult {
     }
 }
 
-/// Writes a baseline and its arms. A number that is not finite, or too large to write, becomes null.
+/// Writes a campaign's arms (the variants that were sent) and the baseline that they are compared with. A number that
+/// is not finite, or too large to write, becomes null.
 private struct GroupWriter {
     let json: JSONWriter
     let exponent: Int

@@ -1,4 +1,6 @@
-// Adds up the stored members of a campaign into the counts and sums from which its results are computed.
+// Adds up the stored members of a campaign into the counts and sums from which its results are computed. An arm is one
+// variant of a campaign, and the holdout is its control group. A playbook (an automated campaign) is measured in
+// phases, and a new phase begins when its experiment's settings change.
 import Analysis
 import History
 import Model
@@ -6,7 +8,7 @@ import Rules
 
 struct CampaignSummary: Sendable {
     var campaign: Campaign
-    /// The members who can never be measured, because the orders of their window were already rolled up.
+    /// The members who can never be measured, because the orders of their window were already rolled up into totals.
     var unmeasurable = 0
 
     /// Summarises every stored campaign.
@@ -15,7 +17,8 @@ struct CampaignSummary: Sendable {
         for record in try store.campaigns() {
             summaries.append(try CampaignSummary(record, store, defaultMargin: defaultMargin))
         }
-        // A skip names no phase. It belongs to the latest phase that had begun, or else to the first.
+        // A skipped customer is stored without a phase. Each skip is assigned to the latest phase that had begun, or
+        // else to the first.
         let playbooks = summaries.indices.filter { summaries[$0].campaign.kind == .playbook }
         for phases in Dictionary(grouping: playbooks, by: { summaries[$0].campaign.name }).values {
             let starts = phases.map { (summaries[$0].campaign.firstEntryAt ?? Int64.min, $0) }.sorted(by: <)
@@ -68,7 +71,8 @@ struct CampaignSummary: Sendable {
         for (arm, tally) in tallies {
             var group = tally.group
             unmeasurable += tally.withoutOutcome
-            // A comparison with the window before needs both windows of each customer. One with a holdout does not.
+            // A before-and-after comparison needs each customer's orders both before and after their entry. A
+            // comparison with a holdout needs only those after it.
             for (rung, sums) in tally.withoutBefore {
                 if hasHoldout {
                     group.outcomes[rung, default: OutcomeSums()].add(sums)

@@ -1,4 +1,6 @@
-// HTTP handlers that list, create, export, change and delete campaigns.
+// HTTP handlers that list, create, export, change and delete campaigns. A campaign is a playbook (automated by rules),
+// a one-off campaign (drawn once from a selection of customers), or an external campaign (whose recipients are
+// uploaded).
 import Analysis
 import Codec
 import HTTPServer
@@ -164,7 +166,8 @@ extension Cockpit {
         }
     }
 
-    /// A new window discards a campaign's results, so it is refused unless the members can be measured again.
+    /// Throws if the orders that a new measurement window needs are no longer kept. Changing the window discards the
+    /// campaign's results, so its members must be measured again.
     private func requireOrders(toMeasure name: String, for window: Int64, _ recorder: CampaignRecorder) throws(Problem)
     {
         let needed: Int64?

@@ -1,4 +1,4 @@
-// Divides a selection of customers at random into the recipients and the holdout of a one-off campaign.
+// Divides a selection of customers at random into the recipients and the holdout (control group) of a one-off campaign.
 import Codec
 import Engine
 import History
@@ -21,7 +21,7 @@ final class OneOffDraw: Sendable {
     private let display: DisplayFit
     private let result = Mutex((outcome: Outcome(), problem: Problem?.none))
 
-    /// `holdout` is a number of buckets.
+    /// `holdout` is the size of the control group, as a number out of `Assignment.buckets`.
     init(name: String, holdout: Int, _ criteria: CustomerQuery, of candidates: Candidates, _ display: DisplayFit) {
         (self.name, self.holdout, self.criteria, self.candidates) = (name, holdout, criteria, candidates)
         self.display = display
@@ -42,7 +42,8 @@ final class OneOffDraw: Sendable {
         }
         let reader = CustomerReader(shard, query)
         let (isFound, consent) = (criteria.searchFilter(reader), ContactConsent(shard))
-        // An order at the shard's own time came before the campaign.
+        // Members enter 1 ms after the shard's current time, so that an order at that time counts as before the
+        // campaign.
         let enteredAt = (shard.asOf ?? 0) + 1
         var drawn = Outcome()
         for index in 0..<candidates.count(reader) {
@@ -70,15 +71,15 @@ final class OneOffDraw: Sendable {
 }
 
 extension QueryMetadata {
-    /// A shard that lags may not have applied the latest opt-outs.
+    /// Throws if a shard is unavailable or lags, because it may not have applied the latest opt-outs.
     func requireCurrentConsents() throws(Problem) {
         if respondingShards == shardCount && staleShards.isEmpty { return }
         throw Problem(503, "the customers are not up to date", "a shard is unavailable or catching up: try again")
     }
 }
 
-/// Decides by the `contact` section, as a playbook does, whether a shard's customers may be contacted. It is valid only
-/// while the shard is being queried.
+/// Decides whether a shard's customers may be contacted. Like a playbook, it follows the configuration's `contact`
+/// section. It is valid only while the shard is being queried.
 struct ContactConsent {
     private let reader: CustomerReader
     private let fields: [Int]

@@ -1,4 +1,5 @@
-// Compares the recipients of an external campaign with the customers, to reveal a list that would be measured as zeros.
+// Checks an external campaign's uploaded recipients against the known customers and their earliest order. This reveals
+// a list for which the measurement would find no orders at all.
 import Engine
 import History
 import Rules

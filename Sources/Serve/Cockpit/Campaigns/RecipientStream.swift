@@ -1,5 +1,5 @@
-// Streams the recipients of a one-off campaign as CSV. It leaves out those who have opted out since the draw, and
-// lists a person once even if their ids are merged meanwhile.
+// Streams the recipients of a one-off campaign as CSV. It leaves out those who have opted out since the recipients were
+// chosen, and lists a person once even if their ids are merged meanwhile.
 import Engine
 import HTTPServer
 import History
@@ -15,7 +15,8 @@ final class RecipientStream: @unchecked Sendable {
     private let shards: FollowedShards
     private let display: DisplayFit
     private let format: RowFormat
-    /// The ids that remain to be sent. They are read at once, because a merge changes their order in the store.
+    /// The ids that remain to be sent. They are all read at the start, because a merge changes their order in the
+    /// store.
     private var remaining: ArraySlice<[UInt8]>?
     private let sent = Mutex(Set<[UInt8]>())
     private var hasSentHeader = false

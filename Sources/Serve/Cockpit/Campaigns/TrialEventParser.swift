@@ -1,4 +1,5 @@
-// Parses the events of the trials topic (docs/events.md) into what the campaign store records.
+// Parses the events of the trials topic (docs/events.md) into what the campaign store records. A trial event says that
+// a customer entered a playbook (an automated campaign) or was skipped by it, or carries feedback such as "opened".
 import History
 import Intake
 import Model
@@ -7,8 +8,9 @@ import Worker
 
 final class TrialEventParser {
     private let document = Document()
-    /// Feedback carries the rung at the time when it was read. Later than this, in ms, the campaign itself may have changed
-    /// that rung, and results by rung would be biased.
+    /// A feedback event carries the customer's rung (segment) at the time when the daemon read the feedback. If that
+    /// was more than this many ms after it occurred, the rung is ignored. The campaign itself may have changed the rung
+    /// by then, which would bias the results by rung.
     private static let maxRungDelay: Int64 = 3_600_000
 
     /// Returns nil if the record is not one of the daemon's trial events.

@@ -1,5 +1,5 @@
-// Consumes the trials topic into the campaign store. It has its own thread and its own Kafka client, which joins no
-// consumer group.
+// Consumes the trials topic, which holds the entries, skips and feedback of campaigns, into the campaign store. It has
+// its own thread and its own Kafka client, which joins no consumer group.
 import Glibc
 import History
 import Model
@@ -14,7 +14,7 @@ package final class TrialFeed: Sendable {
         package var reader: @Sendable () throws(TransportFailure) -> any LogReader
         /// Reports how many offsets of a partition were deleted before they were read.
         package var reportLoss: @Sendable (TopicPartition, Int64) -> Void
-        /// It is nil unless erasure is configured.
+        /// The list of erased customer ids, or nil if erasure is not configured.
         package var erased: ErasedIDs?
 
         package init(

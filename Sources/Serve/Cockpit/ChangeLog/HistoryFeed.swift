@@ -25,7 +25,7 @@ package final class HistoryFeed: Sendable {
         package var clock: TrustedClock
         /// Reports why the feed has stalled.
         package var reportProblem: @Sendable (String) -> Void
-        /// It is nil unless erasure is configured.
+        /// The list of erased customer ids, or nil if erasure is not configured.
         package var erased: ErasedIDs?
 
         package init(

@@ -1,4 +1,4 @@
-// Saves the figures of past days and periods in the history store, so that they outlast the orders and the changes
+// Saves the aggregates of past days and periods in the history store, so that they outlast the orders and the changes
 // from which they were computed.
 import History
 import Model
@@ -14,7 +14,7 @@ extension HistoryQueries {
 
     func saveOrderAggregates(_ aggregates: CustomerAggregates, rewritesAllDays: Bool) throws(DatabaseFailure) {
         let days = aggregates.days
-        // An archive keeps every order, so nothing has to outlast it.
+        // When the data comes from files, an archive keeps every order, so nothing needs to be saved.
         if days.hasArchive { return }
         let first = max(days.first, rewritesAllDays ? Int64.min : aggregates.today - 1)
         try store.setDailyValues(
@@ -56,8 +56,9 @@ extension HistoryQueries {
         try firstDayWithMoves(on: ladder).map { $0 < days.lowerBound } ?? false
     }
 
-    /// Returns the number of customers who made a crossing in each period for which it is known.
-    /// The count of a period that has ended is saved, so it is computed only once.
+    /// Returns the number of customers who made a crossing (a net move into or out of a group of segments) in each
+    /// period for which that number is known. The count of a period that has ended is saved, so it is computed only
+    /// once.
     func count(
         _ crossing: HistoryStore.Crossing, in periods: [DayRange], _ zone: ZoneTable
     ) throws(DatabaseFailure) -> [DayRange: Int64] {
@@ -84,7 +85,8 @@ extension HistoryQueries {
 
     /// Saves the arrivals and departures of the periods that have ended, before their changes are pruned.
     func saveMoveCounts(_ aggregates: CustomerAggregates) throws(DatabaseFailure) {
-        // The history of files lasts only as long as the process, so its counts are computed on demand.
+        // When the data comes from files, the history lasts only as long as the process, so its counts are computed on
+        // demand.
         if aggregates.days.hasArchive { return }
         let (rules, yesterday) = (aggregates.rules, aggregates.today - 1)
         func save(_ crossing: HistoryStore.Crossing, _ periods: [DayRange]) throws(DatabaseFailure) {

@@ -35,7 +35,7 @@ package final class HistoryQueries: Sendable {
     }
 
     /// Whether it is time for another scan. Scans are frequent until today's starting counts are saved, and then run a
-    /// few times an hour. Reading true restarts the interval.
+    /// few times an hour. Each time that it returns true, the interval restarts.
     var isDue: Bool {
         let now = TrustedClock.monotonic()
         return state.withLock { state in

@@ -64,7 +64,8 @@ struct CellWriter {
         }
         var text = text
         if format != .csv && CellWriter.mayPassForNumber(text) {
-            // Excel shows this formula as the text itself. The text has no quote with which it could end the string.
+            // Excel shows this formula as the text itself. The text contains no quote that could end the formula's
+            // string early.
             text = Array("=\"".utf8) + text + [CellWriter.quote]
         } else if format == .csv && isID {
             // Programs read the ids of a plain file, so these are changed as little as possible.

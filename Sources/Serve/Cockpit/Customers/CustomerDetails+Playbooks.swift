@@ -1,4 +1,5 @@
-// Writes where a customer stands in each playbook, and what the playbooks will do if the customer stays inactive.
+// Writes a customer's status in each playbook (an automated campaign), and what the playbooks will do if the customer
+// stays inactive. A playbook assigns each customer to an arm (a variant) or to the holdout (the control group).
 import Engine
 import Model
 import Rules
@@ -32,7 +33,7 @@ extension CustomerDetails {
         }
     }
 
-    private struct Standing {
+    private struct PlaybookStatus {
         enum State: String {
             case waiting
             case actionDue = "action_due"
@@ -54,20 +55,23 @@ extension CustomerDetails {
         reader.withID(ordinal) { playbook.arm(of: $0) }?.name ?? Assignment.holdoutName
     }
 
-    /// Returns the customer's due action or else their latest entry, followed by their wait.
-    private func standings(in playbook: PlaybookSource) -> [Standing] {
+    /// Returns the customer's due action or, without one, their latest entry. If the customer has triggered the
+    /// playbook and is waiting to enter it, that status follows.
+    private func statuses(in playbook: PlaybookSource) -> [PlaybookStatus] {
         let (state, now) = (reader.playbooks(of: ordinal), reader.timestamp)
         let steps = state.steps.filter { $0.playbook == playbook.name }
-        var standings: [Standing] = []
+        var statuses: [PlaybookStatus] = []
         if let action = steps.first(where: { $0.isAction && $0.until > now }) {
-            standings.append(Standing(state: .actionDue, arm: action.arm, since: action.since, until: action.until))
+            statuses.append(
+                PlaybookStatus(state: .actionDue, arm: action.arm, since: action.since, until: action.until))
         } else if let entry = state.entries.last(where: { $0.playbook == playbook.name }) {
             let again = entry.time + playbook.again
-            standings.append(
-                Standing(state: .entered, arm: arm(in: playbook), since: entry.time, until: again > now ? again : nil))
+            statuses.append(
+                PlaybookStatus(
+                    state: .entered, arm: arm(in: playbook), since: entry.time, until: again > now ? again : nil))
         }
-        return standings
-            + steps.filter { !$0.isAction }.map { Standing(state: .waiting, since: $0.since, until: $0.until) }
+        return statuses
+            + steps.filter { !$0.isAction }.map { PlaybookStatus(state: .waiting, since: $0.since, until: $0.until) }
     }
 
     func writePlaybooks(_ upcoming: [Change], to json: JSONWriter) {
@@ -75,13 +79,13 @@ extension CustomerDetails {
         if !rules.hasLadder(named: "playbooks") {
             json.array("playbooks") {
                 for playbook in rules.playbooks.map(\.source) {
-                    for standing in standings(in: playbook) {
+                    for status in statuses(in: playbook) {
                         json.object {
                             json.string("playbook", playbook.name)
-                            json.string("state", standing.state.rawValue)
-                            json.string("arm", standing.arm)
-                            json.timestamp("since", standing.since)
-                            json.timestamp("until", standing.until)
+                            json.string("state", status.state.rawValue)
+                            json.string("arm", status.arm)
+                            json.timestamp("since", status.since)
+                            json.timestamp("until", status.until)
                         }
                     }
                 }
@@ -107,15 +111,15 @@ extension CustomerDetails {
         var lines = ["", "playbooks"]
         let features = reader.features(ordinal)
         for playbook in rules.playbooks {
-            let (source, standings) = (playbook.source, standings(in: playbook.source))
-            let mark = standings.contains { $0.state != .entered } ? "*" : " "
+            let (source, statuses) = (playbook.source, statuses(in: playbook.source))
+            let mark = statuses.contains { $0.state != .entered } ? "*" : " "
             let condition = source.condition.map { ": \($0)" } ?? ""
             lines.append("\(mark) \(source.name), in \(CustomerDetails.text(ofArm: arm(in: source)))\(condition)")
             if let rule = playbook.condition { lines += conditions(rule.code, rule.conditionTexts, features) }
-            if standings.isEmpty { lines.append("    has not entered") }
-            lines += standings.map { standing in
-                let (since, until) = (day(standing.since), standing.until.map(day))
-                return switch standing.state {
+            if statuses.isEmpty { lines.append("    has not entered") }
+            lines += statuses.map { status in
+                let (since, until) = (day(status.since), status.until.map(day))
+                return switch status.state {
                 case .waiting: "    triggered on \(since), and waits until \(until ?? "")"
                 case .actionDue: "    entered on \(since); the action is due, and expires on \(until ?? "")"
                 case .entered: "    entered on \(since)" + (until.map { ", and cannot enter again before \($0)" } ?? "")

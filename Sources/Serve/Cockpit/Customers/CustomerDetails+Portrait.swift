@@ -1,4 +1,5 @@
-// Adds the portrait to a customer's details: what they buy, click and when, their indices, and the rules of the tags.
+// Adds the portrait (attributes, tags and preferences) to a customer's details: what they buy and click, when they
+// order, their percentiles among all customers, and the rules of the tags.
 import Engine
 import Model
 import Rules
@@ -130,7 +131,7 @@ extension CustomerDetails {
         return lines.isEmpty ? [] : ["", "portrait"] + lines.map { "  " + CustomerDetails.printable($0) }
     }
 
-    /// Replaces control characters, so that a customer's text can neither add a line nor steer the terminal.
+    /// Replaces control characters, so that a customer's text can neither add a line nor send commands to the terminal.
     static func printable(_ text: String) -> String {
         String(
             String.UnicodeScalarView(text.unicodeScalars.map { $0.properties.generalCategory == .control ? " " : $0 }))

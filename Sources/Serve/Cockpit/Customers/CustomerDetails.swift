@@ -123,7 +123,8 @@ struct CustomerDetails {
 
     private func writeOrders(to json: JSONWriter) {
         let hasDimensions = !rules.schema.dimensions.isEmpty
-        // The portrait has the orders that count. Those of the same time and amount are interchangeable here.
+        // The dimensions, such as categories, come from the portrait, which has only the orders that count. Orders of
+        // the same time and amount are interchangeable here.
         var counted = Dictionary(grouping: hasDimensions ? portrait.orders : []) { [$0.time, $0.net] }
         let newestOrders = reader.orders(of: ordinal).suffix(CustomerDetails.maxOrders).reversed()
         for (orderedAt, netAmount, isRefunded) in newestOrders {
@@ -139,7 +140,8 @@ struct CustomerDetails {
 
     // MARK: Rule evaluation
 
-    /// Returns the end of the hold that keeps the customer above the rung that the rules select, if there is one.
+    /// Returns the end of the hold that keeps the customer above the rung that the rules select, if there is one. A
+    /// hold is the time for which an unpaid, cancelled or refunded order delays downgrades and warnings.
     func holdEnd(on ladder: Int, _ features: Features) -> Int64? {
         rules.ladders[ladder].code.rung(withStringID: features.rungStringIDs[ladder])
             .flatMap { reader.placement(of: ordinal, on: ladder, from: $0, features).heldUntil }
@@ -243,17 +245,17 @@ struct CustomerDetails {
         var name: String
         var kind: Kind
 
-        var isAboutPlaybook: Bool { if case .playbook = kind { true } else { false } }
+        var isPlaybookStep: Bool { if case .playbook = kind { true } else { false } }
     }
 
     func upcomingChanges() -> [Change] {
-        // The future depends on the orders that are still on their way.
+        // During a merge nothing can be forecast, because the other id's orders have not all arrived.
         if reader.isBeingMerged(ordinal) { return [] }
         let simulation = shard.engine.isolatedCopy(ordinal)
         let end = (shard.asOf ?? 0) + CustomerDetails.horizon
         var changes: [Change] = []
         func text(_ bytes: UnsafeRawBufferPointer) -> String { String(decoding: bytes, as: UTF8.self) }
-        while changes.count(where: { !$0.isAboutPlaybook }) < CustomerDetails.maxChanges,
+        while changes.count(where: { !$0.isPlaybookStep }) < CustomerDetails.maxChanges,
             simulation.advanceToNextChange(before: end)
         {
             var effects = ByteReader(simulation.effects.bytes)
@@ -278,9 +280,10 @@ struct CustomerDetails {
         return changes
     }
 
-    /// The steps of playbooks have a list of their own, because clients expect only these three kinds of change.
+    /// Writes the upcoming changes of rungs, warnings and tags. The steps of playbooks have a list of their own,
+    /// because clients expect only those three kinds of change here.
     private func write(_ upcoming: [Change], to json: JSONWriter) {
-        for change in upcoming where !change.isAboutPlaybook {
+        for change in upcoming where !change.isPlaybookStep {
             json.object {
                 json.timestamp("at", change.at)
                 switch change.kind {

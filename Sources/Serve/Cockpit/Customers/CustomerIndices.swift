@@ -68,8 +68,8 @@ extension Cockpit {
     /// Returns the cached distributions, or nil if the configuration declares nothing for portraits.
     func indexDistributions() throws(Problem) -> IndexDistributions? {
         guard try AllShards(shards).activeRules().rules.declaresPortraits else { return nil }
-        // An import or a shard that returns changes the distributions at once. The key follows the three leading binary
-        // digits of the number of customers, so that the cached ones are then not used.
+        // The distributions change abruptly after an import, or when an unavailable shard comes back. The cache key is
+        // the number of customers rounded down to three significant bits, so such a change misses the cache.
         let count = AllShards(shards).customerCount
         let shift = max(0, Int.bitWidth - count.leadingZeroBitCount - 3)
         return indexCache.value("\((count >> shift) << shift)", requiresFresh: true) { () throws(Never) in

@@ -8,7 +8,8 @@ import Worker
 struct CustomerQuery: Sendable, Hashable {
     var source = Query.Source()
     var search: SearchText?
-    /// Whether the search reads contacts, and whether rows have them. It is part of every cache key.
+    /// Whether the search reads contacts (personal data such as names), and whether rows include them. It is part of
+    /// every cache key.
     var showsContacts = false
     var orders: OrderFilter?
     var isDescending = false

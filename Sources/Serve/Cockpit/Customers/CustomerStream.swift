@@ -63,7 +63,8 @@ final class CustomerStream: @unchecked Sendable {
         return .end
     }
 
-    /// Returns the ordinals of the candidates in the chunk with this number, and notes whether it is the last one.
+    /// Returns the ordinals of the candidates in the chunk with this number, and records in `chunk` whether it is the
+    /// last one.
     private func ordinals(number: Int, of chunk: Chunk, _ reader: CustomerReader) -> [Int] {
         let size = CustomerStream.chunkSize
         if case .listed(let listed) = candidates {

@@ -44,7 +44,7 @@ struct InitialLoad {
         }
         try wait(for: endOffsets.journal)
         // Scores from a model that was fitted only for display are left out, because no event would ever update them.
-        // So are contacts, which no event has.
+        // Contacts (personal data such as names) are left out too, because no event contains them.
         let (everyone, display) = (
             CustomerQuery([:]), DisplayFit(rules: try AllShards(shards).activeRules().rules, isDisplayOnly: false)
         )

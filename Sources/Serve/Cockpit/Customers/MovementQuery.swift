@@ -105,7 +105,7 @@ struct MovementQuery: Hashable, Sendable {
     }
 }
 
-/// The request parameters that select the customers behind a figure.
+/// The request parameters that select the customers behind a number in a report.
 typealias Link = [(name: String, value: String)]
 
 extension JSONWriter {

@@ -62,7 +62,8 @@ extension OrderFilter {
 }
 
 extension CustomerReader {
-    /// Returns the days from the customer's first rolled-up order to their last, or nil if they have none.
+    /// Returns the days from the customer's first rolled-up order to their last, or nil if they have none. Rolled-up
+    /// orders are old orders of which only totals are kept.
     func rolledUpDays(of ordinal: Int) -> DayRange? {
         guard let totals = rolledUp(of: ordinal) else { return nil }
         let (first, last) = (query.rules.zone.day(of: totals.first), query.rules.zone.day(of: totals.last))

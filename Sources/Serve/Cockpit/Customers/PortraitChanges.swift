@@ -1,4 +1,5 @@
-// What other rules would change about portraits: who would enter or leave each tag, and which declarations differ.
+// Computes what a change of rules would do to portraits (customers' attributes, tags and preferences): who would gain
+// or lose each tag, and which declared attributes, dimensions and actions would differ.
 import Engine
 import Model
 import Rules
@@ -44,7 +45,8 @@ struct PortraitChanges: Sendable {
         declarations += old.filter { !new.contains($0) }.map { Declaration(kind: kind, name: $0, change: "removed") }
     }
 
-    /// Decides one customer's tags under the reader's rules. A tag can name a ladder, so it needs the new rungs.
+    /// Decides one customer's tags under the reader's rules. A tag's rule can refer to a ladder (segmentation), so it
+    /// is evaluated with the customer's new rungs (segments).
     mutating func add(_ ordinal: Int, _ change: CustomerReader.Change, _ reader: CustomerReader) {
         let rules = reader.query.rules
         if rules.tags.isEmpty { return }
@@ -96,7 +98,7 @@ struct PortraitChanges: Sendable {
         }
     }
 
-    /// The lines for a terminal. Those of the tags have the same three cells as the moves between rungs.
+    /// The lines for a terminal. A tag's line has the same three cells as the line for a move between rungs.
     var lines: [String] {
         let rows = tags.flatMap { tag in
             [("enter", tag.entering), ("leave", tag.leaving)].filter { $0.1 > 0 }.map {

@@ -1,5 +1,5 @@
 // Writes a customer's attributes, consents, contacts and tags as members of a JSON object or as cells of a table.
-// Every response gets its contacts from here.
+// Contacts are attributes with personal data, such as a name, and every response gets them from here.
 import Model
 import Rules
 
@@ -22,7 +22,8 @@ struct PortraitFields {
     /// The visible contacts, with those that make the best name first.
     private let contacts: [Int]
     private let firstAndLastName: (first: Int, last: Int)?
-    /// The members that have something declared, without those whose name a ladder has.
+    /// The members for which the configuration declares something. A member is left out if a ladder (segmentation) has
+    /// the same name, because a row has a key for each ladder.
     let members: [Member]
 
     init(_ rules: Ruleset, showsContacts: Bool) {
@@ -116,8 +117,8 @@ struct PortraitFields {
 
     // MARK: Tables
 
-    /// Returns the names of the columns. A terminal has no room for the attributes. In a file they are named as in a
-    /// rule, which no ladder can be.
+    /// Returns the names of the columns. A terminal has no room for the attributes. In a file, an attribute's column is
+    /// named `customer.NAME` as in a rule, which cannot clash with a ladder's name.
     func columns(isForFile: Bool) -> [String] {
         let name = members.contains(.displayName) ? [Member.displayName.rawValue] : []
         return (isForFile ? visible.map { "customer.\(schema.attributes[$0].name)" } : name)

@@ -4,7 +4,8 @@ import Engine
 import Model
 import Rules
 
-/// The past is reconstructed from the known orders with the current model. It is not a record of what rfmd reported.
+/// The past part of the curve is reconstructed from the known orders with the current model. It is not a record of what
+/// rfmd reported.
 struct RiskCurve {
     static let key = "risk_over_time"
     private static let maxPastDays: Int64 = 365

@@ -8,7 +8,7 @@ enum RowFormat: String, Sendable {
     case json, ndjson, csv
     /// Tab-separated text for a terminal. Cells never contain tabs.
     case table
-    /// CSV for an Excel with this decimal separator. Ids and phone numbers stay text.
+    /// CSV for Excel, in a locale whose decimal separator is a comma or a point. Ids and phone numbers stay text.
     case excelWithComma, excelWithPoint
 
     /// Returns the CSV format that the parameter `excel` selects.
@@ -63,8 +63,8 @@ struct RowWriter {
         rules.windows.enumerated().map { ($0.offset, $0.element) }.sorted { $0.days < $1.days }
     }
 
-    /// Returns the header row, which is empty for formats that have none. `extraColumns` follow the id, and `lastColumns`
-    /// come before those of the portrait, which end the row.
+    /// Returns the header row, which is empty for formats that have none. `extraColumns` follow the id, and
+    /// `lastColumns` come before the customer's attributes and tags, which end the row.
     func header(_ extraColumns: [String] = [], last lastColumns: [String] = []) -> [UInt8] {
         guard format.isCSV || format == .table else { return [] }
         var names =

@@ -1,4 +1,5 @@
-// The text of the parameter `q`, which finds customers by a part of their id or of a contact, in any case.
+// The text of the parameter `q`, which finds customers by a part of their id or of a contact (such as a name), ignoring
+// case.
 
 struct SearchText: Sendable, Hashable {
     /// The text with its ASCII letters in upper case.

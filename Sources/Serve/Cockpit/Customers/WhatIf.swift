@@ -24,7 +24,8 @@ final class WhatIfSearch: @unchecked Sendable {
     private var moves: [Move: Int] = [:]
     /// The amount that the customers of each move spent in the last year, in minor units.
     private var yearlySpend: [Move: Int128] = [:]
-    /// The moves that a margin, a hold or a grace period changed for some customer. No rule selects their customers.
+    /// The moves that were altered for some customer by one of the ladder's delays for downgrades (a margin, a hold or
+    /// a grace period). No rule can select the customers of such a move.
     private var delayedMoves: Set<Move> = []
     private var incompleteCustomers = 0
     private var samples: [Move: [[UInt8]]] = [:]

@@ -58,15 +58,15 @@ extension Cockpit {
         guard candidate.rules.needsFit else { return (candidate.rules, nil) }
         let active = try fitter.shards.activeRules()
         let (version, running) = (candidate.version, active.version)
-        // A tag or a playbook can need more of a fit although the ladders and warnings are unchanged.
-        let isInForce =
+        // A tag or a playbook can need a model or further statistics even if the ladders and warnings are unchanged.
+        let isUnchanged =
             version.ladders == running.ladders && version.warnings == running.warnings
             && version.scores == running.scores && candidate.rules.needsModel == active.rules.needsModel
             && Set(candidate.rules.statistics).isSubset(of: active.rules.statistics)
         let suffices = running.fit.map {
             candidate.rules.statistics(missingFrom: $0).isEmpty && ($0.model != nil || !candidate.rules.needsModel)
         }
-        let isPreviewOnly = !isInForce && suffices != true
+        let isPreviewOnly = !isUnchanged && suffices != true
         let fit = isPreviewOnly ? try fitter.fit(candidate) : running.fit
         return (version.ruleset(with: fit), PreviewFit(fit: fit, isPreviewOnly: isPreviewOnly))
     }

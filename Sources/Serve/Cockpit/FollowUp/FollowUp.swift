@@ -64,7 +64,8 @@ struct FollowUpList: Sendable {
     var all = FollowUpSum()
     var shown = FollowUpSum()
     var dueThisWeek = FollowUpSum()
-    /// The customers who are left out because they refused. It is nil if no consent is declared.
+    /// The customers who are left out because they refused consent to be contacted. It is nil if no consent is
+    /// declared.
     var withoutConsent: FollowUpSum?
     /// The totals by reason, in the order of `FollowUpEntries.reasons`, followed by `done`.
     var reasons: [(name: String, sum: FollowUpSum)] = []

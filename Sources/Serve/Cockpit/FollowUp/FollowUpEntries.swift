@@ -36,7 +36,7 @@ struct YearlySpend {
     /// The value by which the follow-up list is sorted.
     var priority: Int64 { riskWeighted ?? amount }
 
-    /// Returns the fields that end a row of the follow-up list, without those whose names a ladder has.
+    /// Returns the fields that end a row of the follow-up list, except any that has the same name as a ladder.
     func fields(_ rules: Ruleset) -> [(name: String, amount: Int64?)] {
         let all: [(name: String, amount: Int64?)] = [("yearly_spend", amount), ("risk_weighted_spend", riskWeighted)]
         return all.filter { !rules.hasLadder(named: $0.name) }
@@ -133,8 +133,9 @@ struct FollowUpEntries {
         return FollowUpEntry(reason: 0, episode: move.at, due: move, valueAtRisk: value, spend: spend)
     }
 
-    /// Returns the marks that apply to a customer's entry, with the ids under which they are stored. Their own comes first.
-    /// A merge can begin a new episode, so the mark of a former id also applies until the customer orders again.
+    /// Returns the marks that apply to a customer's entry, with the ids under which they are stored. A mark says that
+    /// the customer has been followed up. The mark of the current id comes first. A merge can begin a new `episode`, so
+    /// the mark of a former id also applies until the customer orders again.
     func marks(of ordinal: Int, _ entry: FollowUpEntry, among stored: [[UInt8]: [FollowUpMark]])
         -> [(id: [UInt8], mark: FollowUpMark)]
     {

@@ -90,12 +90,12 @@ extension Cockpit {
         var marks: [(id: [UInt8], mark: FollowUpMark)]
     }
 
-    private final class ListedBox: Sendable {
+    private final class SharedListedCustomer: Sendable {
         let customer = Mutex<ListedCustomer?>(nil)
     }
 
     private func listedCustomer(_ id: [UInt8], marks: [[UInt8]: [FollowUpMark]]) throws(Problem) -> ListedCustomer? {
-        let result = ListedBox()
+        let result = SharedListedCustomer()
         let display = try displayFit()
         let metadata = shards.query { [condition = options.followUpRule] shard in
             guard let entries = try? FollowUpEntries(shard, condition, display),

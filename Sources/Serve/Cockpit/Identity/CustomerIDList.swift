@@ -1,5 +1,6 @@
-// Lets a scan of a shard span several queries. An ordinal is valid only during one query, because the last customer takes
-// the ordinal of one who is merged or erased. Such a scan therefore remembers ids.
+// Lets a scan of a shard span several queries. An ordinal (a customer's index in the shard) is valid only during one
+// query, because the last customer takes the ordinal of one who is merged or erased. Such a scan therefore remembers
+// ids.
 import Engine
 
 /// The ids that a shard had at one moment, in chunks.

@@ -1,4 +1,4 @@
-// Follows the topic of erased ids for all of the cockpit's stores.
+// Reads the topic of erased customer ids, and shares the list with all stores of the cockpit (rfmd's dashboard).
 import History
 import Intake
 import Model
@@ -38,7 +38,8 @@ package final class ErasedIDs: @unchecked Sendable {
         }
     }
 
-    /// Reads the topic to its end. A feed calls it before each write, because an erased id may just have returned.
+    /// Reads the topic to its end. The consumers that fill the stores call it before each write, because an erased
+    /// customer may just have become active again.
     func refresh() throws(TransportFailure) {
         if let failure = lock.withLock({ read() }) { throw failure }
     }

@@ -1,5 +1,5 @@
 // Finds customers by the ids that were merged into them. The shards' state is the source, because the event of a merge
-// can be muted or can have expired.
+// may never have been emitted or may have expired.
 import Engine
 import Rules
 import Synchronization
@@ -11,7 +11,8 @@ extension CustomerReader {
 
     func id(of ordinal: Int) -> [UInt8] { withID(ordinal) { [UInt8]($0) } }
 
-    /// Returns true for a new customer who has no rung yet, because they wait for a merge. Lists and counts leave them out.
+    /// Returns true for a new customer who has no rung (segment) yet, because a merge into them is still under way.
+    /// Lists and counts leave them out.
     func awaitsFirstDecision(_ ordinal: Int) -> Bool {
         isBeingMerged(ordinal) && !query.rules.ladders.isEmpty
             && query.rules.ladders.indices.allSatisfy { rung(of: ordinal, on: $0) == nil }
@@ -40,7 +41,7 @@ extension FollowedShards {
         return matches.values.withLock { $0 }
     }
 
-    /// Returns the survivor's id for each of the ids that was merged into another.
+    /// Returns, for each of the ids that was merged away, the id that it was merged into.
     func survivors(of ids: [[UInt8]]) -> [[UInt8]: [UInt8]] {
         lookUp(ids) { id, reader -> [UInt8]? in
             guard let ordinal = id.withUnsafeBytes({ reader.ordinal(ofFormerID: $0) }) else { return nil }

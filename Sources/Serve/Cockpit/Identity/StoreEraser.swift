@@ -1,5 +1,6 @@
 // Removes erased customers from the cockpit's files, after each erasure and at every start. It compares the stores with
-// the whole list of erased ids, so it does not matter for how long the cockpit was off.
+// the whole list of erased ids, so it does not matter for how long the cockpit was off. A sweep deletes the rows of
+// erased customers, and a compaction then removes their bytes from the files.
 import History
 import Synchronization
 import Worker
@@ -8,7 +9,7 @@ package final class StoreEraser: Sendable {
     private struct State {
         var isRunning = false
         var history: HistoryStore?
-        /// The revisions of the list that the rows and the files' bytes reflect.
+        /// The revision of the list of erased ids at the last complete sweep, and at the last complete compaction.
         var swept = 0
         var compacted = 0
         /// These times are on the monotonic clock, in ms.
@@ -23,7 +24,7 @@ package final class StoreEraser: Sendable {
     private let period: Int64
     private let reportProblem: @Sendable (String) -> Void
     private let state = Mutex(State())
-    /// The history that the latest update has seen.
+    /// The history store that the latest update worked on.
     private let sweptHistory = Mutex<HistoryStore?>(nil)
 
     package init(
@@ -35,7 +36,7 @@ package final class StoreEraser: Sendable {
         campaigns?.exclude(erased.lookup)
     }
 
-    /// Adds the history, or replaces it with its successor. Call it before anything reads or writes that store.
+    /// Adds the history store, or replaces the previous one. Call it before anything reads or writes that store.
     package func attach(_ history: HistoryStore) {
         do throws(DatabaseFailure) { try history.exclude(erased.lookup) } catch {
             reportProblem("history.db: \(error.text)")
@@ -53,7 +54,8 @@ package final class StoreEraser: Sendable {
         }
     }
 
-    /// Sweeping takes at most a tenth of the time and compacting a hundredth, unless `period` demands more.
+    /// Sweeps and compacts the files if that is due. Sweeping takes at most a tenth of the time and compacting a
+    /// hundredth, unless `period` demands more.
     private func update() {
         do throws(TransportFailure) { try erased.refresh() } catch { return reportProblem(error.text) }
         if erased.isEmpty { return }

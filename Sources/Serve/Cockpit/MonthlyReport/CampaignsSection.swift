@@ -1,5 +1,5 @@
-// What the monthly report says about campaigns. Results are those from a campaign's start until today, because one
-// month of a campaign has no valid interval of its own.
+// The monthly report's section on campaigns. Results run from a campaign's start until today, because a single month of
+// a campaign has no valid confidence interval of its own.
 import Analysis
 import Model
 import Rules
@@ -43,7 +43,8 @@ struct CampaignsSection {
         return [(words.pick("Campaigns", "营销活动"), text)]
     }
 
-    /// Tells the phases of a playbook apart by their first day, if the report has several.
+    /// Returns a suffix with the campaign's first day if the report has several phases (separately measured periods) of
+    /// the same playbook, and otherwise an empty string.
     private func phase(of result: CampaignResult) -> String {
         guard results.count(where: { $0.campaign.name == result.campaign.name }) > 1,
             let start = result.campaign.firstEntryAt.map({ words.date(zone.day(of: $0)) })

@@ -42,8 +42,9 @@ extension Cockpit {
     /// Returns the name of the report's file for a month such as 2026-11.
     package static func reportFileName(_ month: String) -> String { "rfmd-report-\(month).html" }
 
-    /// Returns the backtest that the page shows, or one that starts with the month if the month's warnings can all be
-    /// judged. It asks the backtest's own handler, and so shares its cache and its limit of one run at a time.
+    /// Returns the accuracy of the warnings, from a backtest that starts with the month if all of the month's warnings
+    /// are old enough to be judged, and otherwise from the backtest that the dashboard shows. It calls the backtest's
+    /// own handler, and so shares its cache and its limit of one run at a time.
     private func warningAccuracy(for days: DayRange) throws(Problem) -> WarningAccuracy? {
         func run(_ parameters: [String: String]) throws(Problem) -> WarningAccuracy? {
             do throws(Problem) {

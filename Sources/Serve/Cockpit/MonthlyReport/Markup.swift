@@ -14,7 +14,8 @@ struct Markup: ExpressibleByStringInterpolation {
 
         mutating func appendInterpolation(_ number: Int) { html += String(number) }
 
-        /// It works on scalars, because a combining mark after `<` would make both one character.
+        /// Appends escaped text. It works on Unicode scalars, because a combining mark after `<` would make both one
+        /// character.
         mutating func appendInterpolation(_ text: String) {
             for scalar in text.unicodeScalars {
                 switch scalar {

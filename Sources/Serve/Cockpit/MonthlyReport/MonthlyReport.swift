@@ -1,4 +1,5 @@
-// The figures of the monthly report (docs/report.md). They come from the same aggregates as the dashboard's.
+// The values in the monthly report (docs/report.md). They come from the same aggregates as the dashboard's. A ladder is
+// a segmentation of the customers, and a rung is one of its segments.
 import History
 import Model
 import Rules
@@ -10,7 +11,7 @@ struct MonthlyReport {
         var isRate: Bool { [.repeatRate, .conversionRate, .churnRate].contains(self) }
     }
 
-    /// How well a figure that comes from the history is known, from best to worst.
+    /// How well a value that comes from the history is known, from best to worst.
     enum Origin: Comparable { case recorded, reconstructed, estimated }
 
     struct Ladder {
@@ -25,7 +26,8 @@ struct MonthlyReport {
         let revenue: [Int128?]
     }
 
-    /// For this many days after a rung was counted, its members of today stand for those of that day.
+    /// A rung's revenue is that of today's members. It is reported only if the rung was counted at most this many days
+    /// ago.
     private static let rungRevenueDays: Int64 = 35
 
     let aggregates: CustomerAggregates
@@ -39,7 +41,8 @@ struct MonthlyReport {
 
     var previous: DayRange { period.days(comparedBy: .previous) }
     var yearBefore: DayRange { period.days(comparedBy: .year) }
-    /// Thirteen months that end with the report's. If that one is unfinished, all have as many days.
+    /// Thirteen months that end with the report's. If the report's month is unfinished, the others are cut to the same
+    /// number of days.
     var months: [DayRange] { [yearBefore] + period.series }
     /// The month in the form 2026-11.
     var name: String { CalendarUnit.month.name(of: CalendarUnit.month.number(of: period.days.lowerBound)) }
@@ -71,7 +74,7 @@ struct MonthlyReport {
 
     func value(_ metric: Metric, in days: DayRange) -> Double? { values[metric]?[days] }
 
-    /// Returns the origin of what the history says about these days.
+    /// Returns whether the history of these days was recorded, reconstructed or estimated.
     func origin(of days: DayRange) -> Origin {
         guard let stored = past.stored, stored.firstDay <= stored.lastDay, days.lowerBound <= stored.lastDay,
             days.upperBound >= stored.firstDay

@@ -154,7 +154,7 @@ extension MonthlyReportPage {
         return items.isEmpty ? [] : ["<ul class=\"terms\">\n\(items)</ul>\n"]
     }
 
-    /// Explains the marks that the page uses.
+    /// The explanations of the footnote marks † and ‡, if the page uses them.
     private var origins: [(String, String)] {
         let compared = [report.previous, report.yearBefore].filter {
             report.value(.churnRate, in: days) != nil && report.value(.churnRate, in: $0) != nil

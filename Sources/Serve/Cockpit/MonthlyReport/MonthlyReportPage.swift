@@ -10,7 +10,7 @@ struct MonthlyReportPage {
     let findings: [RuleFinding]
     let words: ReportWording
 
-    /// Mail programs support neither CSS variables nor grids, so this uses none.
+    /// The style sheet. It uses neither CSS variables nor grids, because mail programs do not support them.
     private static let style: Markup = """
         @page { size: A4; margin: 15mm }
         body { margin: 0; background: #fff; color: #1c2430 }
@@ -185,14 +185,14 @@ struct MonthlyReportPage {
             let name = source.rungs[index].name
             let count = ladder.counts[name] ?? 0
             let share = Double(count) / Double(max(1, total))
-            let figures: [String?] = [
+            let columnTexts: [String?] = [
                 words.count(count), ladder.countsAtStart.map { words.count(count - ($0[name] ?? 0), isSigned: true) },
                 ladder.moves.map { words.count($0.arrivals(at: name)) },
                 ladder.moves.map { words.count($0.departures(from: name)) },
                 ladder.revenue[index].map { words.amount(Double($0)) },
             ]
             let bar: Markup = "\(ReportCharts.shareBar(share))\(words.percent(share))"
-            return [Markup.text(words.rung(name, of: source.name)), bar] + figures.map { $0.map(Markup.text) }
+            return [Markup.text(words.rung(name, of: source.name)), bar] + columnTexts.map { $0.map(Markup.text) }
         }
         let headings = [
             words.ladder(source.name), words.pick("Share", "占比"),

@@ -48,7 +48,7 @@ enum ReportCharts {
             """
     }
 
-    /// Returns a bar for a share from 0 to 1. It is a border, which printers and mail programs keep.
+    /// Returns a bar for a share from 0 to 1. It is drawn as a CSS border, which printers and mail programs keep.
     static func shareBar(_ share: Double) -> Markup {
         "<span class=\"bar\" style=\"width:\(Int((share * 70).rounded()))px\"></span>"
     }

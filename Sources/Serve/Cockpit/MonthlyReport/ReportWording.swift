@@ -1,4 +1,5 @@
-// Formats names, dates and numbers for the monthly report, in English or Chinese. Names are those of the cockpit's page.
+// Formats names, dates and numbers for the monthly report, in English or Chinese. Display names come from the
+// translations of the web dashboard, called "the page" below.
 import Assets
 import Intake
 import Model

@@ -1,4 +1,5 @@
-// Finds the rules that the monthly report proposes for review.
+// Finds the rules that the monthly report proposes for review. A ladder is a segmentation of the customers, and a rung
+// is one of its segments. A fit is the churn model and the statistics that are learnt from the shop's orders.
 import History
 import Model
 import Rules
@@ -12,7 +13,7 @@ enum RuleFinding: Equatable {
     case staleFit(days: Int64)
     case heldBackRefit(share: Double)
 
-    /// In a smaller shop, an empty or a crowded rung says little about its rule.
+    /// With fewer customers than this, an empty or a crowded rung says little about its rule.
     private static let minCustomers = 100
     private static let crowdedShare = 0.9
     /// A rung flaps if `flappingShare` of its departures, and at least `minReturns`, are undone within `flappingDays`.
@@ -59,7 +60,8 @@ enum RuleFinding: Equatable {
         }
     }
 
-    /// `rules` are the daemon's. `heldBackShare` is the share of customers whom a held-back refit would move.
+    /// Checks whether the fit is missing, old or held back. `rules` are the daemon's. `heldBackShare` is the share of
+    /// customers whom a held-back refit would move.
     static func ofFit(_ rules: Ruleset, today: Int64, heldBackShare: Double?) -> [RuleFinding] {
         guard rules.needsFit else { return [] }
         guard let fit = rules.fit else { return [.missingFit] }

@@ -79,7 +79,7 @@ package final class PastRecorder {
     /// Frees the memory of the customers so far. Call it after `flush`, if they will have no more changes.
     func forgetCustomers() { (changes.customers, changes.customerIDs, customerIndices) = ([], [], [:]) }
 
-    /// Adds the rung counts of a recorder that was created alike and has seen other customers.
+    /// Adds the rung counts of a recorder that was created with the same arguments and has seen other customers.
     package func addCounts(of other: PastRecorder) {
         firstChangeDay = min(firstChangeDay, other.firstChangeDay)
         for (ladder, theirs) in other.deltas.enumerated() where !theirs.isEmpty {
@@ -88,7 +88,7 @@ package final class PastRecorder {
     }
 
     /// Writes the remaining changes and the rung counts, and marks the past before `end` as reconstructed. `describe`
-    /// may add to that mark.
+    /// may add details to the stored `Reconstruction`.
     package func finish(
         _ store: HistoryStore, end: Int64, describe: (inout Reconstruction) -> Void = { _ in }
     ) throws(DatabaseFailure) {

@@ -1,4 +1,4 @@
-// Tells the API's clients which days of the history were reconstructed from orders, and which of those are estimates.
+// Reports in API responses which days of the history were reconstructed from orders, and which of those are estimates.
 import History
 import Model
 

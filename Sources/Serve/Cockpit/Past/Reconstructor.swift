@@ -20,7 +20,8 @@ final class Reconstructor: Sendable {
         var isRunning = false
     }
 
-    /// The reach of playbooks comes from the same rebuilt past, but is computed on request.
+    /// The lock and the cache for estimating how many customers playbooks would reach. That estimate uses the same
+    /// rebuilt events, but is computed on request.
     let reachReplays = ReachReplays()
     private let shards: AllShards
     private let state = Mutex(State())
@@ -29,7 +30,8 @@ final class Reconstructor: Sendable {
     /// The most customers of a shard whose orders a check counts.
     private static let sampleSize = 1_024
     /// For this many days after recording began, a change of the rules is applied to the reconstructed days too. This
-    /// covers the first fit and the first tuning. After that, too many orders have been rolled up for a good result.
+    /// covers the first fitted model and the first adjustments of the rules. After that, too many orders have been
+    /// rolled up into totals for a good result.
     private static let tuningDays: Int64 = 30
 
     init(_ shards: FollowedShards) { self.shards = AllShards(shards) }
@@ -57,7 +59,8 @@ final class Reconstructor: Sendable {
     @discardableResult
     func check(_ history: HistoryQueries) -> Int64 {
         do throws(Problem) { return try reconstructIfDue(history) } catch {
-            // Unavailable shards are reported where they are followed, and the work starts again when they are back.
+            // The threads that replicate the shards already report those that are unavailable, and the work starts
+            // again when they are back.
             if error.status == 503 { return Reconstructor.minPause }
             state.withLock { $0.isRunning = false }
             history.reportProblem("the past cannot be reconstructed: \(error.detail ?? error.title)")
@@ -67,7 +70,7 @@ final class Reconstructor: Sendable {
 
     private func reconstructIfDue(_ history: HistoryQueries) throws(Problem) -> Int64 {
         let startedAt = TrustedClock.monotonic()
-        // Until the feed has caught up, it is not known where the recorded history begins.
+        // Until the history's consumer has caught up, it is not known where the recorded history begins.
         guard history.hasEvents(before: TrustedClock.systemClocks().real - 10_000),
             let work = try StateReconstruction(shards, history.store)
         else {

@@ -1,5 +1,6 @@
 // Reconstructs the days before the recorded history from the orders in the daemon's state. It replays a few thousand
-// customers at a time through an engine of its own, so it needs little memory and emits no events.
+// customers at a time through an engine of its own, so it needs little memory and emits no events. The result is the
+// daily number of customers on each rung (segment), and their changes.
 import Analysis
 import Codec
 import Engine
@@ -23,7 +24,7 @@ struct StateReconstruction {
     private static let chunkSize = 20_000
     /// The number of customers on which the reconstruction is tried first.
     private static let sampleSize = 2_000
-    /// What a change takes in the store, with its index and the free space in their pages.
+    /// The size of one change in the store, including its index entry and the unused space in the database pages.
     private static let bytesPerChange: Int64 = 70
 
     /// Returns nil if there is no customer, or if the recorded history reaches back as far as the state's orders do.
@@ -92,7 +93,7 @@ struct StateReconstruction {
         return engine
     }
 
-    /// Returns the last day that each gap in the state affects.
+    /// Returns, for each kind of data that the state lacks, the last day that is therefore an estimate.
     private func estimates(_ gaps: RebuiltEvents.Gaps) -> [Reconstruction.Estimate: Int64] {
         let rules = version.ruleset(with: version.fit)
         let inputs = rules.ladders.map(rules.inputs) + rules.warnings.map(rules.inputs)
@@ -142,15 +143,17 @@ struct StateReconstruction {
 
     /// Returns the rules under which the reconstructed days lead up to the recorded ones.
     ///
-    /// A daemon that receives a year of orders at once has applied no grace period and no margin to them. A past with
-    /// those delays would end with a month of downgrades that nobody ever makes, and the trend would jump. So both kinds
-    /// of past are tried, and the one that leaves more customers on their real rungs wins.
+    /// A daemon that receives a year of orders at once has not delayed their downgrades with a grace period or a
+    /// margin. A past that is replayed with those delays would end with a month of pending downgrades that never take
+    /// place, and the trend would jump. So the sample is replayed with and without the delays, and the variant that
+    /// leaves more customers on their real rungs wins.
     private func chooseRules(_ sample: Sample) throws(Problem) -> Ruleset {
         var delayed = version
         // The history has no tags.
         delayed.tags = []
-        // Without the clicks, a warning would be raised for customers who never stopped clicking. The same holds for
-        // a warning that reads portraits, because the replayed events have none.
+        // Leave out warnings that read clicks. Past clicks are not kept, so these would be raised for customers who
+        // never stopped clicking. Also leave out warnings that read portraits (attributes and preferences), because the
+        // replayed events have none.
         let running = version.ruleset(with: version.fit)
         delayed.warnings = running.warnings.filter { warning in
             let inputs = running.inputs(of: warning)

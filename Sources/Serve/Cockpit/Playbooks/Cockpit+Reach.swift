@@ -1,4 +1,5 @@
-// Handles GET /v1/playbooks/reach, and computes the same for the configuration of a what-if.
+// Handles GET /v1/playbooks/reach, which estimates how many customers each playbook (an automated campaign) would have
+// reached in the last 90 days. Also computes that estimate for a configuration that `rfmd whatif` previews.
 import Analysis
 import Codec
 import HTTPServer

@@ -1,4 +1,5 @@
-// Writes the reach of playbooks as JSON for the API and `rfmd replay`, and as sentences for `rfmd whatif`.
+// Writes the reach of playbooks as JSON for the API and `rfmd replay`, and as sentences for `rfmd whatif`. The reach is
+// the number of customers that a playbook (an automated campaign) would have reached in the last 90 days.
 import Analysis
 import Model
 import Rules

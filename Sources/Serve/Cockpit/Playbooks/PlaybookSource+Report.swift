@@ -1,4 +1,4 @@
-// Describes a playbook's trigger and settings for the rules report.
+// Writes the trigger and the settings of a playbook (an automated campaign) as JSON, for the rules report.
 import Model
 import Rules
 

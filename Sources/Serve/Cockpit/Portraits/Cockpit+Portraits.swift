@@ -1,4 +1,4 @@
-// The HTTP handler for the portraits report.
+// The HTTP handler for the portraits report, which breaks customers down by their attributes, tags and purchases.
 import HTTPServer
 import Model
 

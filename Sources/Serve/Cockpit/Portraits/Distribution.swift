@@ -8,7 +8,8 @@ struct Distribution: Mergeable {
         enum Label {
             case text([UInt8])
             case flag(Bool)
-            /// It includes `from` and excludes `to`. Both are fixed-point numbers with `digits` decimal places.
+            /// A range that includes `from` and excludes `to`. Both are fixed-point numbers with `digits` decimal
+            /// places.
             case band(from: Int64, to: Int64?, digits: Int)
         }
 
@@ -25,7 +26,8 @@ struct Distribution: Mergeable {
     private var known = 0
 
     private static let (maxTexts, maxNumberBands) = (12, 8)
-    /// The rule for the other texts lists those that are shown. Half of a rule's length is left for the filter.
+    /// The maximum size of the list of shown values, which the rule for the "other" bar contains. Half of a rule's
+    /// maximum length is left for the request's filter.
     private static let maxListBytes = Limits.expressionBytes / 2
     /// The first year of each band, for birth dates and for more recent dates such as that of a registration.
     private static let ageBands: [Int64] = [0, 18, 25, 35, 45, 55, 65]
@@ -101,7 +103,7 @@ struct Distribution: Mergeable {
         buckets.reduce(0) { $1.key >= from && $1.key < to ?? .max ? $0 + $1.value : $0 }
     }
 
-    /// The first number of each band. The bands hold about as many customers each as the buckets allow.
+    /// The first number of each band. The bands hold equal numbers of customers, as closely as the buckets allow.
     private var numberEdges: [Int64] {
         let sorted = buckets.sorted { $0.key < $1.key }
         if sorted.count <= Distribution.maxNumberBands { return sorted.map(\.key) }

@@ -1,4 +1,5 @@
-// The counts behind the portraits report, for the selected customers of one shard or of all.
+// The counts behind the portraits report, which breaks customers down by their attributes, tags and purchases. They
+// cover the selected customers of one shard, or of all shards.
 import Model
 import Rules
 
@@ -7,7 +8,7 @@ struct PortraitCounts: Mergeable {
     struct Cell: Mergeable {
         private(set) var orders = 0
         private(set) var customers = 0
-        /// For a value of the heat map's dimension, the customers on each rung.
+        /// For a value of the heat map's dimension, the customers on each rung (segment).
         private(set) var byRung: [Int]
         private var lastCustomer = -1
 

@@ -1,4 +1,5 @@
-// Resolves the parameters of the portraits report against the rules: what is counted, and over how many days.
+// Resolves the parameters of the portraits report against the rules: what is counted, and over how many days. The
+// report breaks customers down by their attributes, their tags and the dimensions of their orders, such as category.
 import Model
 import Rules
 
@@ -11,7 +12,7 @@ struct PortraitLayout: Sendable, Equatable {
     let currencyExponent: Int
     /// The length of the window of orders, which ends today.
     let days: Int64
-    /// The ladder and the dimension of the heat map.
+    /// The two axes of the heat map: a ladder (segmentation) and a dimension.
     let ladder: Int?
     let ladderSource: LadderSource?
     let dimension: Int?

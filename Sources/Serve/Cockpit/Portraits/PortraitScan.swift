@@ -1,4 +1,4 @@
-// Counts the portraits of a selection of customers in a single scan of all shards.
+// Counts the portraits (attributes, tags and purchases) of a selection of customers in a single scan of all shards.
 import Codec
 import Engine
 import HTTPServer

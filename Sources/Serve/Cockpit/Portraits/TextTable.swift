@@ -1,5 +1,5 @@
-// A table with one row for each text, such as each region or product. A shard finds a row by the text's code, so it
-// copies each text only once. Codes differ between shards, so tables are merged by the texts themselves.
+// A table with one row for each text, such as each region or product. A shard finds a row by the text's numeric code,
+// so it copies each text only once. Codes differ between shards, so tables are merged by the texts themselves.
 import Rules
 
 /// Totals that can be computed for each shard and then added.
@@ -17,12 +17,13 @@ extension Array: Mergeable where Element: Mergeable {
 }
 
 struct TextTable<Row: Mergeable>: Mergeable {
-    /// Texts are bytes, because strings that rules tell apart can be equal in Swift.
+    /// A text and its row. The text is kept as bytes, as rules compare it, because Swift treats differently composed
+    /// accents as equal.
     typealias Entry = (text: [UInt8], row: Row)
 
     private(set) var entries: [Entry] = []
     private var indexByCode: [UInt32: Int] = [:]
-    /// It stays empty until another table is added.
+    /// The index of each text in `entries`. It stays empty until another table is added.
     private var indexByText: [[UInt8]: Int] = [:]
     private let emptyRow: Row
 

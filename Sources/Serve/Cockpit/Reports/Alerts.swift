@@ -20,7 +20,8 @@ struct Alerts {
         var view = "customers"
         var condition: String?
         var link: Link?
-        /// The ladder and rung that the alert is about, if any. For a region, they hold the attribute and its value.
+        /// The ladder (segmentation) and rung (segment) that the alert is about, if any. For a region, they hold the
+        /// attribute and its value.
         var ladder: String?
         var rung: String?
         /// The relative change in clicks per customer, for the alert about clicks.
@@ -69,7 +70,7 @@ struct Alerts {
     struct Reading {
         var alert: Alert
         var isUnusual = false
-        /// For an alert that tests several rungs or regions, the reading of each, the clearest first.
+        /// For an alert that tests several rungs or regions, the reading of each, the most significant first.
         var groups: [Reading] = []
     }
 
@@ -155,7 +156,8 @@ struct Alerts {
         guard let value = rates[days], let baseline = Alerts.baseline(for: days, rates) else { return }
         (alert.since, alert.value, alert.baseline) = (days.lowerBound, value, baseline)
         alert.link = try daily.link(lost.arrivals(in: days))
-        // Until the first customer is lost, the data may be too short for anyone to be, and there is no usual rate.
+        // Raise the alert only if some customer was already lost when the period began. Before that, the history may be
+        // too short for anyone to count as lost, so there is no normal rate to compare with.
         let before = try daily.rungCounts(on: lost.index, days.lowerBound - 1) ?? [:]
         let hasLost = lost.names.contains { before[$0] ?? 0 > 0 }
         let standardDeviation = (baseline * (1 - baseline) / Double(max(1, aggregates.customers))).squareRoot()

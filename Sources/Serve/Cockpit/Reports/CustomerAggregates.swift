@@ -93,11 +93,11 @@ struct CustomerAggregates: Sendable {
         emitFrom = max(emitFrom, other.emitFrom)
     }
 
-    /// The last day that has ended. It is today only if the clock stands at today's last millisecond, as it does for
-    /// files.
+    /// The last day that has ended. It is today only if the clock is at today's last millisecond, as it is when the
+    /// data comes from files.
     var lastWholeDay: Int64 { metadata.asOf.map { rules.zone.day(of: $0 + 1) > today } == true ? today : today - 1 }
 
-    /// Returns the index of a rung among the rungs of all ladders, which is how `days` knows it.
+    /// Returns the index of a rung among the rungs of all ladders, which is the index that `days` uses.
     func position(of rung: Int, on ladder: Int) -> Int { ladders[..<ladder].reduce(rung) { $0 + $1.count } }
 
     /// Returns the number of customers on each rung of a ladder, by rung name.

@@ -22,7 +22,7 @@ final class CustomerAggregatesCache: Sendable {
     private let save: @Sendable (CustomerAggregates) -> Void
     private let state = Mutex(State())
     private let selections = ResultCache<CustomerAggregates>()
-    /// The members of recent responses of the portraits report, as JSON.
+    /// Recent responses of the portraits report, as JSON object members without the enclosing braces.
     let portraits = ResultCache<[UInt8]>()
     /// The minimum interval between scans, in milliseconds.
     private static let minInterval: Int64 = 1_000

@@ -10,10 +10,10 @@ struct DailyAggregates {
     let history: HistoryQueries?
     /// The revenue of each day from `firstRevenueDay` to today.
     private let revenue: [Int64: Int64]
-    /// It is tomorrow if no day's revenue is known.
+    /// The first day whose revenue is known, or tomorrow if there is none.
     let firstRevenueDay: Int64
     let firstRungCountDay: Int64?
-    /// The first day for which some figure of the whole shop is known.
+    /// The first day for which some value of the whole shop is known.
     private(set) var firstDay: Int64
     /// `old_orders` if the history has revenue that a filter leaves out, and otherwise empty.
     private(set) var omittedOrders: [ReportFilter.Omission] = []
@@ -45,9 +45,9 @@ struct DailyAggregates {
         return daily
     }
 
-    /// Returns these values for a report on `period`. If the shop's first order falls into it, the period has the figures
-    /// of the days since then, so that a young shop sees its revenue. Any other such period stays unknown, because a
-    /// comparison with it would mislead.
+    /// Returns these values for a report on `period`. If the shop's first order falls into it, the period's values
+    /// cover the days since that order, so that a young shop sees its revenue. Any other period that begins before the
+    /// first order stays unknown, because a comparison with it would mislead.
     func showing(_ period: Period) -> DailyAggregates {
         var daily = self
         if period.days.lowerBound < aggregates.days.opening { daily.aggregates.days.openingPeriod = period.days }
@@ -82,13 +82,15 @@ struct DailyAggregates {
         return Double(buyers.repeating) / Double(buyers.all)
     }
 
-    /// Returns the number of customers on each rung of a ladder at the end of a day, or now for today.
+    /// Returns the number of customers on each rung (segment) of a ladder (segmentation) at the end of a day, or now
+    /// for today.
     func rungCounts(on ladder: Int, _ day: Int64) throws(DatabaseFailure) -> HistoryStore.Counts? {
         if day == aggregates.today { return aggregates.counts(ladder) }
         return try history?.store.rungCounts(on: aggregates.rules.ladders[ladder].source.name, [day])[day]
     }
 
-    /// Returns the day whose counts stand for some days: today for the current period, and otherwise their last day.
+    /// Returns the day on which customers are counted for a period: today for the current period, and otherwise the
+    /// period's last day.
     func countingDay(_ days: DayRange) -> Int64 {
         days.upperBound == aggregates.lastWholeDay ? aggregates.today : days.upperBound
     }

@@ -44,7 +44,7 @@ struct DestinationsReport {
         }
         json.object("counts") {
             for name in DestinationsReport.counts { copyNumber(name, of: destination.member("counts")) }
-            // A sender that has not been restarted since an upgrade lacks these.
+            // A sender that has not been restarted since an upgrade does not report these two counts.
             for name in ["expired", "withdrawn"] as [StaticString]
             where destination.member("counts")?.member(name) != nil {
                 copyNumber(name, of: destination.member("counts"))

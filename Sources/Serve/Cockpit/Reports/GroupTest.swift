@@ -1,5 +1,5 @@
-// The significance test that the alerts about rungs and regions share. Many groups are tested at once, so the level is
-// divided among them (the Bonferroni correction).
+// The significance test that the alerts about rungs (customer segments) and regions share. Many groups are tested at
+// once, so the level is divided among them (the Bonferroni correction).
 import Glibc
 
 enum GroupTest {
@@ -19,8 +19,8 @@ enum GroupTest {
         var isLarge: Bool
     }
 
-    /// Returns the reading of the clearest finding, with all findings as its `groups`. Without findings it returns a
-    /// reading of `blank`, which resolves an open alert.
+    /// Returns the reading of the most significant finding, with all findings as its `groups`. Without findings it
+    /// returns a reading of `blank`, which resolves an open alert.
     static func reading(_ findings: [Finding], blank: Alerts.Alert) -> Alerts.Reading {
         let groups = findings.sorted { $0.score > $1.score }.map { finding in
             let chance = erfc(finding.score / 2.0.squareRoot()) / 2

@@ -1,5 +1,5 @@
-// The order aggregates of each day, from which the figures of any reporting period are summed. One scan of the
-// customers therefore serves all periods.
+// The order aggregates of each day, from which the totals of any reporting period are summed. One scan of the customers
+// therefore serves all periods.
 import Model
 
 struct OrderDays: Sendable {
@@ -30,8 +30,8 @@ struct OrderDays: Sendable {
 
     /// Reports reach back twenty years at most, so that an order with a mistyped year costs no memory.
     static let maxDays = 7_305
-    /// Without an archive they reach back 37 months. A state keeps imported orders for 400 days after the import,
-    /// however old they are.
+    /// Without an archive of all orders, reports reach back 37 months. The daemon's state keeps imported orders for 400
+    /// days after the import, however old they are.
     private static let stateDays = 37 * 31
     /// The number of monthly cohorts before the current month whose later orders are counted, and the days they span.
     static let cohorts = 25
@@ -39,7 +39,8 @@ struct OrderDays: Sendable {
 
     /// The last day that is covered.
     let today: Int64
-    /// Whether rolled-up orders are known one by one, as they are for files.
+    /// Whether an archive still has the individual orders that the state has rolled up into totals. That is the case
+    /// when the data comes from files.
     let hasArchive: Bool
     /// The day of the shop's first order, or tomorrow if it has none. Earlier days are unknown, because there may have
     /// been orders that rfmd never received. `finish` sets it, except for a selection of customers.
@@ -57,7 +58,7 @@ struct OrderDays: Sendable {
     private var totals: [Totals]
     /// The revenue from customers whose first order was in the same month.
     private var newRevenue: [Int128]
-    /// One run for each rung of each ladder.
+    /// One run for each rung (segment) of each ladder (segmentation).
     private var rungTotals: [Totals]
     /// One run for each of `Period.lengths`. An element is the difference between the buyers of the period that ends on
     /// its day and those of the period that ends a day earlier.

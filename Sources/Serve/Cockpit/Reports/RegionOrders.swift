@@ -2,11 +2,11 @@
 // whole shop therefore raises no alert.
 import Model
 
-/// The sums over one region's customers of their recent orders, of all their orders in the tested days, and of the
-/// products of the two.
+/// Sums over one region's customers. Each customer contributes two counts, their recent orders and all their orders in
+/// the tested days, along with the squares and the product of those counts.
 struct RegionOrders: Mergeable {
     static let alertID = "region_orders_fell"
-    /// The number of days before the recent ones with which those are compared.
+    /// The length of the baseline period, which directly precedes the recent days.
     static let earlierDays: Int64 = 56
     /// With fewer expected orders in either period, the normal approximation is poor and a region is not tested.
     private static let minExpected = 10.0
@@ -50,7 +50,8 @@ struct RegionOrders: Mergeable {
             // A region with few recent orders also seems to vary little, so it gets at least the shop's variance per order.
             let bounded = max(own, weight * shopVariance)
             let variance = (1 - weight) * (1 - weight) * bounded + weight * weight * (shopVariance - own)
-            // The region is expected to follow the others, but not to grow with them.
+            // The region's orders are expected to fall if those of the other regions fall, but not to grow if they
+            // grow.
             let trend = min(otherRecent / max(1, otherAll - otherRecent), Double(GroupTest.days) / Double(earlierDays))
             let expected = (region.all - region.recent) * trend
             var alert = blank

@@ -6,9 +6,9 @@ struct ReportFilter: Sendable {
     enum Omission: String {
         case rungCounts = "rung_counts"
         case moves
-        /// Its past values.
+        /// The past values of the revenue at risk.
         case valueAtRisk = "value_at_risk"
-        /// The figures of days whose orders are rolled up.
+        /// The values of days whose orders have been rolled up into totals.
         case oldOrders = "old_orders"
         case alerts
     }

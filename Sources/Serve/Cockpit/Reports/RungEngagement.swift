@@ -1,7 +1,8 @@
-// Finds rungs of the first ladder whose customers click more and order less than usual.
+// Finds rungs (segments) of the first ladder (segmentation) whose customers click more and order less than usual.
 //
-// Rules select a rung's customers by their orders and clicks, so the past of today's members is no fair baseline: on a
-// rung of lapsed customers, orders have always fallen. A rung is compared with those who were on it in earlier weeks.
+// Rules select a rung's customers by their orders and clicks, so the past of today's members is not a fair baseline: on
+// a rung of lapsed customers, orders have always fallen. A rung is compared with the customers who were on it in
+// earlier weeks.
 import History
 import Model
 import Rules
@@ -43,8 +44,8 @@ struct RungEngagement: Mergeable {
         ]
     }
 
-    /// Returns the start of the names of each rung's daily values. It has a hash (FNV-1a) of what the sums depend on, so
-    /// that other rules begin a new baseline.
+    /// Returns, for each rung, the prefix of the keys under which its daily values are stored. The prefix contains a
+    /// hash (FNV-1a) of the rules and half-lives that the sums depend on, so that changing those begins a new baseline.
     private static func keys(_ rules: Ruleset) -> [String] {
         guard let ladder = rules.ladders.first?.source else { return [] }
         let definition =
@@ -54,7 +55,8 @@ struct RungEngagement: Mergeable {
         return ladder.rungs.map { "engagement \(hash) \($0.name)" }
     }
 
-    /// Saves today's sums, if the shop has clicks. The last scan of a day leaves that day's values.
+    /// Saves today's sums, if the shop has clicks. Each scan overwrites them, so a day keeps the values of its last
+    /// scan.
     static func save(_ aggregates: CustomerAggregates, to store: HistoryStore) throws(DatabaseFailure) {
         guard aggregates.engagement.contains(where: \.hasClicks) else { return }
         var values: [String: Int64] = [:]
@@ -96,8 +98,8 @@ struct RungEngagement: Mergeable {
 
     // MARK: The test
 
-    /// Compares the means per customer with their medians in earlier weeks. The score is that of the less clear change,
-    /// so a rung is unusual only if both are significant.
+    /// Compares the means per customer with their medians in earlier weeks. The score is that of the less significant
+    /// of the two changes, so a rung is unusual only if both are significant.
     private func finding(_ alert: Alerts.Alert, comparedWith weeks: [RungEngagement]) -> GroupTest.Finding? {
         let weeks = weeks.filter { $0.customers >= RungEngagement.minCustomers }
         guard customers >= RungEngagement.minCustomers, weeks.count >= Alerts.minWeeks else { return nil }

@@ -1,8 +1,11 @@
-// Says which playbooks' actions a destination receives, and when an action must wait (docs/delivery.md).
+// Describes which actions a destination receives, and when an action must wait (docs/delivery.md). An action is a
+// request from a playbook (an automated campaign) to contact one customer. It becomes stale if it expires or if the
+// daemon withdraws it, for example because the customer has ordered.
 import Model
 import Rules
 
 package struct ActionPolicy: Sendable, Equatable {
+    /// One arm (variant) of a playbook, whose actions go to this destination.
     package struct Route: Sendable, Hashable {
         package var playbook: String
         package var arm: String
@@ -30,28 +33,30 @@ package struct ActionPolicy: Sendable, Equatable {
 struct ActionHold {
     var now: Int64
     var endOfQuiet: Int64?
-    /// The queue has every withdrawal that the daemon had committed at this time. It is nil if no such time is known.
+    /// The latest time at which the topic of actions was read to its end, or nil if that is unknown. The queue has
+    /// every withdrawal that the daemon had committed by then.
     var readAt: Int64?
     /// When the first and the last record of the latest run of late records were read.
     var late: (first: Int64, last: Int64)?
 
     static let quietReason = "it waits for the end of the quiet hours"
-    /// A record is late if it is read this long after its decision. A run of them ends after a gap of the same length.
+    /// A record is late if it is read this long after its decision. A run of late records ends after a gap of the same
+    /// length.
     static let lateness: Int64 = 60_000
     /// A daemon that stays behind delays an action by no more than this.
-    private static let longestLateHold: Int64 = 900_000
-    /// The oldest `readAt` that still counts as the end of the topic.
-    private static let longestUnread: Int64 = 3_000
+    private static let maxLateHold: Int64 = 900_000
+    /// The maximum age of `readAt` at which the topic still counts as read to its end.
+    private static let maxReadAge: Int64 = 3_000
 
-    /// Returns when to look at the action again and why, or nil if it may be sent. A stored time that lies ahead is from
-    /// before the clock was set back, and holds nothing.
+    /// Returns when to look at the action again and why, or nil if it may be sent. A stored time in the future was
+    /// written before the clock was set back, so it does not delay the action.
     func delay(ofActionQueuedAt queuedAt: Int64) -> (due: Int64, reason: String)? {
         if let endOfQuiet { return (endOfQuiet, Self.quietReason) }
         if let late, late.last <= now + Self.lateness {
-            let end = min(late.last + Self.lateness, max(queuedAt, late.first) + Self.longestLateHold)
+            let end = min(late.last + Self.lateness, max(queuedAt, late.first) + Self.maxLateHold)
             if now < end { return (end, "the daemon is catching up, so a withdrawal may follow") }
         }
-        if let readAt, abs(now - readAt) <= Self.longestUnread, readAt >= queuedAt || queuedAt > now { return nil }
+        if let readAt, abs(now - readAt) <= Self.maxReadAge, readAt >= queuedAt || queuedAt > now { return nil }
         // The delay grows, so that a long outage of Kafka does not keep the queue busy.
         let delay = min(max((now - (readAt ?? queuedAt)) / 4, 250), readAt == nil ? 5_000 : 30_000)
         return (now + delay, "the topic of actions has not been read to its end")

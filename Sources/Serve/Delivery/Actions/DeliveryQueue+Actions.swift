@@ -1,7 +1,9 @@
-// Keeps track of a queue's actions: when they become stale, whether a receiver may have them, and how many were delivered.
+// Keeps track of the actions in a delivery queue: when they become stale, whether a receiver may already have them, and
+// how many were delivered. An action is a request from a playbook (an automated campaign) to contact one customer. It
+// becomes stale if it expires or if the daemon withdraws it.
 import History
 
-/// The number of an arm's actions that the receiver has accepted.
+/// The number of actions that the receiver has accepted for one arm (variant) of a playbook.
 package struct DeliveredActions: Sendable, Equatable {
     package var playbook: String
     package var phase: String
@@ -10,7 +12,8 @@ package struct DeliveredActions: Sendable, Equatable {
 }
 
 extension DeliveryQueue {
-    /// Turns format 1 into format 2. A row of `actions` outlasts its message, because a withdrawal may still follow.
+    /// The SQL that migrates a queue file from format 1 to format 2. A row of `actions` outlasts its message, because a
+    /// withdrawal may still follow.
     static let actionSchema = """
         ALTER TABLE counts ADD COLUMN expired DEFAULT 0;
         ALTER TABLE counts ADD COLUMN withdrawn DEFAULT 0;
@@ -21,7 +24,7 @@ extension DeliveryQueue {
         """
     /// The `expires_at` of a withdrawn action.
     fileprivate static let withdrawn: Int64 = 0
-    private static let mostRemovedPerCall = 5_000
+    private static let maxRemovedPerCall = 5_000
 
     package func deliveredActions() throws(DatabaseFailure) -> [DeliveredActions] {
         try reading { database throws(DatabaseFailure) in
@@ -48,8 +51,8 @@ extension DeliveryQueue {
         }
     }
 
-    /// Notes that a request with these messages is about to start. If one of them is a stale action, it notes nothing and
-    /// returns false. A withdrawal thus either prevents the request, or finds that there was one.
+    /// Records that a request with these messages is about to start. If one of them is a stale action, it records
+    /// nothing and returns false. A withdrawal thus either prevents the request, or finds that there was one.
     func beginRequest(with claims: [Claim], now: Int64) throws(DatabaseFailure) -> Bool {
         let actions = claims.filter(\.isAction)
         if actions.isEmpty { return true }
@@ -76,14 +79,14 @@ extension DeliveryQueue {
         }
     }
 
-    /// Removes actions that are withdrawn or have expired at `time`, and returns their numbers. Only the sender may call
-    /// it, and must have stored its outcomes.
+    /// Removes actions that are withdrawn or have expired at `time`, and returns their numbers. Only the sender may
+    /// call it, and only after it has stored the outcomes of its finished requests.
     func removeStaleActions(at time: Int64, except inFlight: Set<Int64>) throws(DatabaseFailure) -> Set<Int64> {
         try writing { database, counts throws(DatabaseFailure) in
             var stale: [(number: Int64, isWithdrawn: Bool)] = []
             try database.run(
                 "SELECT number, expires_at FROM actions WHERE expires_at <= ? ORDER BY expires_at LIMIT ?",
-                .number(time), .number(Int64(DeliveryQueue.mostRemovedPerCall + inFlight.count))
+                .number(time), .number(Int64(DeliveryQueue.maxRemovedPerCall + inFlight.count))
             ) { stale.append(($0.number(0), $0.number(1) == DeliveryQueue.withdrawn)) }
             stale.removeAll { inFlight.contains($0.number) }
             var unblocked: [(customerHash: Int64, number: Int64)] = []
@@ -104,14 +107,15 @@ extension DeliveryQueue {
         }
     }
 
-    /// Makes every action expire. The feed calls it when it may have missed withdrawals.
+    /// Makes every action expire. The topic's consumer calls it when it may have missed withdrawals.
     func expireActions() throws(DatabaseFailure) {
         try reading { database throws(DatabaseFailure) in
             try database.run("UPDATE actions SET expires_at = 1 WHERE expires_at > 1")
         }
     }
 
-    /// Returns when the first and the last record of the latest run of late records were read.
+    /// Returns when the first and the last record of the latest run of late records were read. `ActionHold.lateness`
+    /// defines when a record is late.
     func lateRecords() throws(DatabaseFailure) -> (first: Int64, last: Int64)? {
         guard let last = try value(of: .lateAt) else { return nil }
         return (try value(of: .lateSince) ?? last, last)
@@ -124,8 +128,8 @@ extension DeliveryQueue {
 }
 
 extension Database {
-    /// Applies a withdrawal, and returns whether the entry is to be queued. That holds for an action that is not a repeat,
-    /// and for a withdrawal whose action the receiver may have.
+    /// Returns whether the entry is to be queued. An action is queued unless it is a duplicate. A withdrawal marks its
+    /// action as withdrawn, and is queued only if the receiver may already have that action.
     func admit(_ entry: DeliveryQueue.Entry, _ action: OutputEvent.Action) throws(DatabaseFailure) -> Bool {
         let requests = try number("SELECT requests FROM actions WHERE trial = ?", .text(action.trial))
         if action.due != nil { return requests == nil }
@@ -163,8 +167,9 @@ extension Database {
 }
 
 extension DeliveryQueue.Entry {
-    /// Returns nil for an action of an arm that goes elsewhere. A withdrawal always applies, because its arm may have had
-    /// this destination when the action was queued. Consent is not checked, because the daemon has done that.
+    /// Creates the entry for an action or a withdrawal. Returns nil for an action whose arm has another destination. A
+    /// withdrawal always applies, because its arm may have had this destination when the action was queued. Consent is
+    /// not checked, because the daemon has done that.
     init?(_ event: OutputEvent, _ action: OutputEvent.Action, body: [UInt8], for destination: Destination) {
         let isDue = action.due != nil
         if isDue && !destination.actions.routes.contains(action.route) { return nil }

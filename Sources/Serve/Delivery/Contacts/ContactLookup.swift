@@ -1,46 +1,49 @@
-// Asks the cockpit for customers' contacts through its Unix socket (`POST /v1/contacts` in docs/api.md).
+// Fetches customers' contacts (personal data such as an email address) from the cockpit, rfmd's query server, through
+// its Unix socket (`POST /v1/contacts` in docs/api.md).
 import HTTPClient
 import Intake
 import Worker
 
 struct ContactLookup {
-    /// Why there is no usable answer. The text never contains a contact.
+    /// Why the lookup failed. The text never contains a contact.
     struct Failure: Error { var text: String }
 
     struct Answer {
-        /// The answer includes everything that the daemon had committed this many ms before it.
+        /// The cockpit's lag, in ms. The response includes everything that the daemon had committed this long before
+        /// it.
         var behind: Int64
-        /// The customers that the cockpit has found or knows not to exist. Ids are bytes, because `String` takes
-        /// different spellings of a letter to be equal.
+        /// The customers that the cockpit has found or knows not to exist. Ids are bytes, because `String` treats
+        /// differently composed accents as equal.
         var customers: [[UInt8]: (contact: Secret?, hasRefused: Bool)] = [:]
-        /// Those of them that do not exist.
+        /// The ids in `customers` that do not exist.
         var unknown: Set<[UInt8]> = []
     }
 
-    /// The name of the contact.
+    /// The name of the contact attribute to look up, such as `email`.
     let attribute: String
     /// Sends a request's body to the cockpit. The tests replace it.
     var post: ([UInt8]) throws(Failure) -> (status: Int, body: [UInt8])
 
-    /// The sender waits no longer for the cockpit, and uses no answer that is further behind. Both are in ms.
-    private static let (timeout, longestLag): (Int, Int64) = (5_000, 10_000)
+    /// The timeout of a request, and the largest lag of the cockpit at which its response is still used. Both are in
+    /// ms.
+    private static let (timeout, maxLag): (Int, Int64) = (5_000, 10_000)
 
     /// Looks up at most 1,000 customers.
     func answer(for customers: [String]) throws(Failure) -> Answer {
         let (status, body) = try post(Array(#"{"ids":[\#(customers.map(\.quotedJSON).joined(separator: ","))]}"#.utf8))
         let loading = Failure(text: "the cockpit is loading")
         if status == 503 { throw loading }
-        guard status == 200 else { throw Failure(text: "the cockpit answered HTTP \(status)") }
+        guard status == 200 else { throw Failure(text: "the cockpit responded with HTTP \(status)") }
         let document = Document()
         defer { withExtendedLifetime(document) {} }
         return try body.withUnsafeBytes { json -> Result<Answer, Failure> in
             guard !json.isEmpty, let root = document.read(json), let found = root.member("customers"),
                 let unknown = root.member("unknown"), let shards = root.member("shards")
-            else { return .failure(Failure(text: "the cockpit's answer cannot be read")) }
+            else { return .failure(Failure(text: "the cockpit's response cannot be parsed")) }
             guard let behind = root.integer("behind_ms"), shards.integer("answering") == shards.integer("all") else {
                 return .failure(loading)
             }
-            guard behind <= ContactLookup.longestLag else {
+            guard behind <= ContactLookup.maxLag else {
                 return .failure(Failure(text: "the cockpit is \(behind / 1_000) s behind the daemon"))
             }
             var answer = Answer(behind: behind)

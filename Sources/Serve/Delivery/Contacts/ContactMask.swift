@@ -1,5 +1,6 @@
-// Removes contacts from a receiver's response. A receiver may quote a contact in another case, escaped or reformatted, so
-// the mask hides every word that could be part of one.
+// Removes contacts (personal data such as email addresses and phone numbers) from a receiver's response. A receiver may
+// quote a contact in different letter case, escaped or reformatted, so the mask hides every word that could be part of
+// one.
 
 package struct ContactMask {
     /// The runs of letters and digits in the contacts, in lower case.
@@ -19,7 +20,7 @@ package struct ContactMask {
         text.lowercased().split { !$0.isLetter && !$0.isNumber }.map(String.init)
     }
 
-    /// Replaces each such word by three asterisks. The HTTP status at the start stays.
+    /// Replaces each word that could be part of a contact by three asterisks. The HTTP status at the start stays.
     func applied(to text: String) -> String {
         let status = text.prefixMatch(of: /HTTP \d{3}:?/)?.output ?? ""
         var (masked, word) = (String(status), "")
@@ -35,7 +36,7 @@ package struct ContactMask {
     }
 
     private func hides(_ word: String) -> Bool {
-        // These signs mark an address, or begin an escape in a URL, in JSON or in HTML.
+        // These characters mark an email address, or begin an escape in a URL, in JSON or in HTML.
         word.utf8.contains { "@%\\&".utf8.contains($0) || hasNonASCII && $0 >= 0x80 }
             || hasPhoneNumber && word.contains(where: \.isNumber)
             || ContactMask.parts(of: word).contains(where: parts.contains)

@@ -1,4 +1,5 @@
-// Gives messages and digests their contacts just before they are sent. The contacts stay in memory.
+// Looks up customers' contacts (personal data such as an email address) for messages and chat digests, just before they
+// are sent. The contacts come from the cockpit, rfmd's query server, and are never written to disk.
 import Intake
 
 struct ContactResolver {
@@ -51,8 +52,8 @@ struct ContactResolver {
                 result.ready.append(each)
                 continue
             }
-            // The record that caused the event may also have set the contact, so the answer must be newer than the
-            // message. A message from the future was queued before the clock was set back.
+            // The record that caused the event may also have set the contact, so the lookup's result must be newer than
+            // the message. A message with a future timestamp was queued before the clock was set back.
             let queuedAt = each.claim.queuedAt
             guard queuedAt <= now - answer.behind || queuedAt > now, let found = answer.customers[Array(customer.utf8)]
             else {
@@ -64,7 +65,8 @@ struct ContactResolver {
                 if isMarketing { result.outcomes.append((each.claim, .skipped)) } else { result.ready.append(each) }
                 continue
             }
-            // An action has its playbook's own rule of consent, and the daemon withdraws it after a refusal.
+            // A refused consent does not block an action (a playbook's request to contact a customer) here. Its
+            // playbook has its own consent rule, and the daemon withdraws the action after a refusal.
             let isWithheld = isMarketing && found.hasRefused && !each.claim.isAction
             guard let contact = found.contact, !isWithheld else {
                 let reason =

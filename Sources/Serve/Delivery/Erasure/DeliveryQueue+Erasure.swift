@@ -5,8 +5,9 @@ import Intake
 extension DeliveryQueue {
     private static let rowsPerPage = 2_000
 
-    /// Removes every message that `erasures` rules out, apart from those in `held`. Returns false if it left one that a
-    /// later sweep may remove. While a sender runs, only that sender may call it.
+    /// Sweeps the queue: removes every message that must not be sent because its customer is erased, apart from those
+    /// in `held`. Returns false if it left one that a later sweep may remove. While a sender runs, only that sender may
+    /// call it.
     @discardableResult
     package func sweep(_ erasures: KnownErasures, now: Int64, except held: Set<Int64> = []) throws(DatabaseFailure)
         -> Bool
@@ -41,7 +42,8 @@ extension DeliveryQueue {
         return isComplete
     }
 
-    /// Counts an erased event as expired, and any other message as discarded.
+    /// Deletes these messages. An event that announces an erasure is counted as expired, and any other message as
+    /// discarded.
     func removeErased(_ numbers: [Int64]) throws(DatabaseFailure) {
         if numbers.isEmpty { return }
         try writing { database, counts throws(DatabaseFailure) in
@@ -63,14 +65,14 @@ extension DeliveryQueue {
 
     /// Removes the bytes of deleted messages from the file and its write-ahead log. `secure_delete` misses what was
     /// deleted without it, and the copies that SQLite leaves when it moves rows between pages. The file is therefore
-    /// rewritten at the first call, and then once in each period if anybody is erased.
+    /// rewritten at the first call, and then once per `policy.period` if anybody is erased.
     package func scrub(_ erasures: KnownErasures, now: Int64) throws(DatabaseFailure) {
         let last = try value(of: .vacuumedAt)
         if last.map({ !erasures.list.isEmpty && abs(now - $0) >= erasures.policy.period }) ?? true {
             try reading { database throws(DatabaseFailure) in try database.execute("VACUUM") }
             try set(.vacuumedAt, to: now)
         }
-        // If a command is reading the file, this does not finish, and the next call does the rest.
+        // If a command is reading the file, the checkpoint does not finish, and the next call does the rest.
         try reading { database throws(DatabaseFailure) in try database.execute("PRAGMA wal_checkpoint(TRUNCATE)") }
     }
 }

@@ -1,4 +1,5 @@
-// Keeps a sender from sending anything about an erased customer, and decides when its queue is swept.
+// Keeps the sender (`rfmd deliver`) from sending anything about an erased customer. It also decides when to sweep the
+// queue, which deletes the queued messages about such customers.
 import History
 import Intake
 
@@ -6,10 +7,10 @@ struct ErasureGuard {
     private let latest: () -> KnownErasures
     private(set) var known: KnownErasures
     private var sweptAt: Int64?
-    /// The revision of the list at the last sweep, or nil if that sweep left something.
+    /// The revision of the list of erased ids at the last sweep, or nil if that sweep left messages to remove later.
     private var sweptRevision: Int?
     /// The least time between two sweeps, in ms. It grows with the queue, so that sweeps take at most 5 % of the time.
-    private var rest: Int64 = 1_000
+    private var minSweepPause: Int64 = 1_000
 
     /// How long a message waits for a newer list, in ms.
     private static let recheckDelay: Int64 = 250
@@ -25,13 +26,13 @@ struct ErasureGuard {
 
     func isSweepDue(now: Int64) -> Bool {
         guard let sweptAt else { return true }
-        return abs(now - sweptAt) >= min(known.sweepInterval, sweptRevision == known.revision ? .max : rest)
+        return abs(now - sweptAt) >= min(known.sweepInterval, sweptRevision == known.revision ? .max : minSweepPause)
     }
 
     mutating func sweep(_ queue: DeliveryQueue, except held: Set<Int64>, now: () -> Int64) throws(DatabaseFailure) {
         let start = now()
         sweptRevision = try queue.sweep(known, now: start, except: held) ? known.revision : nil
-        (sweptAt, rest) = (now(), max(1_000, 20 * (now() - start)))
+        (sweptAt, minSweepPause) = (now(), max(1_000, 20 * (now() - start)))
     }
 
     /// Returns the messages that may be sent, and the outcomes of those that must wait. It removes the others.
@@ -51,7 +52,7 @@ struct ErasureGuard {
             case .keep: result.ready.append(each)
             case .drop: erased.append(claim.number)
             case .wait:
-                let reason = "the customer is erased, unless they have just returned"
+                let reason = "the customer was erased; checking whether they have become active again"
                 result.outcomes.append(
                     (claim, .later(due: now + Self.recheckDelay, attempts: claim.attempts, reason: reason)))
             }

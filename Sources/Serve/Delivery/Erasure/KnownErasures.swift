@@ -1,18 +1,19 @@
 // What the sender knows about erased ids at one moment, and what that means for a message (docs/delivery.md).
 import Intake
 
-/// All times are in ms.
+/// The list of erased ids, and how current it is. All times are in ms.
 package struct KnownErasures: Sendable {
     enum Ruling {
         case keep
-        /// The customer is erased, but the list is older than the message and may lack their return.
+        /// The customer is erased, but the list is older than the message and may not show yet that they have become
+        /// active again.
         case wait
         case drop
     }
 
     package let policy: ErasurePolicy
     package var list = ErasedList()
-    /// It grows whenever the list changes.
+    /// A number that increases whenever the list changes.
     package var revision = 0
     /// The list has everything that was committed at this time. It is nil until the topic has been read.
     package var readAt: Int64?
@@ -20,23 +21,25 @@ package struct KnownErasures: Sendable {
     package var problem: String?
 
     /// Nothing is sent if the list is older than this.
-    private static let longestUnread: Int64 = 10_000
+    private static let maxListAge: Int64 = 10_000
 
     package init(_ policy: ErasurePolicy) { self.policy = policy }
 
     /// The longest time between two sweeps of a queue.
     package var sweepInterval: Int64 { min(policy.period, 60_000) }
 
-    func isCurrent(at now: Int64) -> Bool { readAt.map { now - $0 <= Self.longestUnread } ?? false }
+    func isCurrent(at now: Int64) -> Bool { readAt.map { now - $0 <= Self.maxListAge } ?? false }
 
-    /// `decidedAt` returns the event's time. It is called only for an id that is on the list.
+    /// Decides whether a message is kept, dropped or must wait. `decidedAt` returns the event's time. It is called only
+    /// for an id that is on the list.
     func ruling(customer: [UInt8], queuedAt: Int64, now: Int64, decidedAt: () -> Int64?) -> Ruling {
         guard let erasure = list[customer], erasure.covers(decidedAt() ?? .min) else { return .keep }
-        // A message from the future was queued before the clock was set back.
+        // A message with a future timestamp was queued before the clock was set back.
         return erasure.returnedAt != nil || queuedAt < readAt ?? .min || queuedAt > now ? .drop : .wait
     }
 
-    /// Whether an erased event must be given up. The last three periods are left for removing it from the file.
+    /// Whether the sender must give up on an event that announces an erasure. The event contains the id, so it is
+    /// dropped three times `policy.period` before the erasure's deadline, which leaves time to remove it from the file.
     func isOverdue(customer: [UInt8], queuedAt: Int64, now: Int64) -> Bool {
         now - min(queuedAt, list[customer]?.erasedAt ?? .max) >= policy.within - 3 * policy.period
     }

@@ -1,4 +1,5 @@
-// The kind `braze`: batches of attributes and custom events for Braze's /users/track, which counts a repeated event again.
+// The destination kind `braze`. It sends batches of attributes and custom events to Braze's /users/track, which does
+// not deduplicate events.
 import HTTPClient
 import Intake
 import Model
@@ -43,12 +44,13 @@ package enum Braze: EventKind {
     private static func verdict(on body: Node, _ summary: String, count: Int) -> Verdict? {
         guard let message = body.string("message") else { return nil }
         let errors = body.errors(indexName: "index", textNames: ["input_array", "type"])
-        // Any other message with errors is a fatal error, after which Braze has taken nothing.
+        // Any other message with errors is a fatal error, after which Braze has accepted nothing.
         guard message == "success" || message == "queued" else { return errors.isEmpty ? nil : .refused(summary) }
         var refused: [Int: String] = [:]
         for (index, text) in errors {
             guard let index = count == 1 ? 0 : index, (0..<count).contains(index) else { return nil }
-            // Both reasons are kept, because they show whether a retry would repeat the event.
+            // A message can have one error for its profile update and one for its event. Both are kept, because they
+            // show whether a retry would repeat the event.
             refused[index] = (refused[index].map { $0 + "; " } ?? "") + (text.isEmpty ? summary : text)
         }
         return .done(refused: refused)

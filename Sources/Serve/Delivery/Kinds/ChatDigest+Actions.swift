@@ -1,8 +1,9 @@
-// Lists playbooks' actions for a chat. Each action has a line of its own, so that none is delivered unseen.
+// Lists actions in a chat message. An action is a request from a playbook (an automated campaign) to contact one
+// customer. Each action has a line of its own, so that none counts as delivered without being shown.
 
 extension ChatDigest {
     static let mostActions = 20
-    /// The room for the lines, in bytes. With the title and the link, it fits the smallest message of any chat.
+    /// The room for the lines, in bytes. With the title and the link, they fit the smallest size limit of any chat.
     private static let actionBytes = 1_400
 
     /// Lists the first action, and the following ones for as long as they fit.

@@ -1,13 +1,14 @@
-// Writes a digest as plain text in English or Chinese, within a receiver's limit.
+// Writes a digest (a chat message that summarises events) as plain text in English or Chinese, within a receiver's size
+// limit.
 
 extension ChatDigest {
-    private static let (mostAlerts, mostMoves, mostOfOtherKinds, mostCustomers, mostPerCustomer) = (8, 8, 4, 10, 3)
+    private static let (maxAlerts, maxMoves, maxOfOtherKinds, maxCustomers, maxPerCustomer) = (8, 8, 4, 10, 3)
 
     /// The ids of the customers that the text lists.
-    var listedCustomers: [[UInt8]] { mostValuable(Self.mostCustomers).listed.map(\.customer.id) }
+    var listedCustomers: [[UInt8]] { mostValuable(Self.maxCustomers).listed.map(\.customer.id) }
 
     /// Returns the text, whose `size` is at most `limit`. Whole lines are dropped from the end to make it fit, but the
-    /// title, which has the keyword, and the link stay.
+    /// title, which has the destination's required keyword, and the link stay.
     func text(
         for destination: Destination, limit: Int, includesLink: Bool = true, size: (String) -> Int = { $0.utf8.count }
     ) -> String {
@@ -32,13 +33,13 @@ extension ChatDigest {
 
     private func sections(_ words: ChatWording) -> [(heading: String?, lines: [String])] {
         let alerts = alerts
-        var alertLines = alerts.prefix(Self.mostAlerts).map(words.alert)
-        if alerts.count > Self.mostAlerts { alertLines.append(words.otherAlerts(alerts.count - Self.mostAlerts)) }
-        let (listed, total) = mostValuable(Self.mostCustomers)
+        var alertLines = alerts.prefix(Self.maxAlerts).map(words.alert)
+        if alerts.count > Self.maxAlerts { alertLines.append(words.otherAlerts(alerts.count - Self.maxAlerts)) }
+        let (listed, total) = mostValuable(Self.maxCustomers)
         let customerLines = listed.enumerated().map { rank, entry in
             "\(rank + 1). "
                 + words.customer(
-                    entry.customer, name: names[entry.customer.id], entry.changes, limit: Self.mostPerCustomer)
+                    entry.customer, name: names[entry.customer.id], entry.changes, limit: Self.maxPerCustomer)
         }
         return [
             (nil, isTest ? [words.testNotice] : []),
@@ -52,7 +53,7 @@ extension ChatDigest {
     private func changeLines(_ words: ChatWording) -> [String] {
         var (lines, others): ([String], Int) = ([], 0)
         for kind in Change.Kind.allCases {
-            let limit = kind == .move ? Self.mostMoves : Self.mostOfOtherKinds
+            let limit = kind == .move ? Self.maxMoves : Self.maxOfOtherKinds
             var largest: [(change: Change, count: Int)] = []
             for tally in tallies where tally.change.kind == kind && tally.count > 0 {
                 largest.insert(tally, at: largest.firstIndex { $0.count < tally.count } ?? largest.count)

@@ -1,4 +1,5 @@
-// Summarises events for a chat: the alerts, the number of each kind of change, and the customers who need attention.
+// Summarises events for a chat: the alerts, the number of each kind of change, and the customers who need attention. A
+// ladder is a segmentation of the customers, and a rung is one of its segments.
 
 package struct ChatDigest {
     /// A kind of change that is counted.
@@ -15,7 +16,7 @@ package struct ChatDigest {
 
     /// A customer's values at their latest event.
     struct Customer {
-        /// Ids are bytes, because `String` takes different spellings of a letter to be equal.
+        /// Ids are bytes, because `String` treats differently composed accents as equal.
         var id: [UInt8]
         var time = Int64.min
         /// The spend in the longest window, and that window's length.
@@ -29,7 +30,8 @@ package struct ChatDigest {
 
     /// A raised warning, a downgrade or a pending downgrade that no later event has ended.
     private struct Concern {
-        /// The hash of the episode, which is compared only within one slot.
+        /// The hash of the episode id, which the events that begin and end a concern share. It is compared only within
+        /// one slot.
         var episode: Int
         /// An index into `tallies`, or nil if the cause was `version`.
         var tally: Int32?
@@ -37,10 +39,10 @@ package struct ChatDigest {
 
     /// The names of the listed customers by id, if the sender has looked them up.
     var names: [[UInt8]: Secret] = [:]
-    /// The lines of a digest of actions, which has nothing else.
+    /// The lines of a digest that lists playbooks' actions. Such a digest has no other content.
     var actionLines: [String] = []
     private(set) var isTest = false
-    /// The number of changes with the cause `version`.
+    /// The number of changes with the cause `version`, which means that new rules or a new model caused them.
     private(set) var versionChanges = 0
     /// The count of each kind of change, in the order of first appearance. A count may have returned to 0.
     private(set) var tallies: [(change: Change, count: Int)] = []

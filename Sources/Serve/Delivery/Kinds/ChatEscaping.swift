@@ -1,4 +1,4 @@
-// Makes foreign text safe to show in a chat, where even plain text can mention people or become a link.
+// Makes untrusted text safe to show in a chat, where even plain text can mention people or become a link.
 
 extension String {
     /// A name from the configuration or an event, on one line and without mentions.

@@ -1,4 +1,5 @@
-// What the chat kinds share: requests with a JSON body, and responses that report errors as a code in the body.
+// What the destinations that post to chat bots share: requests with a JSON body, and responses that report errors as a
+// code in the body.
 import Codec
 import HTTPClient
 import Intake
@@ -17,8 +18,8 @@ extension ChatKind {
         return withExtendedLifetime(buffer) { String(decoding: buffer.bytes, as: UTF8.self) }
     }
 
-    /// Returns the digest as a JSON string for a receiver that takes a body of 20,000 bytes. It leaves 200 of them for
-    /// the other members.
+    /// Returns the digest as a JSON string for a receiver that takes a body of 20,000 bytes. It leaves 200 bytes for
+    /// the body's other members.
     static func quotedWithin20KB(_ digest: ChatDigest, for destination: Destination) -> String {
         quoted(digest.text(for: destination, limit: 19_800) { quoted($0).utf8.count })
     }

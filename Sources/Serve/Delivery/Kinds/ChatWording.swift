@@ -1,4 +1,5 @@
-// The phrases of a chat digest in English and Chinese. They use the cockpit's terms.
+// The phrases of a chat digest (a message that summarises events) in English and Chinese. They use the same terms as
+// rfmd's dashboard, the cockpit.
 
 struct ChatWording {
     let destination: Destination
@@ -44,10 +45,10 @@ struct ChatWording {
                 }
             return pick("Resolved: ", "已解除：") + subject
         }
-        func figure(_ value: Double) -> String {
+        func formatted(_ value: Double) -> String {
             event.stringField("unit") == "share" ? percent(value) : grouped(String(whole(value)))
         }
-        let (value, day) = (figure(event.numberField("value") ?? 0), event.stringField("since")?.chatLabel)
+        let (value, day) = (formatted(event.numberField("value") ?? 0), event.stringField("since")?.chatLabel)
         let (since, isOne) = (day.map { pick(" since \($0)", "\($0) 以来") } ?? "", value == "1")
         let orders = pick("\(value) order\(isOne ? "" : "s") in 14 days", "14 天内 \(value) 单")
         let text =
@@ -71,12 +72,12 @@ struct ChatWording {
             }
         guard let usual = event.numberField("usual") else { return text }
         if usual == 0 { return text + pick(" (usually none)", "（平时没有）") }
-        return text + pick(" (usually about \(figure(usual)))", "（平时约 \(figure(usual))）")
+        return text + pick(" (usually about \(formatted(usual)))", "（平时约 \(formatted(usual))）")
     }
 
     func change(_ change: ChatDigest.Change) -> String {
         let (from, to) = (rung(change.from, of: change.name), rung(change.to, of: change.name))
-        // The tier is the usual ladder, so only the others are named.
+        // `tier` is the default ladder (segmentation), so only the other ladders are named.
         let name = change.name == "lifecycle" ? pick("Lifecycle", "生命周期") : change.name.chatLabel
         let ladder = change.name == "tier" ? "" : pick(" (\(name))", "（\(name)）")
         return switch change.kind {

@@ -1,4 +1,4 @@
-// The kind `customerio`: batches of identify and event operations for Customer.io's Track API, version 2.
+// The destination kind `customerio`: batches of identify and event operations for Customer.io's Track API, version 2.
 import HTTPClient
 import Model
 
@@ -28,7 +28,8 @@ package enum CustomerIO: EventKind {
         return (WebPool.Request(url: url, headers: headers, body: batch.body), batch.included)
     }
 
-    /// Customer.io drops a repeat only if its id is a ULID. This one has the event's time and 80 bits of its id's digest.
+    /// Returns a ULID for the event, because Customer.io deduplicates an event only if its id is one. The ULID has the
+    /// event's time and 80 bits of its id's digest.
     private static func ulid(of event: MarketingEvent) -> String {
         let digest = Digest(of: Array(event.id.utf8))
         let bits = UInt128(clamping: event.time) << 80 | UInt128(digest.high) << 16 | UInt128(digest.low >> 48)
@@ -43,7 +44,8 @@ package enum CustomerIO: EventKind {
         if errors.isEmpty { return response.status == 207 ? .unknown(response.summary) : .done() }
         var refused: [Int: String] = [:]
         for (index, text) in errors {
-            // Repeats are harmless, so the sender may halve the batch to find an error that names no operation.
+            // If an error names no operation, refuse the whole request. The sender then halves the batch to find the
+            // cause, which is safe because duplicates are dropped.
             guard let index, (0..<2 * count).contains(index) else { return .refused(response.summary) }
             // The events follow the profile updates, in the same order.
             if refused[index % count] == nil { refused[index % count] = text.isEmpty ? response.summary : text }

@@ -25,19 +25,20 @@ package struct Message: Sendable {
 
 /// What a receiver's response means.
 package enum Verdict: Sendable, Equatable {
-    /// The request was taken, apart from the `refused` messages. Their keys are indices into the request's `included`.
+    /// The request was accepted, apart from the `refused` messages. Their keys are indices into the request's
+    /// `included`.
     case done(refused: [Int: String] = [:])
     /// The receiver asks for a pause, of this many ms if it says so.
     case slowDown(Int64?)
-    /// The receiver did not take the request, and may take it later.
+    /// The receiver did not accept the request, and may accept it later.
     case unavailable(String)
-    /// It is unknown whether the receiver took the request.
+    /// It is unknown whether the receiver accepted the request.
     case unknown(String)
     /// No request will succeed until somebody changes the URL, a key or the receiver's settings.
     case misconfigured(String)
     /// The receiver asks never to be called again.
     case gone(String)
-    /// The receiver will never take this request.
+    /// The receiver will never accept this request.
     case refused(String)
 }
 
@@ -48,7 +49,7 @@ package struct KindTraits: Sendable {
     package var rate: Double?
     /// The default number of requests in flight.
     package var concurrency = 1
-    /// Whether the receiver recognises a repeated event. If not, an event is sent at most once.
+    /// Whether the receiver deduplicates events. If not, an event is sent at most once.
     package var dropsRepeats: Bool
     /// Whether the receiver keeps profile properties, which later events must then update.
     package var keepsProfiles = false
@@ -60,7 +61,7 @@ package protocol DestinationKind: Sendable {
     static func verdict(on response: WebPool.Response, count: Int, now: Int64) -> Verdict
 }
 
-/// A kind that passes each event on.
+/// A kind of destination that receives every event individually, not as a summary.
 package protocol EventKind: DestinationKind {
     /// Builds a request for the first message and for any others that fit, and returns their indices. The messages belong
     /// to different customers. `now` is in ms since 1970.
@@ -69,7 +70,7 @@ package protocol EventKind: DestinationKind {
     ) -> (request: WebPool.Request, included: [Int])
 }
 
-/// A kind that people read, and that therefore gets summaries.
+/// A kind of destination that people read, and that therefore gets summaries.
 package protocol ChatKind: DestinationKind {
     static func request(for digest: ChatDigest, to destination: Destination, now: Int64) -> WebPool.Request
 }
@@ -106,7 +107,7 @@ extension Verdict {
         case 410: self = .gone(text)
         case 300..<400, 401, 403, 404, 405, 407: self = .misconfigured(text)
         case 408, 425, 500, 503: self = response.retryAfter.map { .slowDown($0) } ?? .unavailable(text)
-        // A gateway uses the others when it has lost the receiver's response.
+        // A gateway uses the other 5xx codes when it has lost the receiver's response.
         case 501...: self = .unknown(text)
         default: self = .refused(text)
         }

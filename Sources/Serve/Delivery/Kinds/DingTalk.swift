@@ -1,4 +1,4 @@
-// The kind `dingtalk`: digests for a DingTalk group's custom robot.
+// The destination kind `dingtalk`: digests (summaries of events) for a DingTalk group's custom robot.
 import HTTPClient
 
 enum DingTalk: ChatKind {

@@ -1,4 +1,4 @@
-// The kind `feishu`: digests for a custom bot in a Feishu or Lark group.
+// The destination kind `feishu`: digests (summaries of events) for a custom bot in a Feishu or Lark group.
 import HTTPClient
 
 enum Feishu: ChatKind {

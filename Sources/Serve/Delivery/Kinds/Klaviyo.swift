@@ -1,4 +1,5 @@
-// The kind `klaviyo`: events go to the bulk event API, and profile updates without an event to the bulk profile import.
+// The destination kind `klaviyo`: events go to the bulk event API, and profile updates without an event to the bulk
+// profile import.
 import HTTPClient
 import Model
 
@@ -40,7 +41,7 @@ package enum Klaviyo: EventKind {
         return (nil, entry)
     }
 
-    /// Klaviyo takes a whole request or none of it. After a refusal, the sender halves the batch to find the cause.
+    /// Klaviyo accepts a whole request or none of it. After a refusal, the sender halves the batch to find the cause.
     package static func verdict(on response: WebPool.Response, count: Int, now: Int64) -> Verdict {
         Verdict(status: response) ?? .done()
     }

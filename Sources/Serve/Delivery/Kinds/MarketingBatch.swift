@@ -15,7 +15,7 @@ struct MarketingBatch {
     /// The room for the JSON around the operations, in bytes.
     private static let envelopeSize = 200
 
-    /// Takes the first message, and the following ones of its sort until a limit is reached.
+    /// Takes the first message, and the following ones that need the same operations, until a limit is reached.
     init(
         _ messages: [Message], to destination: Destination, operationLimit: Int, byteLimit: Int,
         operations: (MarketingEvent) -> Operations
@@ -24,7 +24,8 @@ struct MarketingBatch {
         var size = MarketingBatch.envelopeSize
         for (index, message) in messages.enumerated() {
             guard let parsed = MarketingEvent(message, to: destination, document) else {
-                // The request is then empty, and the sender can settle the message and go on.
+                // Skip a message that cannot be parsed. If it is the first one, it is included in an otherwise empty
+                // request, so that the sender can record an outcome for it and continue.
                 if index > 0 { continue }
                 included = [0]
                 return

@@ -31,7 +31,7 @@ struct MarketingEvent {
 
     private typealias Property = (name: String, value: OutputEvent.Scalar)
 
-    /// An alert is about no customer, so it is recorded for this one.
+    /// The placeholder customer id under which alerts are recorded, because an alert is not about any one customer.
     private static let alertCustomer = "rfmd-alerts"
     /// The members of an event's `data` that become properties under their own names.
     private static let copiedFields: Set = [
@@ -46,7 +46,8 @@ struct MarketingEvent {
         guard let event = message.event(document) else { return nil }
         (id, time) = (message.id, event.time)
         name = event.type.split(separator: ".").dropLast().joined(separator: "_")
-        // The ids of the sample and of alerts are no email addresses or phone numbers, so they take the default identifier.
+        // The ids of test events and of alerts are not email addresses or phone numbers, so they use the default
+        // identifier.
         let isCustomer = event.customer != nil && event.kind != .test && event["test"] != .bool(true)
         let identifier = (isCustomer ? destination.identifier : nil) ?? destination.kind.identifiers.first ?? "id"
         let customer = message.contact?.revealed() ?? event.customer ?? Self.alertCustomer
@@ -58,7 +59,8 @@ struct MarketingEvent {
             ? Self.members(Self.profile(of: event, measures, tags: destination.tags)) : nil
     }
 
-    /// Returns the RFM values and the scores, which have the same names and types in a sync and in every later event.
+    /// Returns the RFM values and the scores, which have the same names and types in a sync (the profiles that
+    /// `rfmd deliver sync` sends) and in every later event.
     private static func measures(of event: OutputEvent) -> [Property] {
         event.fields.compactMap { field in
             // An event has the values in `values`, and a sync has them at the top.
@@ -83,7 +85,7 @@ struct MarketingEvent {
         return (all + measures).filter { $0.value != .null }
     }
 
-    /// A null stays in the profile, so that it clears an earlier value.
+    /// Returns the profile's properties. Null values are kept, so that they clear an earlier value.
     private static func profile(of event: OutputEvent, _ measures: [Property], tags: [String]) -> [Property] {
         var rungs: [Property] = []
         if event.kind == .profile {
@@ -102,7 +104,7 @@ struct MarketingEvent {
         return all.map { ("rfm_\($0.name)", $0.value) }
     }
 
-    /// Returns whether a ladder's name could also be that of another profile property.
+    /// Returns whether the name of a ladder (segmentation) could also be that of another profile property.
     private static func isReserved(_ name: String) -> Bool {
         let parts = name.split(separator: "_")
         let isWindow = parts.count == 2 && ["orders", "spend"].contains(parts[0]) && parts[1].first?.isNumber == true

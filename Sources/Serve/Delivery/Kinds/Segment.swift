@@ -1,9 +1,10 @@
-// The kind `segment`: batches of identify and track calls for Segment's HTTP API, which RudderStack and Dittofeed share.
+// The destination kind `segment`: batches of identify and track calls for Segment's HTTP API, which RudderStack and
+// Dittofeed share.
 import HTTPClient
 import Model
 
 package enum Segment: EventKind {
-    /// A message is at most two calls, so these stay within 1,000 calls a second.
+    /// A message is at most two calls, so this batch size and rate stay within 1,000 calls a second.
     package static let traits = KindTraits(
         batchSize: 250, rate: 2, concurrency: 2, dropsRepeats: true, keepsProfiles: true)
 
@@ -34,7 +35,7 @@ package enum Segment: EventKind {
     }
 
     package static func verdict(on response: WebPool.Response, count: Int, now: Int64) -> Verdict {
-        // A wrong write key is no fault of the messages, even if its status is 400.
+        // A wrong write key is not the fault of the messages, even if its status is 400.
         if response.status == 400 && response.summary.lowercased().contains("write key") {
             return .misconfigured(response.summary)
         }

@@ -1,4 +1,4 @@
-// The kind `slack`: digests for a Slack incoming webhook.
+// The destination kind `slack`: digests (summaries of events) for a Slack incoming webhook.
 import HTTPClient
 
 enum Slack: ChatKind {
@@ -36,7 +36,7 @@ enum Slack: ChatKind {
     }
 
     private static func escaped(_ text: String) -> String {
-        // It works on scalars, because a sign followed by a combining mark is a different `Character`.
+        // Map Unicode scalars, because `<` or `&` followed by a combining mark is a different `Character`.
         text.unicodeScalars.map { $0 == "&" ? "&amp;" : $0 == "<" ? "&lt;" : $0 == ">" ? "&gt;" : String($0) }.joined()
     }
 }

@@ -1,4 +1,4 @@
-// The kind `webhook`: one CloudEvent per request, signed as Standard Webhooks 1.0.0 specifies.
+// The destination kind `webhook`: one CloudEvent per request, signed as Standard Webhooks 1.0.0 specifies.
 import HTTPClient
 
 package enum Webhook: EventKind {

@@ -1,4 +1,5 @@
-// Lets a person look at a queue's messages, and decide about those that were refused or are in doubt.
+// Lets an operator list a queue's messages, and retry or discard those that were refused or are in doubt. A message is
+// in doubt if it may or may not have arrived. It is open while it is waiting or being sent.
 import History
 
 package struct StoredMessage: Sendable, Equatable {
@@ -64,8 +65,8 @@ extension DeliveryQueue {
         try removeSetAside(numbers) { _, counts, _ in counts.discarded += 1 }
     }
 
-    /// Ends every pause of the destination but one that its receiver asked for with a time, and makes all waiting messages
-    /// due. A running sender notices it within a second.
+    /// Ends the destination's pause and makes all waiting messages due. A pause whose length the receiver specified is
+    /// not ended. A running sender notices it within a second.
     package func resume(now: Int64) throws(DatabaseFailure) {
         try makeAllDue()
         try set(.goneAt, to: nil)

@@ -1,20 +1,22 @@
-// Hands a queue's messages to the sender, and records what became of them.
+// Hands a queue's messages to the sender, and records what became of them. A message is open while it is waiting or
+// being sent. The numbers for `state` in the SQL are the raw values of `MessageState`.
 import History
 
-/// A stored message that the sender is working on. It stays in the queue until it is settled.
+/// A stored message that the sender is working on. It stays in the queue until `settle` records its outcome.
 struct Claim: Sendable {
     var number: Int64
     var customerHash: Int64
     var attempts: Int64
     /// Its state in the queue.
     var state: MessageState
-    /// Whether it is a playbook's action, which can become stale. A withdrawal is none.
+    /// Whether it is a playbook's action, which can become stale. The withdrawal of an action does not count as one.
     var isAction = false
     var queuedAt: Int64 = 0
     var isErasedEvent = false
     var customer: [UInt8] = []
 }
 
+/// The outcome of an attempt to send a message.
 enum Settlement: Sendable {
     case done
     /// The message turned out not to be for this receiver.
@@ -30,7 +32,8 @@ extension DeliveryQueue {
 
     static let claimColumns =
         "number, customer_hash, attempts, sends_event, updates_profile, id, body, type, queued_at, customer"
-    /// The most new messages that one call sets behind an earlier message, which bounds the time that it takes.
+    /// The most new messages that one call blocks behind an earlier message of their customer. This bounds the call's
+    /// duration.
     private static let maxBlockedPerCall = 20_000
 
     static func claimed(_ row: Database.Row) -> Claimed {
@@ -44,8 +47,8 @@ extension DeliveryQueue {
         return (claim, message)
     }
 
-    /// Returns up to `limit` messages that may be sent now, each of another customer. `held` has the customer's hash for
-    /// the number of each message that the sender has already.
+    /// Returns up to `limit` messages that may be sent now, each for a different customer. `held` lists the messages
+    /// that the sender is already working on, and maps each one's number to its customer's hash.
     func ready(
         now: Int64, limit: Int, except held: [Int64: Int64], prefersUntried: Bool = false
     ) throws(DatabaseFailure) -> [Claimed] {
@@ -190,8 +193,8 @@ extension DeliveryQueue {
         }
     }
 
-    /// Puts the messages in doubt that an earlier sender was sending when it ended, and returns their number. Waiting
-    /// messages become due, because their cause may have been fixed.
+    /// Marks as in doubt the messages that were in flight when the previous sender process ended, and returns their
+    /// number. Waiting messages become due, because their cause may have been fixed.
     func recover() throws(DatabaseFailure) -> Int {
         let claims = try reading { database throws(DatabaseFailure) in
             var claims: [Claim] = []

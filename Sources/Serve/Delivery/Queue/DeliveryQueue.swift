@@ -1,5 +1,6 @@
 // One destination's queue: an SQLite file with its messages and with the offsets up to which they were read. The sender
-// and the commands may have it open at the same time. docs/development/formats/queue.md describes the file.
+// process and the `rfmd deliver` subcommands may have it open at the same time. docs/development/formats/queue.md
+// describes the file.
 import Glibc
 import History
 import Model
@@ -11,9 +12,10 @@ package final class DeliveryQueue: Sendable {
     package struct Entry: Sendable {
         package var message: Message
         package var type: String
-        /// It is empty for an alert.
+        /// The customer's id. It is empty for an alert.
         package var customer: String
-        /// A withdrawal without `sendsEvent` ends its action, and is never queued itself.
+        /// The action (a playbook's request to contact a customer) or the withdrawal that the event carries, if any. A
+        /// withdrawal without `sendsEvent` cancels its action, and is never queued itself.
         var action: OutputEvent.Action?
 
         package init(_ event: OutputEvent, body: [UInt8], sendsEvent: Bool = true, updatesProfile: Bool = false) {
@@ -22,8 +24,8 @@ package final class DeliveryQueue: Sendable {
             action = event.action
         }
 
-        /// Messages with the same hash are sent in order. Each playbook has an order of its own, so that an action that
-        /// waits holds up none of the customer's other events.
+        /// Messages with the same hash are sent in order. Each playbook's actions are ordered separately, so that an
+        /// action that waits holds up none of the customer's other events.
         fileprivate var customerHash: Int64 {
             let key = action.map { "\(customer)\0\($0.route.playbook)" } ?? customer
             return Int64(bitPattern: Digest(of: Array(key.utf8)).low)
@@ -32,11 +34,11 @@ package final class DeliveryQueue: Sendable {
 
     package let path: String
     private let database: Mutex<Database>
-    /// A lock on this file keeps new events out while profiles are queued.
+    /// A lock on this file keeps new events out while `rfmd deliver sync` queues the customers' profiles.
     private let readingLock: Int32
 
-    // States below 3 are open (see MessageState). New messages are not in the index of customers, because writing to its
-    // scattered pages would cost more than sending them.
+    // States below 3 are open, which means waiting or being sent (see MessageState). New messages are not in the index
+    // of customers, because writing to its scattered pages would cost more than sending them.
     private static let schema = """
         CREATE TABLE messages (number INTEGER PRIMARY KEY AUTOINCREMENT, customer_hash INTEGER, state INTEGER, due INTEGER,
             attempts INTEGER, queued_at INTEGER, sends_event INTEGER, updates_profile INTEGER, reason TEXT, id TEXT,
@@ -60,7 +62,8 @@ package final class DeliveryQueue: Sendable {
     /// Returns the path of a destination's queue.
     package static func path(of destination: String, in folder: String) -> String { "\(folder)/\(destination).db" }
 
-    /// Opens the queue, and creates it if it does not exist. `overwritesDeleted` is for erasure.
+    /// Opens the queue, and creates it if it does not exist. With `overwritesDeleted`, SQLite overwrites deleted rows,
+    /// which the erasure of customers requires.
     package init(_ path: String, overwritesDeleted: Bool = false) throws(DatabaseFailure) {
         self.path = path
         database = Mutex(try DeliveryQueue.open(path, overwritesDeleted))
@@ -120,11 +123,12 @@ package final class DeliveryQueue: Sendable {
     /// Returns the next offset to read in each partition. Partition -1 marks a topic that did not exist yet.
     package func offsets() throws(DatabaseFailure) -> [TopicPartition: Int64] { try offsets(in: "offsets") }
 
-    /// Returns the offsets below which the last sync already includes every event.
+    /// Returns the offsets below which the last sync already includes every event. A sync queues the current profile of
+    /// every customer.
     func syncedOffsets() throws(DatabaseFailure) -> [TopicPartition: Int64] { try offsets(in: "synced_offsets") }
 
-    /// Notes that the profiles which follow include every event below `offsets`. Topics that the destination has not read
-    /// before are read from there.
+    /// Records that the profiles which follow include every event below `offsets`. Topics that the destination has not
+    /// read before are read from there.
     package func beginSync(at offsets: [TopicPartition: Int64], now: Int64) throws(DatabaseFailure) {
         let known = Set(try self.offsets().keys.map(\.topic))
         try writing { database, _ throws(DatabaseFailure) in
@@ -134,7 +138,7 @@ package final class DeliveryQueue: Sendable {
         }
     }
 
-    /// Forgets what the last sync included of a partition that has been replaced.
+    /// Resets the synced offset of a partition that has been replaced.
     func forgetSyncedOffset(of partition: TopicPartition) throws(DatabaseFailure) {
         try reading { database throws(DatabaseFailure) in try database.store([partition: 0], in: "synced_offsets") }
     }
