@@ -1,4 +1,8 @@
-// Tests a campaign's uplift, profit and verdict. The expected numbers were computed from each customer's values in Python.
+// Tests a campaign's uplift, profit and verdict. The expected numbers were computed from each customer's values in
+// Python.
+//
+// An arm is a variant of a campaign, and the holdout is its control group. A playbook is an automated campaign, and a
+// rung is a customer segment.
 import Analysis
 import Glibc
 import Model
@@ -31,7 +35,7 @@ private func matches(_ uplift: CampaignResult.Uplift?, _ low: Double, _ high: Do
 @Suite struct CampaignResultTests {
     private let holdout = group(1_000, buyers: 100)
 
-    @Test func profitTakesTheMarginAndBothCosts() throws {
+    @Test func profitAccountsForTheMarginAndBothCosts() throws {
         var mail = group(950, buyers: 150)
         for _ in 0..<50 { mail.outcomes["", default: OutcomeSums()].add(orders: 2, spend: 12_000) }
         var test = campaign(["holdout": holdout, "mail": mail])
@@ -49,7 +53,7 @@ private func matches(_ uplift: CampaignResult.Uplift?, _ low: Double, _ high: Do
         #expect(result.verdict == .pays && result.customersNeeded == nil)
     }
 
-    @Test func oneArmIsEnoughToPayButAllMustCost() {
+    @Test func campaignPaysIfAnyArmPaysAndLosesOnlyIfAllLose() {
         func verdicts(_ a: Int, _ b: Int) -> [CampaignResult.Verdict?] {
             let result = CampaignResult(
                 campaign(["holdout": holdout, "a": group(1_000, buyers: a), "b": group(1_000, buyers: b)]))
@@ -65,11 +69,11 @@ private func matches(_ uplift: CampaignResult.Uplift?, _ low: Double, _ high: Do
             CampaignResult(campaign(["holdout": group(1_000, buyers: buyers), "a": group(1_000, buyers: 500)]))
         }
         #expect(result(9).verdict == .tooEarly && result(9).arms[0].profit?.interval == nil)
-        #expect(result(9).customersNeeded == 223, "a ninth more customers bring the tenth buyer")
+        #expect(result(9).customersNeeded == 223, "a tenth buyer needs one ninth more customers")
         #expect(result(10).verdict == .pays)
     }
 
-    @Test func aResultThatIsTooEarlySaysWhatItNeeds() throws {
+    @Test func anInconclusiveResultReportsTheCustomersNeeded() throws {
         let result = CampaignResult(campaign(["holdout": holdout, "a": group(1_000, buyers: 120)]))
         #expect(result.verdict == .tooEarly && result.customersNeeded == 13_197)
         #expect(abs(try #require(result.detectableLift) - 0.593486) < 1e-5)
@@ -86,18 +90,18 @@ private func matches(_ uplift: CampaignResult.Uplift?, _ low: Double, _ high: Do
         #expect(Experiment.detectableLift(customers: 5_000, holdout: 0.5, conversion: 0) == nil)
     }
 
-    @Test func groupsOfTheWrongSizeBreakACampaign() {
+    @Test func sampleRatioMismatchInvalidatesACampaign() {
         func result(heldOut: Int) -> CampaignResult {
             let groups = ["holdout": group(heldOut, buyers: 100), "a": group(10_000 - heldOut, buyers: 2_000)]
             return CampaignResult(campaign(groups, shares: ["holdout": 0.2, "a": 0.8]))
         }
-        // Chance explains 169 customers.
+        // A deviation of up to 169 customers from the planned 2,000 can be due to chance.
         #expect(result(heldOut: 1_835).verdict == .pays)
         let broken = result(heldOut: 1_825)
         #expect(broken.verdict == .broken && broken.problem == .sampleRatio && broken.arms[0].verdict == .broken)
     }
 
-    @Test func undeliveredActionsBreakAPlaybook() {
+    @Test func undeliveredActionsInvalidateAPlaybook() {
         func problem(delivered: Int?, of entries: Int = 1_000, kind: Campaign.Kind = .playbook) -> CampaignResult
             .Problem?
         {
@@ -137,7 +141,7 @@ private func matches(_ uplift: CampaignResult.Uplift?, _ low: Double, _ high: Do
 
     /// Each day, 60 customers enter and a tenth is held out. A quarter buy anyway, and their spend has a Pareto tail.
     @Test(arguments: [1.0, 1.3])
-    func intervalsStayValidUnderDailyLooks(lift: Double) {
+    func intervalsStayValidWhenCheckedDaily(lift: Double) {
         let (runs, shape) = (150, 2.2)
         let truth = 0.25 * (lift - 1) * 1_000 * shape / (shape - 1)
         var random = RandomSource(seed: 1)

@@ -1,4 +1,5 @@
-// Tests that collected events follow later merges and erasures, and that a sample keeps a merged person together.
+// Tests that later merges and erasures of customer ids (departures) are applied to the events collected for an
+// analysis, and that a sample keeps all events of a merged customer together.
 import Codec
 import Engine
 import Model
@@ -15,7 +16,7 @@ import Testing
         }
     }
 
-    @Test func earlierEventsFollowAChainOrAreErased() {
+    @Test func earlierEventsFollowAChainOfMergesOrAreErased() {
         var log = EventLog()
         for id in ["a", "b", "x", "y"] { order(id, in: &log) }
         for (old, survivor) in [("a", "b"), ("b", "c"), ("x", "y")] {

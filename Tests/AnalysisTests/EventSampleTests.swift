@@ -1,4 +1,5 @@
-// Tests that the sample of a large shop is bounded, keeps whole customers, and ignores what happens after the cut.
+// Tests that the sample of a large shop is bounded, keeps all events of each sampled customer, and does not depend on
+// what happens after the cut (the end of the training period).
 import Engine
 import Model
 import TestSupport

@@ -1,4 +1,5 @@
-// Tests fits on small, young and degenerate shops, the population statistics, and who would move.
+// Tests fits (the churn model and the statistics that are estimated from a shop's orders) on small, young and
+// degenerate shops. It also tests the preview of the customers whom a fit would move to another rung (segment).
 import Analysis
 import Engine
 import Model
@@ -86,7 +87,8 @@ import Testing
         #expect(abs(risks[0] - risks[1]) < 0.01)
     }
 
-    /// Subscribers are the more likely to order within the horizon, the longer they have been silent.
+    /// These customers order every 60 days, so the longer they have been inactive, the more likely they are to order
+    /// within the prediction horizon. The model's risk must still not fall.
     @Test func theRiskNeverFallsDuringSilence() throws {
         let shop = try TestShop(orders(300) { Array(stride(from: $0 % 60, through: 400, by: 60)) })
         let model = try #require(shop.fit(horizon: 14).model)
@@ -138,7 +140,7 @@ import Testing
             .max()
         let text = try #require(fit.statistics[name]??.text)
         #expect(abs((Double(text) ?? 2) - (highest ?? 0)) < 1e-6)
-        // The quintiles of the scores are there although no rule reads a score.
+        // The quintiles of the scores are computed although no rule reads a score.
         #expect(ScoreSettings().quintiles.joined().allSatisfy { fit.statistics[$0.name]??.text != nil })
     }
 
@@ -165,7 +167,7 @@ import Testing
             moves.customers == 50 && moves.moved == 10 && moves.largestShare == 0.2
                 && moves.warningsRaisedWithoutEvent == 25)
 
-        // Neither visitors nor a change that only affects warnings may hide how much a fit changes.
+        // Neither customers without an order nor a change that only affects warnings may hide how much a fit changes.
         var diluted = moves
         (diluted.customers, diluted.customersWithoutOrder) = (500, 450)
         #expect(diluted.largestShare == 0.2)

@@ -1,4 +1,5 @@
-// Checks the backtest's statistics, and the parts of the proposals, against values that were computed by hand.
+// Checks the statistics of the backtest (which compares past predictions with later orders), and the algorithms that
+// propose ladders (segmentations) and their rungs (segments), against values that were computed by hand.
 import Rules
 import Testing
 
@@ -8,7 +9,8 @@ private func isClose(_ value: Double?, _ expected: Double) -> Bool { value.map {
 
 @Suite struct MeasuresTests {
     @Test func aucCountsTiesHalf() {
-        // The churned have 3, 2 and 1, and the others 2 and 0. Of six pairs, four are right and one is a tie.
+        // The churned customers have the scores 3, 2 and 1, and the others 2 and 0. Of six pairs, four are ranked
+        // correctly and one is a tie.
         let churned = [true, false, true, true, false]
         #expect(isClose(AUC(scores: [3, 2, 2, 1, 0], churned: churned)?.value, 4.5 / 6))
         #expect(AUC(scores: [7, 7, 7, 7, 7], churned: churned)?.value == 0.5)
@@ -16,10 +18,11 @@ private func isClose(_ value: Double?, _ expected: Double) -> Bool { value.map {
         #expect(AUC(scores: [1, 2], churned: [false, false]) == nil)
     }
 
-    /// Against a perfect score, the differences are 0 and 1/2 in each group. The lead is 1/4, and with n copies of each
-    /// customer its variance is (1/16 + 1/16) / (2n - 1). That makes 1.87 standard errors at n = 4, and 2.12 at n = 5.
+    /// Against a perfect score, the differences are 0 and 1/2 in each group. The AUC difference is 1/4, and with n
+    /// copies of each customer its variance is (1/16 + 1/16) / (2n - 1). That makes 1.87 standard errors at n = 4, and
+    /// 2.12 at n = 5.
     @Test(arguments: [(4, false), (5, true)])
-    func aLeadMustExceedChance(copies: Int, isClear: Bool) throws {
+    func aHigherAUCMustBeStatisticallySignificant(copies: Int, isClear: Bool) throws {
         func auc(_ scores: [Double]) throws -> AUC {
             let churned = Array(repeatElement([true, true, false, false], count: copies).joined())
             return try #require(AUC(scores: Array(repeatElement(scores, count: copies).joined()), churned: churned))

@@ -1,4 +1,6 @@
-// Tests the view of customers as of an earlier day, and the sample of a large shop.
+// Tests `Population`, the customers' order histories from which the churn model is fitted: its view as of an earlier
+// day, and its sample of a large shop. Of rolled-up (old) orders, only the count, the sum and the date range are known.
+// A training cut is a past day on which the model is trained.
 import Analysis
 import Engine
 import Model

@@ -1,4 +1,5 @@
-// Compares the fitter with published parameters and with an independent implementation, on the CDNOW data.
+// Compares the fitted churn model with published parameters and with an independent implementation, on the public CDNOW
+// purchase data.
 import Analysis
 import Model
 import Rules

@@ -1,4 +1,5 @@
-// Engines that have applied a list of orders, for the tests of the fitter.
+// Engines that have applied a list of orders, for the tests that fit the churn model and the statistics to a shop's
+// orders.
 import Analysis
 import Engine
 import Model

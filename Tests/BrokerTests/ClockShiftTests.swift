@@ -1,4 +1,5 @@
-// Tests a shifted system clock: a week that passes while the daemon is stopped, and a jump while it runs.
+// Tests a shifted system clock: a week that passes while the daemon is stopped, and a jump while it runs. The tests
+// watch customers move down a ladder (a segmentation) whose rungs (segments) depend only on idle time.
 import Foundation
 import TestSupport
 import Testing

@@ -1,5 +1,5 @@
-// Tests what a running cockpit offers to other programs: responses that match the OpenAPI description, metrics, and an
-// initial load that misses no event.
+// Tests what a running cockpit (rfmd's web UI and query API) offers to other programs: responses that match the OpenAPI
+// description, metrics, and an initial load (an export of all customers with Kafka offsets) that misses no event.
 import Foundation
 import TestSupport
 import Testing
@@ -35,7 +35,8 @@ extension BrokerTests {
             try cockpit.stop()
         }
 
-        /// The state as a CRM would keep it: each customer's rung in each ladder, and their warnings.
+        /// The state as a CRM would keep it: each customer's rung (segment) in each ladder (segmentation), and their
+        /// warnings.
         private struct CRMState: Equatable {
             var rungs: [String: [String: String]] = [:]
             var warnings: [String: Set<String>] = [:]
@@ -66,8 +67,8 @@ extension BrokerTests {
             }
         }
 
-        /// After the daemon has stopped, nothing reports that the intake is idle. A query then returns the state of the
-        /// last batch.
+        /// After the daemon has stopped, nothing reports that the intake (the stage that maps and repartitions records)
+        /// is idle. A query then returns the state of the last batch.
         @Test(.timeLimit(.minutes(2))) func queriesWorkAfterTheDaemonStops() throws {
             let shop = try ShopWithCockpit("stopped")
             shop.clock = "wall"

@@ -1,4 +1,5 @@
-// Tests that a cockpit publishes its alerts to Kafka, and remembers them across a restart.
+// Tests that a cockpit (rfmd's web UI and query API) publishes its alerts to Kafka, and remembers them across a
+// restart.
 import Foundation
 import TestSupport
 import Testing
@@ -22,7 +23,7 @@ extension BrokerTests {
                 (try? fixture.read(topic, partitions: 1))?.isEmpty == false
             }
             try first.kill9()
-            // The open alerts do not depend on the history.
+            // Delete the history database. The open alerts must not depend on it.
             for name in ["history.db", "history.db-wal", "history.db-shm"] {
                 try? FileManager.default.removeItem(at: shop.folder.url("cockpit-data/\(name)"))
             }
@@ -31,7 +32,8 @@ extension BrokerTests {
             try second.stop()
             try daemon.stop()
 
-            // The kill may have come before the confirmation was stored. The repeat then has the same bytes.
+            // The kill may have come before the brokers' acknowledgement was stored. The event is then published again
+            // with the same bytes.
             let records = try fixture.read(topic, partitions: 1)
             #expect(Set(records.map(\.valueText)).count == 1)
             let record = try #require(records.first)

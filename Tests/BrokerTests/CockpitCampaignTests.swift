@@ -1,4 +1,5 @@
-// Tests that a real cockpit records and measures a playbook that a reload adds, and keeps its results.
+// Tests that a real cockpit (rfmd's web UI and query API) records and measures a playbook (an automated campaign) that
+// a reload adds, and keeps its results.
 import Foundation
 import TestSupport
 import Testing

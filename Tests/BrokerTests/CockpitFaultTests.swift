@@ -1,4 +1,5 @@
-// Tests how a running cockpit copes with a damaged history and with frozen brokers.
+// Tests how a running cockpit (rfmd's web UI and query API) copes with a damaged history database and with frozen
+// brokers.
 import Foundation
 import TestSupport
 import Testing
@@ -43,7 +44,7 @@ extension BrokerTests {
             try second.stop()
         }
 
-        /// A frozen broker keeps its connections open, so only the lack of responses gives it away.
+        /// A frozen broker keeps its connections open, so only the lack of responses reveals the fault.
         @Test func readinessFailsWhileTheBrokersAreFrozen() throws {
             let cluster = try TestCluster(brokers: 1)
             try cluster.start()

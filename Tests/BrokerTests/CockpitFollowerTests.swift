@@ -1,5 +1,6 @@
 // Checks that the cockpit's follower converges on the daemon's state after failures of either process, and never
-// reports a false replay mismatch.
+// reports a false replay mismatch. The cockpit is rfmd's web UI and query API. Its follower keeps a copy of the
+// daemon's state by replaying the journal, the topic that describes each committed batch.
 import Foundation
 import KafkaTransport
 import TestSupport
@@ -52,8 +53,8 @@ extension BrokerTests {
             try cockpit.stop()
         }
 
-        /// The follower starts from a snapshot if the genesis was trimmed from the journal. After a rebuild it restarts
-        /// from the new genesis.
+        /// The follower starts from a snapshot if the genesis (the first record) was trimmed from the journal. After a
+        /// rebuild it restarts from the new genesis.
         @Test func followerHandlesTrimmedAndRebuiltJournals() throws {
             let shop = try ShopWithCockpit("rebuilt")
             let daemon = try shop.startDaemon().awaitReady()
@@ -100,8 +101,9 @@ extension BrokerTests {
             try cockpit.stop()
         }
 
-        /// Orders may be waiting in a source while no intake is reading it, so the time of query results must stop
-        /// advancing. The source is added after the cockpit has started.
+        /// Orders may be waiting in a source topic while no intake (the stage that maps and repartitions records) is
+        /// reading it, so the time of query results must stop advancing. The source is added after the cockpit has
+        /// started.
         @Test func followerClockWaitsForAnAddedSource() throws {
             let shop = try ShopWithCockpit("source")
             shop.clock = "wall"

@@ -1,5 +1,5 @@
-// Tests that the cockpit's aggregates and history match the state that the engine computes from the events up to each
-// day.
+// Tests that the aggregates and the history of the cockpit (rfmd's web UI and query API) match the state that the
+// engine computes from the events up to each day.
 import Foundation
 import TestSupport
 import Testing

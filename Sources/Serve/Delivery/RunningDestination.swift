@@ -1,12 +1,13 @@
-// Runs one destination on two threads: one reads its topics into its queue, and one sends the queue. Destinations share
-// nothing, so a slow or dead receiver holds up no other.
+// Runs one destination (a webhook, chat or marketing system) on two threads. The feed reads its Kafka topics into its
+// queue, and the sender delivers the queued messages. Destinations share nothing, so a slow or dead receiver holds up
+// no other.
 import HTTPClient
 import History
 import Model
 import Synchronization
 import Worker
 
-/// Something that an operator may want to know. No text contains a secret or a contact.
+/// Something that an operator may want to know. No string in it contains a secret or a customer's contact details.
 package enum DeliveryEvent: Sendable {
     /// The destination has no offsets for this topic. It skips the events that are there already if `atEnd` is set.
     case beginsTopic(String, atEnd: Bool)
@@ -33,7 +34,7 @@ package final class RunningDestination: Sendable {
         package var deliveredActions: [DeliveredActions] = []
         package var pause: Pause?
         package var retryReason: String?
-        /// When the oldest open message was queued, and when events were last lost to retention, in ms.
+        /// When the oldest undelivered message was queued, and when events were last lost to retention, in ms.
         package var oldestQueuedAt: Int64?
         package var lostAt: Int64?
         /// The offsets that are still in Kafka, or nil until the topics have been reached.
@@ -41,7 +42,7 @@ package final class RunningDestination: Sendable {
         /// Why Kafka cannot be read, and why the queue cannot be used.
         package var readingProblem: String?
         package var queueProblem: String?
-        /// Why messages are waiting for their contacts.
+        /// Why messages are waiting for the lookup of their customers' contact details.
         package var lookupProblem: String?
     }
 
@@ -52,7 +53,7 @@ package final class RunningDestination: Sendable {
     private let clock = TrustedClock()
     private let report: @Sendable (DeliveryEvent) -> Void
     private let state = Mutex(Status())
-    /// The feed's `actionsReadAt`, for the sender.
+    /// The time up to which the feed has read the topic of actions. The feed sets it, and the sender reads it.
     private let actionsReadAt = Mutex<Int64?>(nil)
     private let wakeSender = Mutex<@Sendable () -> Void>({})
     private let isStopping = Atomic(false)
@@ -62,7 +63,8 @@ package final class RunningDestination: Sendable {
     /// How long a stop waits for the requests in flight, in ms.
     private static let drainTime: Int64 = 5_000
 
-    /// Starts both threads. They call `report`. `erasures` is nil without erasure.
+    /// Starts both threads. They call `report`. `erasures` returns the list of erased customers, and is nil if erasure
+    /// is not configured.
     package init(
         _ destination: Destination, _ topics: DestinationTopics, _ queue: DeliveryQueue, _ ports: FeedPorts,
         erasures: (@Sendable () -> KnownErasures)? = nil, report: @escaping @Sendable (DeliveryEvent) -> Void

@@ -1,4 +1,8 @@
-// Reads a destination's topics into its queue, with `read_committed` and without a consumer group.
+// Reads the topics of a destination (a webhook, chat or marketing system) into its delivery queue, with
+// `read_committed` and without a consumer group.
+//
+// An action is an event of a playbook (an automated campaign), and a later record can withdraw it. A sync sends the
+// current profile of every customer to the destination.
 import Codec
 import History
 import Intake
@@ -7,11 +11,12 @@ import Worker
 
 /// The topics that a destination reads.
 package struct DestinationTopics: Sendable, Equatable {
-    /// The topics whose events it receives.
+    /// The topics whose events the destination receives.
     package var events: [String]
-    /// The topics of all ladders, and that of the tags. Once profiles have been sent, their events keep those current.
+    /// The topics of all ladders (segmentations) and of the tags. After a sync, their events keep the profiles up to
+    /// date.
     package var ladders: [String]
-    /// The topic of actions, if an arm of a playbook names the destination.
+    /// The topic of actions, if an arm (a variant) of a playbook names the destination.
     package var actions: String?
 
     package init(events: [String], ladders: [String], actions: String? = nil) {
@@ -45,30 +50,33 @@ final class TopicFeed {
     private let clock: TrustedClock
     private let report: (DeliveryEvent) -> Void
     private let document = Document()
-    /// It is nil until there is something to read. While the queue is full, it holds only what it has fetched ahead.
+    /// The consumer, or nil until there is something to read. While the queue is full, it holds only what it has
+    /// fetched ahead.
     private var source: (any RecordSource)?
     /// The next offset of each partition, as it is stored.
     private var offsets: [TopicPartition: Int64] = [:]
     private var ends: [TopicPartition: Int64] = [:]
-    /// For each partition of the topic of actions, the latest time at which its end was at an offset that has been read.
+    /// For each partition of the topic of actions, the time of the latest end offset that the feed has reached.
     private var endsReadAt: [TopicPartition: Int64] = [:]
     /// Whether the records that are being read include one on the topic of actions that was decided long ago.
     private var hasLateRecord = false
     /// The last sync, if the destination keeps profiles and has had one.
     private var sync: (at: Int64, offsets: [TopicPartition: Int64])?
-    private var surveyedAt: Int64?
+    private var topicsCheckedAt: Int64?
     /// When the feed last read a record, or had none to read.
     private var progressAt: Int64
-    /// Whether that has happened at all. A feed that is still connecting says nothing about an earlier problem.
+    /// Whether the feed has read a record yet, or found that there is none. While it is still connecting, an earlier
+    /// problem cannot be considered solved.
     private(set) var isHealthy = false
-    /// It rotates the partition that is read first in a step, so that a full queue starves none.
-    private var turn = 0
+    /// A counter that rotates the partition that is read first in a step, so that a full queue starves none.
+    private var rotation = 0
 
-    /// A larger transaction would keep the sender waiting for the queue.
+    /// The most records that one read queues. A larger transaction would keep the sender waiting for the queue.
     private static let recordsPerStep = 500
     /// How often the topics are checked for new partitions and for deleted records, in ms.
-    private static let surveyInterval: Int64 = 10_000
-    /// It is longer than a transaction of the daemon may stay open by default, in ms.
+    private static let topicCheckInterval: Int64 = 10_000
+    /// How long the feed may lag without receiving a record before it fails, in ms. This is longer than a transaction
+    /// of the daemon may stay open by default.
     private static let stallLimit: Int64 = 120_000
 
     init(
@@ -86,7 +94,8 @@ final class TopicFeed {
         offsets.reduce(0) { $0 + max(0, (source?.endOffset(of: $1.key)?.offset ?? ends[$1.key] ?? 0) - $1.value) }
     }
 
-    /// The queue has everything that the topic of actions had at this time. It is nil until that holds for some time.
+    /// The time up to which the topic of actions has been read completely, or nil until each partition has been read to
+    /// its end once.
     var actionsReadAt: Int64? {
         let times = offsets.keys.filter { $0.topic == topics.actions }.map { endsReadAt[$0] }
         return times.contains(nil) ? nil : times.compactMap(\.self).min()
@@ -109,18 +118,18 @@ final class TopicFeed {
             }
             if syncedAt != sync?.at, let syncedAt, destination.kind.implementation.traits.keepsProfiles {
                 sync = (syncedAt, try stored { () throws(DatabaseFailure) in try queue.syncedOffsets() })
-                try survey()
-            } else if clock.elapsed() - (surveyedAt ?? .min / 2) >= TopicFeed.surveyInterval {
-                try survey()
+                try checkTopics()
+            } else if clock.elapsed() - (topicsCheckedAt ?? .min / 2) >= TopicFeed.topicCheckInterval {
+                try checkTopics()
             }
             guard let source else { return }
             try kafka { () throws(TransportFailure) in
                 while let event = source.poll(timeout: 0) { if case .failed(let failure) = event { throw failure } }
             }
             let room = destination.queueLimit - Int(destination.fill(counts))
-            // Actions ignore the limit. Those in a full queue could otherwise never be sent, because a withdrawal might
-            // be among the unread records.
-            turn += 1
+            // Actions are read even if the queue is full. The actions in a full queue could otherwise never be sent,
+            // because a withdrawal might be among the unread records.
+            rotation += 1
             let actions = try read(source, isActions: true, limit: TopicFeed.recordsPerStep)
             let events = try read(source, isActions: false, limit: min(room, TopicFeed.recordsPerStep))
             if room > 0 || !actions.isIdle {
@@ -148,14 +157,14 @@ final class TopicFeed {
     }
 
     /// Decides where each partition is read from, and counts what retention has deleted.
-    private func survey() throws(Failure) {
+    private func checkTopics() throws(Failure) {
         let wanted = Set(topics.events + (sync == nil ? [] : topics.ladders) + [topics.actions].compactMap(\.self))
         let ranges = try kafka { () throws(TransportFailure) in try ports.ranges(wanted.sorted()) }
         let known = try stored { () throws(DatabaseFailure) in try queue.offsets() }
         let knownTopics = Set(known.keys.map(\.topic))
         var (next, lost) = ([TopicPartition: Int64](), Int64(0))
         for (partition, range) in ranges {
-            // If an arm has moved here, its earlier actions went to another destination.
+            // If an arm has been moved to this destination, its earlier actions went to another one and are skipped.
             let hasGainedArm = partition.topic == topics.actions && !known.isEmpty
             let startsAtEnd = (!destination.startsAtEarliest || hasGainedArm) && !knownTopics.contains(partition.topic)
             var offset = known[partition] ?? (startsAtEnd ? range.end : range.first)
@@ -163,8 +172,9 @@ final class TopicFeed {
                 report(.lost(partition, count: range.first - offset))
                 (lost, offset) = (lost + range.first - offset, range.first)
             } else if offset > range.end && offsets[partition] == nil {
-                // A running consumer may be ahead of a stale broker. A stored offset is ahead of a topic that was
-                // replaced or truncated. In the second case its events have been sent, and some receivers must get no repeat.
+                // A running consumer may merely be ahead of a stale broker. But if a stored offset lies beyond the end,
+                // the topic was replaced or truncated. The events of a truncated topic have already been sent, so the
+                // feed skips them unless the receiver deduplicates.
                 report(.topicReplaced(partition))
                 offset = destination.kind.implementation.traits.dropsRepeats ? range.first : range.end
                 if offset > range.first { report(.lost(partition, count: offset - range.first)) }
@@ -188,9 +198,9 @@ final class TopicFeed {
             }
             if lost > 0 { try queue.set(.lostAt, to: clock.now()) }
             if !changed.isEmpty { try queue.append([], lost: lost, offsets: changed, now: clock.now()) }
-            if surveyedAt == nil { try queue.keepOffsets(of: wanted) }
+            if topicsCheckedAt == nil { try queue.keepOffsets(of: wanted) }
         }
-        (ends, surveyedAt) = (ranges.mapValues(\.end), clock.elapsed())
+        (ends, topicsCheckedAt) = (ranges.mapValues(\.end), clock.elapsed())
         guard next != offsets else { return }
         source?.close()
         (source, offsets) = (nil, next)
@@ -207,7 +217,7 @@ final class TopicFeed {
         var (entries, count, reached) = ([DeliveryQueue.Entry](), 0, [TopicPartition: Int64]())
         let partitions = offsets.keys.filter { ($0.topic == topics.actions) == isActions }
             .sorted { ($0.topic, $0.partition) < ($1.topic, $1.partition) }
-        let first = turn % max(1, partitions.count)
+        let first = rotation % max(1, partitions.count)
         hasLateRecord = false
         for partition in partitions[first...] + partitions[..<first] where count < limit {
             var records: [RawRecord] = []
@@ -259,7 +269,7 @@ final class TopicFeed {
         return DeliveryQueue.Entry(event, body: body, sendsEvent: sendsEvent, updatesProfile: updatesProfile)
     }
 
-    /// Turns an event in binary mode into the same bytes as in structured mode.
+    /// Turns a CloudEvent in binary mode into the same bytes as in structured mode.
     static func structured(data: UnsafeRawBufferPointer, headers: [RecordHeader]) -> [UInt8] {
         let json = ByteBuffer(capacity: data.count + 512)
         json.append(contentsOf: "{")

@@ -1,12 +1,14 @@
-// Stores the open alerts, and the alert events that the brokers have not confirmed, in a small SQLite file. It is apart
-// from the history, which is replaced if it is damaged.
+// Stores the open alerts, and the alert events that the brokers have not confirmed, in a small SQLite file. An alert
+// reports an unusual change in the shop. The file is separate from the history database, because that is replaced if it
+// is damaged.
 
 /// An alert that has been raised and not resolved.
 package struct OpenAlert: Equatable, Sendable {
     package var name: String
     /// When it was raised, in ms.
     package var raisedAt: Int64
-    /// The ladder and rung that the alert is about, if any. For a region, they hold the attribute and its value.
+    /// The ladder (segmentation) and rung (segment) that the alert is about, if any. For a region, they hold the
+    /// attribute and its value.
     package var ladder: String?
     package var rung: String?
 

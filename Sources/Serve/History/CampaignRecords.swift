@@ -1,6 +1,10 @@
-// The values that go into and come out of the campaign store. Times and durations are in ms, and money is in minor units.
+// The values that go into and come out of the campaign store. Times and durations are in ms, and money is in minor
+// units.
+//
+// A playbook is an automated campaign. A campaign's members are split into arms (variants) and a holdout (the control
+// group), and their orders are measured for a window of time after they enter.
 
-/// A playbook's phase, or a campaign that has only one.
+/// A campaign, or one phase of a playbook. A playbook starts a new phase when its experiment is changed.
 package struct CampaignRecord: Sendable, Equatable {
     package enum Kind: String, Sendable {
         case playbook
@@ -19,12 +23,12 @@ package struct CampaignRecord: Sendable, Equatable {
 
     package var name: String
     package var kind: Kind
-    /// It is empty unless the campaign is a playbook.
+    /// The id of the phase, which is empty unless the campaign is a playbook.
     package var phase: String
     package var window: Int64
-    /// The planned share of each group, if rfmd drew the groups.
+    /// The planned share of each group, if rfmd assigned the members at random.
     package var shares: [String: Double]
-    /// It is nil while the configuration's default applies.
+    /// The share of revenue that is profit, or nil while the configuration's default applies.
     package var margin: Double?
     package var spendLimit: Int64?
     /// The costs of every arm that is not in `armCosts`.
@@ -51,7 +55,7 @@ package struct CampaignChanges: Sendable {
 package struct CampaignMember: Sendable, Equatable {
     package var customer: [UInt8]
     package var arm: String
-    /// The rung on the first ladder at entry. It is empty if it is unknown.
+    /// The member's rung (segment) on the first ladder (segmentation) when they entered, or empty if it is unknown.
     package var rung: String
     package var enteredAt: Int64
 
@@ -60,7 +64,7 @@ package struct CampaignMember: Sendable, Equatable {
     }
 }
 
-/// What feedback says that a member did or received.
+/// What a member did or received, according to feedback from a marketing system.
 package enum CampaignMark: Int64, Sendable, CaseIterable {
     case sent = 1
     case opened = 2
@@ -68,7 +72,7 @@ package enum CampaignMark: Int64, Sendable, CaseIterable {
     case unsubscribed = 8
 }
 
-/// A customer's counting orders and their net spend in one window.
+/// The number of a customer's orders that count, and their net spend, in one window.
 package struct WindowTotals: Sendable, Equatable {
     package var orders: Int
     package var spend: Int64
@@ -76,7 +80,8 @@ package struct WindowTotals: Sendable, Equatable {
     package init(orders: Int = 0, spend: Int64 = 0) { (self.orders, self.spend) = (orders, spend) }
 }
 
-/// A member's totals from their entry on, and before it. A nil value means that those orders were already rolled up.
+/// A member's totals from their entry on, and before it. A nil value means that those orders were already rolled up
+/// into totals, and cannot be measured.
 package struct MemberOutcome: Sendable, Equatable {
     package var after: WindowTotals?
     package var before: WindowTotals?
@@ -90,11 +95,11 @@ package struct MemberMeasurement: Sendable {
     package let customer: [UInt8]
     package let enteredAt: Int64
     package let window: Int64
-    /// It is nil if they have not been measured yet.
+    /// The outcome, or nil if the member has not been measured yet.
     package var outcome: MemberOutcome?
 }
 
-/// An event of the trials topic.
+/// An event of the trials topic, which records who entered a playbook, who was skipped, and feedback.
 package enum TrialEvent: Sendable, Equatable {
     case entered(CampaignRecord, CampaignMember)
     case skipped(playbook: String, customer: [UInt8], reason: String, triggeredAt: Int64, at: Int64)

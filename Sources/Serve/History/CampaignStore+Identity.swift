@@ -1,12 +1,13 @@
-// Moves the rows of merged ids to their survivors, and replaces erased ids by random negative numbers. Each operation
-// reads a table once, and changes rows by their primary key.
+// Applies merges and erasures of customers to the campaign store. The rows of a merged id move to its survivor (the id
+// that remains), and erased ids are replaced by random negative numbers. Each operation reads a table once, and changes
+// rows by their primary key.
 import Synchronization
 
 extension CampaignStore {
     // MARK: Merges
 
-    /// From now on, an earlier entry into a playbook replaces a later one. A survivor's own entry can be read after that
-    /// of a former id has become theirs.
+    /// Makes an earlier entry into a playbook (an automated campaign) replace a later one from now on. This is needed
+    /// because a survivor's own entry can be read after they have inherited that of a former id.
     package func prepareForMerges() { expectsMerges.store(true, ordering: .relaxed) }
 
     /// Returns every id in the store once.
@@ -46,12 +47,13 @@ extension CampaignStore {
 
     // MARK: Erasure
 
-    /// A mutex that held the closure directly would wrap it in another thunk at each access.
+    /// Wraps the lookup of erased ids. A mutex that held the closure directly would wrap it in another thunk at each
+    /// access.
     struct Erasures: Sendable {
         var lookup: ErasureLookup?
     }
 
-    /// From now on, no write stores an erased id.
+    /// Sets the lookup of erased ids, so that no later write stores one.
     package func exclude(_ lookup: @escaping ErasureLookup) { erasures.withLock { $0.lookup = lookup } }
 
     func isErased(_ customer: [UInt8], at time: Int64) -> Bool {

@@ -1,4 +1,6 @@
-// Reads the campaign store for measuring, reports and exports, without holding all members in memory.
+// Reads the campaign store for measuring, reports and exports, without holding all members in memory. A member is a
+// customer who entered a campaign. Measuring them means totalling their orders in the campaign's window of time after
+// the entry. Only a playbook (an automated campaign) has phases.
 
 extension CampaignStore {
     // MARK: Measuring
@@ -51,7 +53,8 @@ extension CampaignStore {
         if measurements.isEmpty { return }
         try write { database throws(DatabaseFailure) in
             for member in measurements {
-                // The shards have no orders of an erased member, which does not mean that they bought nothing.
+                // An erased member gets no outcome. Their orders were deleted, which does not mean that they bought
+                // nothing.
                 let outcome = isErased(member.customer, at: member.enteredAt) ? nil : member.outcome
                 let totals: [Database.Value] = [outcome?.after, outcome?.before].flatMap {
                     totals -> [Database.Value] in
@@ -73,12 +76,12 @@ extension CampaignStore {
         }
     }
 
-    /// Returns the time from which orders are needed to replace the results of a campaign without phases by those for
-    /// another window. It returns nil if there are no results, or if the window is the same.
+    /// Returns the time from which orders are needed to measure a campaign without phases again with another window. It
+    /// returns nil if there are no results, or if the window is the same.
     package func startOfOrders(toMeasure name: String, for window: Int64) throws(DatabaseFailure) -> Int64? {
         var start: Int64?
         try read { database throws(DatabaseFailure) in
-            // Without a holdout, the window before the entry is needed too.
+            // Without a holdout (a control group), the window before the entry is needed too.
             start = try database.number(
                 """
                 SELECT min(m.entered_at) - ?2 * (1 - max(m.arm = 'holdout')) FROM campaigns c CROSS JOIN members m
@@ -127,14 +130,15 @@ extension CampaignStore {
         package let arm: String
         package let rung: String
         package let enteredAt: Int64
-        /// It is nil if they have not been measured yet.
+        /// The outcome, or nil if the member has not been measured yet.
         package let outcome: MemberOutcome?
         fileprivate let marks: Int64
 
         package func has(_ mark: CampaignMark) -> Bool { marks & mark.rawValue != 0 }
     }
 
-    /// Calls `body` for each member. Feedback names no phase, so a playbook's member has only the marks of their window.
+    /// Calls `body` for each member. Marks are feedback such as "opened". They name no phase, so a playbook's member
+    /// gets only the marks that fall within their window.
     package func forEachMember(of campaign: CampaignRecord, _ body: (MemberRow) -> Void) throws(DatabaseFailure) {
         try read { database throws(DatabaseFailure) in
             guard let id = try database.id(of: campaign.name, phase: campaign.phase) else { return }
@@ -168,7 +172,7 @@ extension CampaignStore {
 
     // MARK: Exports
 
-    /// Returns the next `limit` members after `previous` in one arm of a campaign that has no phases.
+    /// Returns the next `limit` members after `previous` in one arm (variant) of a campaign that has no phases.
     package func customers(of name: String, arm: String, after previous: [UInt8]?, limit: Int) throws(DatabaseFailure)
         -> [[UInt8]]
     {

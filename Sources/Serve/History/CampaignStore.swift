@@ -1,11 +1,14 @@
 // Stores who entered each campaign and what they then bought, in an SQLite file that cannot be rebuilt from Kafka
 // (docs/development/formats/cockpit.md). This file has the schema and the writes.
+//
+// A playbook is an automated campaign, whose results are kept per phase. An external campaign is run by another system.
+// An arm is a variant of a campaign, and a mark is feedback such as "opened" or "clicked".
 import Glibc
 import Synchronization
 
 package final class CampaignStore: Sendable {
     package let path: String
-    /// It is nil until the first write, so that a shop without campaigns has no file.
+    /// The connection. It is nil until the file is first written, so that a shop without campaigns has no file.
     private let database: Mutex<Database?>
     let erasures = Mutex(Erasures())
     let expectsMerges = Atomic(false)
@@ -168,8 +171,8 @@ package final class CampaignStore: Sendable {
 
     // MARK: Playbooks
 
-    /// Stores a playbook's economics for all of its phases. An arm that is not in `costs` keeps its last known costs.
-    /// Nothing is written if nothing differs.
+    /// Stores a playbook's margin, spend limit and costs for all of its phases. An arm that is not in `costs` keeps its
+    /// last known costs. Nothing is written if nothing differs.
     package func setEconomics(
         ofPlaybook name: String, margin: Double, spendLimit: Int64?, costs: [String: CampaignRecord.Costs],
         defaultCosts: CampaignRecord.Costs
@@ -193,7 +196,8 @@ package final class CampaignStore: Sendable {
         }
     }
 
-    /// Stores the sender's count for an arm. It never falls, because the sender counts from zero if it loses its file.
+    /// Stores how many of an arm's actions `rfmd deliver` (the sender) has delivered. The stored count never falls,
+    /// because the sender counts from zero if it loses its file.
     package func setDelivered(_ count: Int, playbook: String, phase: String, arm: String) throws(DatabaseFailure) {
         try read { database throws(DatabaseFailure) in
             try database.run(
@@ -263,7 +267,8 @@ extension Database {
             """, .text(name), .bytes(member.customer), .number(mark.rawValue), .number(member.enteredAt))
     }
 
-    /// After a change of the window, all members are measured again. Those who were erased lose their outcome.
+    /// Applies a user's changes. After a change of the measurement window, all members are measured again. Those who
+    /// were erased lose their outcome.
     fileprivate func apply(_ changes: CampaignChanges, to campaign: Int64) throws(DatabaseFailure) {
         func value(_ real: Double?) -> Value { real.map(Value.real) ?? .none }
         try run(

@@ -197,7 +197,7 @@ package final class Database {
         }
         if found == version { return }
         try transaction { () throws(DatabaseFailure) in
-            // Another process may have been faster.
+            // Another process may have created the tables in the meantime.
             if try number("PRAGMA user_version") ?? 0 >= version { return }
             try execute(schema)
             try execute("PRAGMA user_version = \(version)")

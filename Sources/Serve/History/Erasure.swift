@@ -3,7 +3,7 @@
 package struct CustomerErasure: Sendable {
     /// Rows up to this time, in ms, belong to the erased person. It is `.max` unless a new customer has taken the id.
     package var through: Int64
-    /// When the customer was erased in ms, and that day in the configured time zone.
+    /// The time of the erasure in ms. `day` is its day in the configured time zone.
     package var at: Int64
     package var day: Int64
 

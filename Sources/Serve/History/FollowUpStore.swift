@@ -45,7 +45,7 @@ package final class FollowUpStore: Sendable {
             PRIMARY KEY (customer, reason, episode)) WITHOUT ROWID;
         """
     /// Outcomes have a table of their own, so that releases without them can still use the file. The triggers remove an
-    /// outcome with its mark, whichever release replaces or deletes that.
+    /// outcome with its mark, even if an older release replaces or deletes the mark.
     private static let outcomeSchema = """
         CREATE TABLE IF NOT EXISTS outcomes (customer BLOB, reason TEXT, episode INTEGER, outcome TEXT, note TEXT,
             PRIMARY KEY (customer, reason, episode)) WITHOUT ROWID;

@@ -26,7 +26,8 @@ extension HistoryStore {
         package var isReconstructed = false
     }
 
-    /// Returns the changes that match `filter`, newest first. Departures and erased customers are left out.
+    /// Returns the changes that match `filter`, newest first. Erased customers are left out, and so are the changes
+    /// that remove a merged id from its rung.
     package func changes(_ filter: Filter, limit: Int) throws(DatabaseFailure) -> [StoredChange] {
         var clauses = ["name IS NOT NULL", "(kind > 0 OR changes.\"to\" != 0)"]
         var values: [Database.Value] = []
@@ -75,8 +76,8 @@ extension HistoryStore {
         return Array(found.sorted { $0.at > $1.at }.prefix(limit))
     }
 
-    /// Returns the customer and the time of each warning raised in the period, newest first. Reconstructed warnings are left
-    /// out, because nobody could act on them.
+    /// Returns the customer and the time of each warning raised in the period, newest first. Warnings that were
+    /// reconstructed afterwards from the orders are left out, because nobody could act on them.
     package func raisedWarnings(
         from first: Int64, to last: Int64, limit: Int
     ) throws(DatabaseFailure) -> [(customer: [UInt8], at: Int64)] {
@@ -180,7 +181,8 @@ extension HistoryStore {
         }
     }
 
-    /// The period (`after`, `until`] in milliseconds, and the daily value that receives its count, if any.
+    /// The period (`after`, `until`] in milliseconds, and optionally the series and the day under which its count is
+    /// saved.
     package struct CrossingPeriod: Sendable {
         package var after: Int64
         package var until: Int64

@@ -1,10 +1,10 @@
-// Removes erased customers from the history. Their moves between rungs stay without an id, and end with a departure, so
-// that the counts of past periods still add up.
+// Removes erased customers from the history. Their moves between rungs (segments) are kept without an id, and end with
+// a departure (a move to no rung), so that the counts of past periods still add up.
 import Glibc
 import Synchronization
 
 extension HistoryStore {
-    /// From now on, no query returns an erased id and no write stores one.
+    /// Sets the lookup of erased ids, so that no later query returns one and no later write stores one.
     package func exclude(_ erasures: @escaping ErasureLookup) throws(DatabaseFailure) {
         try state.withLock { state throws(DatabaseFailure) in
             state.findErasure = erasures
@@ -70,8 +70,8 @@ extension HistoryStore.State {
             "DELETE FROM customers WHERE id = ?1 AND NOT EXISTS (SELECT 1 FROM changes WHERE customer = ?1)", customer)
     }
 
-    /// Makes an erased customer leave their last known rungs. It replaces the departure that it recorded before, because
-    /// the feed can deliver their last moves after the erasure.
+    /// Makes an erased customer leave their last known rungs. It replaces the departure that it recorded before,
+    /// because their last moves can be read from Kafka after the erasure.
     mutating func recordDeparture(of customer: Int64, _ erasure: CustomerErasure) throws(DatabaseFailure) {
         var recorded: [(sequence: Int64, ladder: Int64, rung: Int64)] = []
         var lastRungs: [Int64: Int64] = [:]

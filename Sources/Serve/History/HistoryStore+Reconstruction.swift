@@ -1,7 +1,8 @@
-// Stores the reconstructed past: the changes and the rung counts of the days before the first recorded one.
+// Stores the reconstructed past: the changes and the number of customers on each rung (segment) for the days before
+// recording began. They are computed afterwards from the orders.
 //
-// They share their tables with the recorded ones, so that every query covers both. A reconstructed change has a negative
-// `number`, and the table `facts` says which days were reconstructed.
+// The reconstructed rows share their tables with the recorded ones, so that every query covers both. A reconstructed
+// change has a negative `number`, and the table `facts` says which days were reconstructed.
 import Synchronization
 
 /// Describes a finished reconstruction.
@@ -16,7 +17,7 @@ package struct Reconstruction: Sendable, Equatable {
     /// The days that have reconstructed rung counts.
     package var firstDay: Int64
     package var lastDay: Int64
-    /// The changes before this time are reconstructed, in ms.
+    /// The time in ms before which the changes are reconstructed.
     package var end: Int64
     /// The last day that each reason affects.
     package var estimates: [Estimate: Int64] = [:]
@@ -53,7 +54,7 @@ package struct ReconstructedChanges: Sendable {
     package var rows: [Row] = []
     package var customers: [[UInt8]] = []
     package var names: [String] = []
-    /// The store's ids of the first customers, as far as they have been written.
+    /// The store's ids for the entries of `customers` that have been written so far.
     package var customerIDs: [Int64] = []
 
     package init() {}
@@ -120,7 +121,8 @@ extension HistoryStore {
             guard var past else { return }
             try database.run("DELETE FROM standing WHERE day BETWEEN ? AND ?", .number(firstDay), .number(past.lastDay))
             try database.deleteMoveCounts(startingBy: past.lastDay)
-            // What remains counts no orders, so the work is resumed if it is interrupted.
+            // Set the order count to 0, so that the remaining days look out of date and an interrupted reconstruction
+            // is repeated.
             (past.lastDay, past.orders) = (min(past.lastDay, firstDay - 1), 0)
             if past.firstDay <= past.lastDay { try database.noteRetained(from: firstDay) }
             try database.setReconstruction(past.firstDay <= past.lastDay ? past : nil)

@@ -22,7 +22,8 @@ package final class HistoryStore: Sendable {
         /// Why `checkIntegrity` rejected the file.
         var failedCheck: String?
         var findErasure: ErasureLookup = { _ in nil }
-        /// The rows that stand for erased customers, by a hash of their id that is valid only in this process.
+        /// The anonymous rows that represent erased customers, by a hash of their id that is valid only in this
+        /// process.
         var anonymousIDs: [Int: Int64] = [:]
     }
 
@@ -76,14 +77,15 @@ package final class HistoryStore: Sendable {
         // Checkpoint only every 64 MiB. Each checkpoint waits for the disk, and also stalls other writers to that disk.
         try database.execute("PRAGMA wal_autocheckpoint = 16384")
         try database.prepareSchema(schema, version: schemaVersion, purpose: "history tables")
-        try noteEarlierPruning(database)
+        try recordEarlierPruning(database)
         let nextSequence = try database.number("SELECT value FROM facts WHERE name = 'next'") ?? 0
         return State(database: database, nextSequence: nextSequence)
     }
 
-    /// Releases up to 0.2 pruned changes without storing up to which day. The daily flows outlast the changes and show
-    /// that it happened. The day is taken in UTC and rounded up, because the time zone is not known here.
-    private static func noteEarlierPruning(_ database: Database) throws(DatabaseFailure) {
+    /// Stores the first retained day in a file from release 0.2 or earlier, which pruned changes without storing that
+    /// day. The daily flows outlast the changes and show that it happened. The day is taken in UTC and rounded up,
+    /// because the time zone is not known here.
+    private static func recordEarlierPruning(_ database: Database) throws(DatabaseFailure) {
         guard let firstFlow = try database.number("SELECT min(day) FROM flows"),
             let oldest = try database.number("SELECT at FROM changes ORDER BY at LIMIT 1"),
             oldest / 86_400_000 > firstFlow + 1

@@ -4,7 +4,7 @@ import Glibc
 
 package enum AddressCheck {
     /// Returns why a request must not go to an address, or nil if it may. `address` has 4 bytes for IPv4 and 16 for
-    /// IPv6. The text does not contain the address.
+    /// IPv6. The message does not contain the address.
     package static func problem(with address: [UInt8], isEncrypted: Bool) -> String? {
         switch scope(of: address) {
         case .refused(let kind): "the host has \(kind), to which rfmd sends nothing"
@@ -47,7 +47,7 @@ package enum AddressCheck {
         }
     }
 
-    /// The first network that contains an address decides.
+    /// The scope of each special network. The first network that contains an address applies.
     private static let scopes: [(network: Network, scope: Scope)] = [
         (Network("169.254.0.0", 16), .linkLocal), (Network("fe80::", 10), .linkLocal),
         (Network("100.100.100.200", 32), .metadata), (Network("fd00:ec2::254", 128), .metadata),

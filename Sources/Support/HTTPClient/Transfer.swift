@@ -10,7 +10,8 @@ final class Transfer {
         /// Why an address was refused, and whether the host had another one that was allowed.
         var refusal: String?
         var hasAllowedAddress = false
-        /// It is set before the first byte is written, and stays set if libcurl then tries another connection.
+        /// Whether any of the request may have been sent. It is set before the first byte is written, and stays set if
+        /// libcurl then tries another connection.
         var mayHaveSent = false
         var body: [UInt8] = []
         var isBodyCut = false
@@ -21,7 +22,7 @@ final class Transfer {
 
     let handle: UnsafeMutableRawPointer
     private var progress = Progress()
-    /// libcurl copies neither the body nor the headers of a request.
+    /// The body and the headers of the request are kept here, because libcurl copies neither.
     private let requestBody = ByteBuffer()
     private var headers: UnsafeMutablePointer<curl_slist>?
     private let headerLine = ByteBuffer()
@@ -30,7 +31,7 @@ final class Transfer {
         guard let handle = curl_easy_init() else { preconditionFailure("out of memory") }
         self.handle = handle
         rfmd_curl_set_text(handle, CURLOPT_PROTOCOLS_STR, "http,https")
-        // With HTTP/2, libcurl would also repeat a request whose stream was refused.
+        // Use HTTP/1.1, because with HTTP/2 libcurl would repeat a request whose stream was refused.
         rfmd_curl_set_long(handle, CURLOPT_HTTP_VERSION, Int(CURL_HTTP_VERSION_1_1))
         // Empty strings keep libcurl from reading the proxy variables of the environment.
         rfmd_curl_set_text(handle, CURLOPT_PROXY, options.proxy ?? "")
@@ -124,7 +125,8 @@ final class Transfer {
         return socket(target.pointee.family, type, target.pointee.protocol)
     }
 
-    /// Returns the number of bytes that it kept. If those are not all, libcurl ends the transfer.
+    /// Appends to the response body, and returns the number of bytes kept. If that is fewer than it was given, libcurl
+    /// ends the transfer.
     private func receive(_ bytes: UnsafeRawBufferPointer) -> Int {
         let kept = bytes.prefix(Transfer.maxResponseBytes - progress.body.count)
         progress.body.append(contentsOf: kept)
@@ -134,7 +136,8 @@ final class Transfer {
 
     // MARK: The outcome
 
-    /// The texts are fixed ones, because libcurl's detailed messages name the host.
+    /// Converts libcurl's result code into an outcome. The error messages are fixed strings, because libcurl's detailed
+    /// messages name the host.
     func outcome(_ code: CURLcode) -> WebPool.Outcome {
         if code == CURLE_OK || progress.isBodyCut { return .response(takeResponse()) }
         if !progress.mayHaveSent {

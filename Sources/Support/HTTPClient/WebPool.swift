@@ -10,7 +10,8 @@ package final class WebPool {
         /// The file of CA certificates that verify the server. nil uses the system's certificates.
         package var certificates: String?
         package var proxy: String?
-        /// libcurl repeats a request unasked if a reused connection closes without a response. Without reuse it never does.
+        /// Whether connections are kept open for later requests. libcurl silently repeats a request if a reused
+        /// connection closes without a response, and never does so without reuse.
         package var reusesConnections = true
 
         package init() {}
@@ -40,7 +41,7 @@ package final class WebPool {
         }
     }
 
-    /// The texts never contain any part of the URL.
+    /// The result of a request. Its error messages never contain any part of the URL.
     package enum Outcome: Sendable {
         case response(Response)
         /// The server certainly received no request, for example because there was no connection.
@@ -92,7 +93,7 @@ package final class WebPool {
         curl_multi_cleanup(multiHandle)
     }
 
-    /// Returns why no request can go to this URL, or nil if one may. It resolves no name, and never quotes the URL.
+    /// Returns why no request can go to this URL, or nil if one may. It makes no DNS lookup, and never quotes the URL.
     package static func problem(withURL url: String) -> String? {
         if case .refused(let problem) = URLCheck(url) { problem } else { nil }
     }
@@ -120,7 +121,8 @@ package final class WebPool {
     }
 
     private func makeTransfer() -> Transfer {
-        // By default libcurl closes connections whenever few requests happen to be in flight.
+        // Raise the size of the connection cache. By default libcurl closes connections whenever few requests happen to
+        // be in flight.
         rfmd_curl_set_max_connections(multiHandle, active.count + 1)
         return Transfer(options)
     }

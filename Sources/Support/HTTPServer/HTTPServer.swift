@@ -36,7 +36,8 @@ package final class HTTPServer: Sendable {
     }
 
     private static let maxBodyBytes = 2 << 20
-    /// How long a client may pause while it reads a response. A loader pauses whenever its own destination is busy.
+    /// How long a client may pause while it reads a response. A program that loads an export pauses whenever its own
+    /// destination is busy.
     private static let readerPauseSeconds: UInt32 = 3_600
 
     private let context: Context

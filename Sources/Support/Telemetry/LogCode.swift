@@ -78,14 +78,14 @@ package enum LogCode: String, Sendable, CaseIterable {
     case inputsUnavailable = "inputs_unavailable"
     case inputsAvailable = "inputs_available"
 
-    // MARK: Fits
+    // MARK: Fits (parameters estimated from the order history)
 
     case fitInForce = "fit_in_force"
     case fitIgnored = "fit_ignored"
     case fitMissing = "fit_missing"
     case fitHeldBack = "fit_held_back"
 
-    // MARK: The intake
+    // MARK: The intake (the stage that maps and repartitions records)
 
     case intakeStarted = "intake_started"
     case intakeInputTakenOver = "intake_input_taken_over"
@@ -95,7 +95,7 @@ package enum LogCode: String, Sendable, CaseIterable {
     case mergeOverflowed = "merge_overflowed"
     case intakeRecordsLost = "intake_records_lost"
 
-    // MARK: The cockpit
+    // MARK: The cockpit (the web UI and query API)
 
     case cockpitStarting = "cockpit_starting"
     case cockpitListening = "cockpit_listening"
@@ -121,7 +121,7 @@ package enum LogCode: String, Sendable, CaseIterable {
     case followerBrokersUnreachable = "follower_brokers_unreachable"
     case followerBrokersReconnected = "follower_brokers_reconnected"
 
-    // MARK: The sender
+    // MARK: The sender (`rfmd deliver`)
 
     case senderStarting = "sender_starting"
     case senderFatalError = "sender_fatal_error"

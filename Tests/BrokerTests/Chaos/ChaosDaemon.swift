@@ -26,7 +26,8 @@ enum DaemonFault: String, CaseIterable {
     }
 }
 
-/// During the fault phase, only the fault thread accesses its process. Afterwards, only the run's thread does.
+/// This class is `Sendable` because only the fault thread accesses `process` during the fault phase, and only the run's
+/// thread does afterwards.
 final class ChaosDaemon: @unchecked Sendable {
     /// Durations in seconds that exceed the session timeout of 6 s and the transaction timeout of 10 s
     /// (`DaemonFixture.Options`).

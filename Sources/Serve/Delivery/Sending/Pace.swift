@@ -1,12 +1,13 @@
-// Decides when a destination may be sent its next request. It is pure: all times are arguments, in ms.
+// Decides when the next request may be sent to a destination (a webhook, chat or marketing system), with rate limiting
+// and back-off. It reads no clock: all times are arguments, in ms.
 
 /// Why a destination gets no requests, or only single probes.
 package enum Pause: Sendable, Equatable {
-    /// The receiver asked for it.
+    /// The receiver asked rfmd to slow down.
     case throttled
     case failing(String)
     case misconfigured(String)
-    /// The receiver answered 410. Only a person ends this pause.
+    /// The receiver answered 410. Only an operator can end this pause.
     case gone
 
     package var name: String {
@@ -31,7 +32,8 @@ struct Pace {
     /// The least time between the starts of two requests.
     let spacing: Double
     private let concurrency: Int
-    /// The earliest start that the rate and the receiver's wishes allow. It must outlast a restart.
+    /// The earliest start of the next request that the rate limit and any delay requested by the receiver allow. It
+    /// must survive a restart.
     private(set) var notBefore: Double
     private(set) var pause: Pause?
     private var nextProbeAt: Int64 = 0
@@ -40,7 +42,8 @@ struct Pace {
     /// The hashes of the customers whose requests have failed since the last success.
     private var failedCustomers: Set<Int64> = []
 
-    /// One customer's message may fail for reasons of its own. This many customers in a row show that the receiver does.
+    /// One customer's message may fail for reasons of its own. Failures for this many customers in a row show that the
+    /// receiver itself is failing.
     static let failuresBeforePause = 5
     private static let (firstDelay, longestProbeDelay, longestMessageDelay): (Int64, Int64, Int64) = (
         1_000, 300_000, 600_000
@@ -56,7 +59,7 @@ struct Pace {
         pause = isGone ? .gone : self.notBefore > Double(now) + spacing ? .throttled : nil
     }
 
-    /// Returns how long to wait before the next request, or nil if only a response or a person can end the wait.
+    /// Returns how long to wait before the next request, or nil if only a response or an operator can end the wait.
     func wait(inFlight: Int, now: Int64) -> Int64? {
         guard pause != .gone, inFlight < (pause == nil ? concurrency : 1) else { return nil }
         return max(0, Int64(notBefore) - now, pause == nil ? 0 : nextProbeAt - now)
@@ -64,27 +67,29 @@ struct Pace {
 
     mutating func didStart(now: Int64) { if spacing > 0 { notBefore = max(notBefore, Double(now)) + spacing } }
 
-    /// Learns from a verdict on a request for the customers with these hashes. `wasProbe` says whether it started during a pause.
+    /// Updates the pause from the result of a request for the customers with these hashes. `wasProbe` says whether the
+    /// request started during a pause.
     mutating func record(_ verdict: Verdict, customerHashes: some Sequence<Int64>, wasProbe: Bool, now: Int64) {
         // A request that was under way when the pause began says nothing new.
-        let isNews = pause == nil || wasProbe
+        let isNewInformation = pause == nil || wasProbe
         switch verdict {
         case .done, .refused:
             (failedCustomers, hasSucceeded) = ([], true)
-            if isNews && pause != .gone { (pause, probeDelay) = (nil, 0) }
+            if isNewInformation && pause != .gone { (pause, probeDelay) = (nil, 0) }
         case .slowDown(let delay):
             hold(for: delay ?? 60_000, now: now)
-            if isNews && pause != .gone { (pause, nextProbeAt) = (.throttled, 0) }
+            if isNewInformation && pause != .gone { (pause, nextProbeAt) = (.throttled, 0) }
         case .unavailable(let reason), .unknown(let reason):
             failedCustomers.formUnion(
                 customerHashes.prefix(Pace.failuresBeforePause - min(failedCustomers.count, Pace.failuresBeforePause)))
-            guard isNews, pause != .gone, pause != nil || failedCustomers.count >= Pace.failuresBeforePause else {
+            guard isNewInformation, pause != .gone, pause != nil || failedCustomers.count >= Pace.failuresBeforePause
+            else {
                 return
             }
             probe(.failing(reason), from: Pace.firstDelay, upTo: Pace.longestProbeDelay, now: now)
         case .misconfigured(let reason):
-            guard isNews, pause != .gone else { return }
-            // A receiver that has taken requests before may only object to this one.
+            guard isNewInformation, pause != .gone else { return }
+            // A receiver that has accepted requests before may object to only this one, so it is probed again sooner.
             let first = hasSucceeded ? Pace.firstDelay : Pace.firstMisconfiguredDelay
             probe(.misconfigured(reason), from: first, upTo: Pace.longestWait, now: now)
         case .gone: pause = .gone
@@ -101,10 +106,11 @@ struct Pace {
         (pause, nextProbeAt) = (reason, now + probeDelay)
     }
 
-    /// Ends the pause at a person's request. A wait that the receiver asked for remains.
+    /// Ends the pause at an operator's request. A wait that the receiver asked for remains.
     mutating func resume() { (pause, probeDelay, failedCustomers) = (nil, 0, []) }
 
-    /// Returns the delay after a message's attempt with this number. `jitter` is from 0 to 1, and moves it by up to 20 %.
+    /// Returns the delay before a message is retried after the given attempt. `jitter` is from 0 to 1, and changes the
+    /// delay by up to 20 %.
     static func delay(afterAttempt attempt: Int64, jitter: Double) -> Int64 {
         let delay = min(firstDelay << min(max(attempt - 1, 0), 20), longestMessageDelay)
         return Int64(Double(delay) * (0.8 + 0.4 * jitter))

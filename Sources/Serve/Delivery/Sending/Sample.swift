@@ -1,4 +1,5 @@
-// Sends the marked samples of `rfmd deliver test`. It uses neither Kafka nor the queue.
+// Sends the sample messages of `rfmd deliver test`, which are marked as tests, to a destination (a webhook, chat or
+// marketing system). This uses neither Kafka nor the delivery queue.
 import HTTPClient
 import Intake
 import Model
@@ -12,7 +13,8 @@ extension Destination {
         send(id: "test-\(now)", type: OutputEvent.testType, members: "", now: now)
     }
 
-    /// Sends one action of this arm, with the arm's `with` as `parameters`.
+    /// Sends one action event for an arm (a variant) of a playbook (an automated campaign). `parameters` holds the
+    /// arm's `with` setting.
     package func sendSampleAction(of route: ActionPolicy.Route, parameters: [String: String], now: Int64) -> Verdict {
         let with = parameters.sorted { $0.key < $1.key }.map { "\($0.key.quotedJSON):\($0.value.quotedJSON)" }
         let members = """

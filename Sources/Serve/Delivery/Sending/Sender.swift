@@ -1,9 +1,15 @@
-// Sends one destination's queue: it builds requests, keeps to the pace, and stores what became of each message.
+// Delivers the queued messages of one destination (a webhook, chat or marketing system). The sender builds requests,
+// observes the rate limit, and stores the outcome of each message.
+//
+// A claim is a message that the sender has taken from the queue. An action is an event of an automated campaign, which
+// can expire or be withdrawn. A digest is one chat message that summarises many events. A message is in doubt if it may
+// have arrived at a receiver that cannot deduplicate. A probe is a single request that tests whether a paused
+// destination works again.
 import HTTPClient
 import History
 import Intake
 
-/// Carries requests. The tests replace libcurl with a simulated receiver.
+/// Sends HTTP requests. The tests replace libcurl with a simulated receiver.
 package protocol Transport: AnyObject {
     func start(_ request: WebPool.Request, tag: Int)
     func poll(_ milliseconds: Int64) -> [(tag: Int, outcome: WebPool.Outcome)]
@@ -21,11 +27,12 @@ extension WebPool: Transport {
 
 /// Only one thread may use a sender. After an error it must be replaced, and the new one resumes from the queue.
 final class Sender {
+    /// A request that is in flight.
     private struct Flight {
         var claims: [Claim]
         var isProbe: Bool
         var tag: Int
-        /// The contacts in the request, which the receiver may quote in its response.
+        /// The contact details in the request, which the receiver may quote in its response.
         var contacts: [Secret]
     }
 
@@ -43,11 +50,12 @@ final class Sender {
     /// Returns the time up to which the topic of actions has been read.
     private let actionsReadAt: () -> Int64?
     private var pace: Pace
-    /// It is nil unless the destination looks up a contact.
+    /// Looks up customers' contact details. It is nil unless the destination uses a contact attribute.
     private var resolver: ContactResolver?
-    /// It is nil without erasure.
+    /// Keeps messages about erased customers from being sent. It is nil if erasure is not configured.
     private var erasure: ErasureGuard?
-    /// No request starts while this is set.
+    /// Whether the bytes of deleted messages still have to be removed from the queue's file. No request starts until
+    /// then.
     private var isScrubDue = false
     /// No contact in `buffer` was looked up before this time.
     private var lookedUpAt: Int64 = 0
@@ -55,9 +63,11 @@ final class Sender {
     /// The messages that were taken from the queue and have not been started.
     private var buffer: ArraySlice<(claim: Claim, message: Message)> = []
     private var flights: [Int: Flight] = [:]
-    /// The outcomes that are not stored yet. Storing many at once is much faster, and a crash only repeats their messages.
+    /// The outcome (settlement) of each message, until it is stored. Storing many at once is much faster, and a crash
+    /// only repeats their messages.
     private var outcomes: [(claim: Claim, settlement: Settlement)] = []
-    /// The customer's hash for the number of each message in all three.
+    /// The messages that are in `buffer`, `flights` or `outcomes`. It maps each message's number to its customer's
+    /// hash.
     private var held: [Int64: Int64] = [:]
     private var (lastTag, lastSuccessfulTag) = (0, 0)
     /// The messages that got a response such as 404, each with the tag of the latest request at that time.
@@ -109,7 +119,7 @@ final class Sender {
     /// Starts the requests that are due, and waits a short while for responses.
     func step() throws(DatabaseFailure) {
         if now() - checkedAt >= 1_000 { try checkQueue() }
-        try followErasures()
+        try applyErasures()
         var wait = pace.wait(inFlight: flights.count, now: now())
         while wait == 0 {
             guard try startRequest() else {
@@ -132,7 +142,7 @@ final class Sender {
         checkedAt = now()
         try removeStaleActions()
         if flights.isEmpty { try queue.shrink() }
-        // Without an open message there is nothing to probe with, and nothing that is held up.
+        // End the pause if the queue is empty, because there is no message to probe with and none that is held up.
         if case .failing? = pace.pause, flights.isEmpty, try queue.oldestQueuedAt(now: now()) == nil {
             pace.resume()
             report(.resumed)
@@ -159,8 +169,9 @@ final class Sender {
 
     // MARK: Erasure
 
-    private func followErasures() throws(DatabaseFailure) {
-        // The buffer was screened with the earlier list, and may hold an erased customer's contact.
+    private func applyErasures() throws(DatabaseFailure) {
+        // The buffer was checked against the previous list of erased customers, and may hold an erased customer's
+        // contact.
         if erasure?.update() == true { emptyBuffer() }
         if erasure?.isSweepDue(now: now()) == true { try sweep() }
         // Scrubbing blocks the thread, so it waits for requests that would be in doubt if they timed out meanwhile.
@@ -171,6 +182,7 @@ final class Sender {
         }
     }
 
+    /// Deletes the queued messages about erased customers, except those in flight.
     private func sweep() throws(DatabaseFailure) {
         guard erasure != nil else { return }
         try store()
@@ -198,8 +210,9 @@ final class Sender {
         for number in removed { held[number] = nil }
     }
 
-    /// Puts off the actions that must wait, and returns the other messages.
-    private func holdingActions(_ messages: [DeliveryQueue.Claimed]) throws(DatabaseFailure) -> [DeliveryQueue.Claimed]
+    /// Postpones the actions that must wait, and returns the other messages.
+    private func postponingActions(_ messages: [DeliveryQueue.Claimed]) throws(DatabaseFailure) -> [DeliveryQueue
+        .Claimed]
     {
         guard messages.contains(where: \.claim.isAction) else { return messages }
         let time = now()
@@ -229,7 +242,8 @@ final class Sender {
             try removeStaleActions()
             return true
         }
-        // A restart must not be a way around a slow rate. This is an estimate, because storing takes time too.
+        // Store the earliest time of the next request, so that a restart does not bypass a low rate limit. The time is
+        // an estimate, because storing takes time too.
         if pace.spacing >= 100 { try queue.set(.notBefore, to: now() + Int64(pace.spacing)) }
         let claims = isRepeatable ? waiting : try queue.markSending(waiting)
         pace.didStart(now: now())
@@ -240,8 +254,8 @@ final class Sender {
     }
 
     private func nextBatch(_ kind: any EventKind.Type) throws(DatabaseFailure) -> Prepared? {
-        // A probe has one message, because its failure may leave that in doubt. It prefers an untried one, in case the
-        // others fail for reasons of their own.
+        // A probe has one message, because a failure may leave its messages in doubt. It prefers an untried message, in
+        // case the others fail for reasons of their own.
         let isProbe = pace.pause != nil && pace.pause != .throttled
         if isProbe || resolver != nil && now() - lookedUpAt > Sender.contactLifetime { emptyBuffer() }
         if buffer.count < batchLimit && mayRefill {
@@ -259,7 +273,7 @@ final class Sender {
             buffer = (buffer + more)[...]
         }
         if buffer.prefix(batchLimit).contains(where: \.claim.isAction) {
-            buffer = try holdingActions(Array(buffer))[...]
+            buffer = try postponingActions(Array(buffer))[...]
         }
         let offered = Array(buffer.prefix(batchLimit))
         if offered.isEmpty { return nil }
@@ -278,7 +292,8 @@ final class Sender {
         return (request, included.map { offered[$0].claim }, isRepeatable, contacts)
     }
 
-    /// A lookup blocks the thread. It therefore waits for requests that would be in doubt if they timed out meanwhile.
+    /// Whether more messages may be taken from the queue now. Looking up their contacts blocks the thread, so it waits
+    /// for the requests that would be in doubt if they timed out meanwhile.
     private var mayRefill: Bool {
         guard let resolver else { return true }
         return resolver.isDue(now: now()) && !hasUnrepeatableFlight
@@ -301,7 +316,7 @@ final class Sender {
         guard let oldest = due.first?.claim.queuedAt, try isDigestDue(oldest: oldest, last: .lastActionDigestAt)
         else { return nil }
         let document = Document()
-        let actions = try holdingActions(due).prefix(ChatDigest.mostActions).compactMap { claim, message in
+        let actions = try postponingActions(due).prefix(ChatDigest.mostActions).compactMap { claim, message in
             message.event(document).map { (claim: claim, event: $0) }
         }
         if actions.isEmpty { return nil }
@@ -321,7 +336,8 @@ final class Sender {
         let (document, erased) = (Document(), erasure?.known.list)
         let claims = try queue.forEachWaiting(limit: Sender.digestSize) { body in
             guard let event = body.withUnsafeBytes({ OutputEvent($0, document) }) else { return true }
-            // Such a message outlasted the sweep because it waits for a newer list.
+            // Skip a message about an erased customer. The sweep kept it, because only a newer list of erased customers
+            // can show whether they have returned.
             if erased?[Array((event.customer ?? "").utf8)]?.covers(event.time) == true { return false }
             digest.add(event)
             return true
@@ -343,7 +359,7 @@ final class Sender {
             var verdict = destination.verdict(
                 on: outcome, count: flight.claims.count, contacts: flight.contacts, now: now())
             if case .response(let response) = outcome {
-                verdict = refusingIfSingledOut(verdict, flight)
+                verdict = refusingIfOnlyThisMessageFails(verdict, flight)
                 if case .unknown = verdict, let delay = response.retryAfter {
                     pace.hold(for: delay, now: now())
                     try queue.set(.notBefore, to: Int64(pace.notBefore))
@@ -354,15 +370,17 @@ final class Sender {
             case .response, .unanswered: break
             }
             try handle(verdict, flight)
-            // A crash would leave these messages in doubt although their outcome is known.
+            // Store the outcomes at once, because a crash would leave these messages in doubt although their outcome is
+            // known.
             if flight.claims[0].state == .sending { isUrgent = true }
         }
         if isUrgent || now() - storedAt >= Sender.storeInterval { try store() }
     }
 
-    /// Some receivers answer 403 or 404 for a customer whom they do not know. If they do so twice for a message, and take
-    /// another one in between, it is that message which they refuse.
-    private func refusingIfSingledOut(_ verdict: Verdict, _ flight: Flight) -> Verdict {
+    /// Turns `misconfigured` into `refused` if only this message fails. Some receivers answer 403 or 404 for a customer
+    /// whom they do not know. If they do so twice for one message and accept another in between, the fault lies with
+    /// that message and not with the configuration.
+    private func refusingIfOnlyThisMessageFails(_ verdict: Verdict, _ flight: Flight) -> Verdict {
         if case .done = verdict { lastSuccessfulTag = max(lastSuccessfulTag, flight.tag) }
         guard flight.claims.count == 1, chatKind == nil else { return verdict }
         let earlier = rejectedAt.removeValue(forKey: flight.claims[0].number)
@@ -375,8 +393,8 @@ final class Sender {
     private func handle(_ verdict: Verdict, _ flight: Flight) throws(DatabaseFailure) {
         let (claims, before, isChat) = (flight.claims, pace.pause, chatKind != nil)
         let lastDigest: DeliveryQueue.Fact = claims[0].isAction ? .lastActionDigestAt : .lastDigestAt
-        // A digest speaks for the whole destination, however few customers it has.
-        // A digest in doubt is not sent again, so it gives no reason to pause by itself.
+        // A failed digest counts as enough failed customers to pause the destination, however few it covers. A digest
+        // in doubt is not sent again, so it counts as only one.
         let isInDoubt = if case .unknown = verdict { claims[0].state == .sending } else { false }
         let customerHashes =
             isChat && !isInDoubt
@@ -396,15 +414,16 @@ final class Sender {
             }
             if let reason = refused.values.first { report(.refused(count: refused.count, reason: reason)) }
             batchLimit = min(2 * batchLimit, traits.batchSize)
-            // A digest of a full queue leaves events behind in Kafka, and the next one follows at once. So do the
-            // actions for which a digest had no room.
+            // The next digest follows at once if the queue was full, because more events then wait in Kafka. The same
+            // holds if this digest had no room for all actions.
             let hasMore =
                 claims[0].isAction ? hasMoreActions : claims.count >= min(Sender.digestSize, destination.queueLimit)
             if isChat && !hasMore { try queue.set(lastDigest, to: now()) }
         case .refused(let reason) where claims.count > 1 && !isChat:
             batchLimit = claims.count / 2
             sendAgainSoon(reason)
-            // The halves come next, so that the search ends before the batches grow again.
+            // Empty the buffer, so that the two halves are sent next and the refused message is found before the
+            // batches grow again.
             emptyBuffer()
         case .refused(let reason):
             settleAll { _ in .refused(reason) }
@@ -415,8 +434,8 @@ final class Sender {
             report(.inDoubt(count: claims.count, reason: reason))
             if isChat { try queue.set(lastDigest, to: now()) }
         case .unavailable(let reason), .unknown(let reason):
-            // The failure of a probe is the receiver's, and must not delay its message once the receiver is back.
-            // One message may make its whole batch fail.
+            // A failed probe does not count as an attempt, because it must not delay its message once the receiver is
+            // back. A batch that fails repeatedly is halved, because one message may be the cause.
             if claims.count > 1 && claims[0].attempts > 0 { batchLimit = claims.count / 2 }
             retryReason = reason
             let jitter = Double.random(in: 0...1)

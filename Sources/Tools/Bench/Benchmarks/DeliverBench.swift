@@ -1,4 +1,4 @@
-// Measures webhooks per second through a destination's queue and sender, beside a plain libcurl loop.
+// Measures how many webhooks per second `rfmd deliver` queues and sends, compared with a plain libcurl loop.
 import Delivery
 import HTTPServer
 import History

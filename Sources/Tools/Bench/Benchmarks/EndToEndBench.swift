@@ -37,7 +37,7 @@ struct EndToEndBench {
     }
 
     /// Measures the default preset, `four-tier`. If `fit` is given, it also measures the `adaptive` preset, whose rules
-    /// need those fitted parameters, and `four-tier` with portraits.
+    /// need those fitted parameters, and `four-tier` with portraits (customer attributes and tags).
     private func measure(_ name: String, compression: String, fit: WorkloadFit?) throws(BenchFailure)
         -> [BenchMeasurement]
     {

@@ -5,7 +5,7 @@ import HTTPClient
 import Synchronization
 import Worker
 
-/// It is `Sendable` because only the owner starts and stops the child process.
+/// This class is `Sendable` because only the owner starts and stops the child process.
 final class CockpitQueryLoad: @unchecked Sendable {
     private struct State {
         var stopRequested = false

@@ -53,8 +53,8 @@ final class MemoryCluster: Sendable {
         var isTracked: Bool
     }
 
-    /// Returns the records of `run` that recovery reads: those for the journal topic, which describes each committed
-    /// batch, and those for the topic of rules versions.
+    /// Returns the records of the chunk that recovery reads: those for the journal topic, which describes each
+    /// committed batch, and those for the topic of rules versions.
     static func retainedRecords(_ run: MessageChunk) -> [RetainedRecord] {
         run.messages.compactMap { message in
             let topic = run.topics[message.topic]

@@ -1,4 +1,5 @@
-// The five attributes and two dimensions that each purchase carries in the benchmark of portraits.
+// The five customer attributes and two order dimensions that each purchase carries in the benchmark of portraits
+// (customers' attributes, tags and preferences).
 
 enum PortraitFields {
     static let declarations = """
@@ -14,7 +15,7 @@ enum PortraitFields {
         """
     static let maxBytes = 256
 
-    /// Returns the members that replace the closing brace of a record.
+    /// Returns the JSON members that replace the closing brace of a record.
     static func text(customer: Int, number: Int) -> String {
         """
         ,"category":"category-\((customer + number % 3) % 40)","channel":"\(number % 4 == 0 ? "web" : "app")",\

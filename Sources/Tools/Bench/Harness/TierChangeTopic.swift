@@ -3,7 +3,7 @@ import Delivery
 import Model
 import Worker
 
-/// It is `Sendable` because the records never change after initialisation.
+/// This class is `Sendable` because the records never change after initialisation.
 final class TierChangeTopic: @unchecked Sendable {
     static let name = "rfm.tier"
 

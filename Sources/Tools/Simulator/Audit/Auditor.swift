@@ -36,7 +36,8 @@ struct Expected {
     var clockAdvances: [ClockAdvance] = []
     var events: [TopicPartition: [Message]] = [:]
     var deadLetters: [Int32: [DeadLetter]] = [:]
-    /// The states that each shard must have written to the relay topic.
+    /// The states of merged customers that each shard must have written to the relay topic, which carries them to their
+    /// new shard.
     var handovers: [Int32: [Message]] = [:]
     /// The state digest after each batch that has a snapshot or was queried on a follower (a read-only replica). The
     /// key is the batch's chain digest, a hash of the journal up to that batch.
@@ -156,7 +157,7 @@ struct Auditor {
         throws(Violation)
     {
         if genesis.genesis.rebuiltOffsets.isEmpty { return }
-        // A ladder that was removed from the rules cannot emit anything again.
+        // A ladder (segmentation) that was removed from the rules cannot emit anything again.
         let topics = versions[genesis.version].map(World.outputs.eventTopics(of:)) ?? [World.outputs.warnings]
         for (partition, events) in expected.events
         where partition.partition == genesis.shard && topics.contains(partition.topic) {
@@ -374,7 +375,7 @@ struct Auditor {
                 guard let nextOffset = expected.offsets[partition] else {
                     throw Violation("\(partition) does not appear in any journal record")
                 }
-                // The intake may write a filler while the workers stop.
+                // The intake may write a filler (a record without effect) while the workers stop.
                 let unapplied = log.committed(from: nextOffset).first { ControlRecord($0.entry.value)?.kind != .filler }
                 if let unapplied {
                     throw Violation("\(partition): the record at \(unapplied.offset) was never applied")

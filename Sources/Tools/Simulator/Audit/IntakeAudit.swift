@@ -28,7 +28,8 @@ struct IntakeAudit {
     private static let discoveryMilliseconds: Int64 = 10_600
 
     private let world: World
-    /// With a model, `IdentityAudit` checks the events, and the model says which records are rejected.
+    /// The reference model of a run with merges and erasures. In such a run, `IdentityAudit` checks the events, and the
+    /// model says which records are rejected.
     private let model: IdentityModel?
     /// The source records by Kafka timestamp. Each has a unique timestamp, and its event keeps that timestamp.
     private var sourceRecords: [Int64: AuditedRecord] = [:]

@@ -264,7 +264,8 @@ struct ShardAudit {
     /// given as the JSON text after its id.
     func uninterruptedEvents(_ log: PartitionLog) -> [String: [[UInt8]: ArraySlice<Substring>]] {
         guard let (version, rules) = try? ShardAudit.resolveVersion(last.version, versions) else { return [:] }
-        // The states in `join` records have order ids that were hashed with the run's own key.
+        // A run with merges must use its own hash key, because the customer states that merges transfer (in `join`
+        // records) contain order ids that were hashed with it.
         let hashKey = world.options.hasIdentity ? last.genesis.hashKey : 1
         let engine = Engine(rules: rules, limits: version.limits, hashKey: hashKey, emitFrom: last.genesis.emitFrom)
         let applier = RecordApplier(engine: engine, version: version, controlTopic: World.outputs.events)

@@ -1,5 +1,9 @@
-// Injects deliberate bugs into merges and erasures, by rewriting the transactions of the intake or of a worker.
-// Mutation.swift lists the mutations.
+// Injects deliberate bugs into merges and erasures, by rewriting the transactions of a worker or of the intake (the
+// stage that maps and repartitions records). Mutation.swift lists the mutations.
+//
+// A merge uses control records. `suspend` stops decisions about the survivor (the id that remains). `leave` makes the
+// old id's shard write that customer's state to the relay topic. `join` passes the state to the survivor, and the last
+// `join` ends the suspension.
 import Codec
 import Model
 import Worker
@@ -71,7 +75,7 @@ final class IdentityMutator {
         switch (mutation, control.kind) {
         case (.suspendDropped, .suspend), (.joinDropped, .join): return []
         case (.aliasNotErased, .erase):
-            // The survivor comes first.
+            // Keep only the first `erase` with this timestamp, which is the survivor's, and drop those of the aliases.
             return exchange(&lastErasedAt, with: record.timestamp) == record.timestamp ? [] : nil
         case (.eventsHeldBack, .join) where control.isLast:
             let held = heldEvents.filter { $0.key == record.key }

@@ -229,7 +229,7 @@ final class MutantSink: TransactionSink, @unchecked Sendable {
     }
 }
 
-/// All message runs of one transaction, merged into a single run.
+/// All message chunks of one transaction, merged into a single chunk.
 struct BufferedTransaction {
     let bytes = ByteBuffer()
     var topics: [String] = []

@@ -3,6 +3,9 @@
 //
 // A shard is the customer state of one partition, and its journal is the log of its committed batches. A follower is a
 // read-only replica of shards. The intake is the stage that maps and repartitions source topics.
+//
+// While two customer ids are merged, the survivor (the id that remains) is suspended. The old id's shard relays that
+// customer's state, a `join` record passes it to the survivor, and the last `join` ends the suspension.
 import SnapshotStore
 import Worker
 
@@ -80,9 +83,9 @@ public enum Mutation: String, CaseIterable, Sendable {
     case newestFitOverlooked
     /// A running process never detects a newly published fit.
     case fitsNotWatched
-    /// Every `join` is marked as the last.
+    /// Every `join` is marked as the last one of its merge.
     case everyJoinLast
-    /// A state is passed on after an erasure has closed its merge.
+    /// A customer's state is passed to the survivor although an erasure has ended the merge.
     case stateAfterErasure
     /// A rebuilt shard relays the states that it had relayed before.
     case stateRelayedAgain
@@ -92,22 +95,23 @@ public enum Mutation: String, CaseIterable, Sendable {
     case eventsHeldBack
     /// The events of a suspended customer are dropped.
     case eventsDropped
-    /// A state refers to exchange rates by the indexes of another shard's table.
+    /// A relayed state refers to exchange rates by the indexes of another shard's table.
     case sendersRateIndex
-    /// A survivor is not suspended, so events, deadlines and new rules decide them during a merge.
+    /// A survivor is not suspended, so events, timers and new rules can change their segments during a merge.
     case suspendDropped
     /// A `join` never takes effect.
     case joinDropped
     /// A timeout ends a suspension.
     case suspensionTimedOut
-    /// A running snapshot lacks a customer who was removed after it began.
+    /// A snapshot that is being written lacks a customer who was removed after it began.
     case removalNotPreserved
     /// An erasure is not passed on for the person's aliases.
     case aliasNotErased
     /// The list of erased ids is not stored.
     case erasedListNotStored
 
-    /// True if runs with this mutation have `identity` and `erasure`. Runs with any other mutation have neither.
+    /// True if runs with this mutation configure `identity` (merges) and `erasure`. Runs with any other mutation have
+    /// neither.
     var needsIdentity: Bool {
         switch self {
         case .everyJoinLast, .stateAfterErasure, .stateRelayedAgain, .stateLostInRebuild, .eventsHeldBack,

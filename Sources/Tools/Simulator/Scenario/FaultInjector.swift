@@ -391,7 +391,8 @@ final class FaultInjector {
     func emptyInputs() {
         traceFault("the inputs are emptied, and every process is killed")
         areStartsBlocked = false
-        // With erasure, the intake may write a filler at any time, and only the workers trim its events.
+        // With erasure, the intake may write a filler (a record without effect) at any time, and only the workers may
+        // trim its events topic, so that topic is not emptied here.
         for (partition, log) in world.cluster.logs
         where options.topics.contains(partition.topic) && !options.hasIdentity {
             log.delete(before: log.lastStableOffset)

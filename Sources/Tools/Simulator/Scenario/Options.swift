@@ -98,9 +98,10 @@ struct Options {
     /// True if the rules delay downgrades with a grace period and a margin, and need fits (parameters estimated from
     /// the order history). Fits are then published during the run.
     var hasFits = false
-    /// True if two of the rule sets declare portraits, tags and playbooks.
+    /// True if two of the rule sets declare portraits (customer attributes), tags and playbooks (automated campaigns).
     var hasPortraits = false
-    /// True if `identity` and `erasure` are configured. The intake's events are then the only input.
+    /// True if `identity` (merging of customer ids) and `erasure` are configured. The intake's events are then the only
+    /// input.
     var hasIdentity = false
 
     /// Returns the input topics of the rule set with the given number.

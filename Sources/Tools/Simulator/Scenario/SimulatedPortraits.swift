@@ -1,4 +1,5 @@
-// Adds portraits and tags to a simulated run: their declarations, and the data in the records of direct inputs.
+// Adds portraits (customer attributes and preferences) and tags to a simulated run. It declares them in the rules, and
+// adds their fields to the records of the inputs that the workers read directly.
 import Codec
 import Model
 import Rules
@@ -13,7 +14,8 @@ final class SimulatedPortraits {
     /// (Tests/SimulatorTests/SeedTests.swift).
     static func isEnabled(_ seed: UInt64) -> Bool { SeededRandom(seed, 428).one(in: 3) }
 
-    /// Rule set 1 reorders, retypes and removes the names of rule set 0, and rule set 2 has none.
+    /// Adds the declarations to a rule set. Rule set 1 reorders those of rule set 0, changes the type of one and
+    /// removes some. Rule set 2 has none.
     static func add(to version: inout Version, number: Int, isEventClock: Bool) {
         if number == 2 { return }
         var schema = PortraitSchema(
@@ -37,10 +39,11 @@ final class SimulatedPortraits {
         version.mappings = version.mappings.map { $0.readingNativePortraits(schema) }
     }
 
-    /// Adds random portrait fields to a native record, and turns some clicks into profiles.
+    /// Adds random portrait fields to a record in rfmd's own format, and turns some clicks into profile events.
     func decorate(_ record: String) -> String {
         guard record.hasSuffix("\"}") else { return record }
-        // Most runs on the wall clock cross midnight into the second of March 2026, which is this birthday.
+        // Most runs on the wall clock cross midnight into 2 March 2026, the 18th birthday for the first value of
+        // `born`.
         let attributes: [(name: String, values: [String])] = [
             ("region", ["\"east\"", "\"east\"", "\"west\"", "null"]),
             ("born", ["\"2008-03-02\"", "\"1990-01-01\"", "\"soon\""]),

@@ -66,7 +66,7 @@ final class Workload {
         var key: String?
         var value: String?
         var headers: [RecordHeader] = []
-        /// The source partition, unless any will do.
+        /// The source partition to write to, or nil for a random one.
         var source: TopicPartition?
         var action: CustomerAction?
     }
@@ -120,13 +120,15 @@ final class Workload {
     // MARK: Records
 
     private func makeRecords(_ identity: IdentityWorkload) -> [Record] {
-        // No order may become old enough to be rolled up, because the auditor compares them one by one.
+        // No order may become old enough to be rolled up into totals, because the auditor compares the orders one by
+        // one.
         if world.options.isEventClock { eventTime += random.int64(0...random.pick([3_600_000, 80 * 3_600_000])) }
         let now = world.options.isEventClock ? eventTime : world.scheduler.now - random.int64(0...20)
         let actions = identity.next(at: now)
         return actions.map { action in
             var record = Record(topic: World.outputs.events, key: nil, value: action.json, action: action)
-            // The updates of an order keep their order, and so do the actions that are sent together.
+            // Use a fixed partition for order updates and for actions that are sent together, so that they stay in
+            // sequence.
             if action.kind == .order { record.source = world.sourcePartitions[0] }
             if actions.count > 1 { record.source = TopicPartition(topic: World.outputs.requests, partition: 0) }
             if random.one(in: 12) { record.headers = [RecordHeader(name: "rfm-backfill", value: nil)] }

@@ -77,7 +77,8 @@ final class SimulatedSink: TransactionSink, @unchecked Sendable {
     /// The messages of the open transaction. They are sent with the commit, because a real client may buffer them until
     /// then.
     private var messages: [Message] = []
-    /// It is set for the intake's producer in a run with `identity`.
+    /// Records the order in which the intake (the stage that maps and repartitions records) processes its input. It is
+    /// set only for the intake's producer in a run that merges customer ids.
     var readOrder: ReadOrder?
 
     convenience init(_ world: World, _ process: SimulatedProcess, worker: Int) {
@@ -360,7 +361,8 @@ final class SimulatedHousekeeper: Housekeeper, @unchecked Sendable {
         }
     }
 
-    /// Returns the offset up to which erasure trims the intake's events behind the snapshot of this batch.
+    /// Returns the offset before which the intake's events are deleted, because the snapshot of this batch covers them.
+    /// Returns nil if the run has no erasure, since only erasure trims that topic.
     private func trimmedEvents(group: String, shard: Int32, genesis: Digest, batch: UInt64) -> Int64? {
         guard world.options.hasIdentity else { return nil }
         let kept = storage.list(group: group, shard: shard).usable.first { identity in

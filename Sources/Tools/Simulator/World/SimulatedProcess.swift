@@ -38,9 +38,10 @@ final class SimulatedProcess: @unchecked Sendable {
     /// `intakeFollower`, which reads its watermark.
     private(set) var intake: IntakeStage?
     var intakeFollower: SimulatedWatermarkReader?
-    /// The records that the intake's current producer has yet to commit. It is nil without `identity`.
+    /// The records that the intake's current producer has yet to commit. It is nil unless the run merges customer ids.
     var readOrder: ReadOrder?
-    /// The number of `erase` and `leave` records that the workers have applied, by shard.
+    /// The number of records that remove a customer (`erase`, or `leave` in a merge) that the workers have applied, by
+    /// shard.
     var removals: [Int32: Int] = [:]
     /// The read-only replicas of the workers' state. Only a cockpit (query) process has them, and it has no workers.
     var followers: [Follower] = []

@@ -43,7 +43,8 @@ final class World: @unchecked Sendable {
     private(set) var partitionCreationTimes: [TopicPartition: Int64] = [:]
     /// All responses to end offset requests, by partition.
     private(set) var endOffsetSamples: [TopicPartition: [EndOffsetSample]] = [:]
-    /// What each source record of a run with `identity` says, by its Kafka timestamp.
+    /// The customer action that each source record describes, by its Kafka timestamp. Only runs that merge customer ids
+    /// have them.
     var customerActions: [Int64: CustomerAction] = [:]
     /// True while the schema registry is unavailable.
     var isRegistryDown = false
@@ -146,8 +147,8 @@ final class World: @unchecked Sendable {
         lostSourceRecords[partition, default: []].append(offsets)
     }
 
-    /// True if the intake has consumed every source record and relayed state, and no open transaction hides a state or
-    /// an event.
+    /// True if the intake has consumed every source record and every customer state that a shard relayed for a merge,
+    /// and no open transaction hides such a state or an event.
     var hasReadSources: Bool {
         (sourcePartitions + relayPartitions).allSatisfy { partition in
             let log = cluster.log(partition)
