@@ -1,4 +1,5 @@
-// Tests that `rfmd deliver` reads playbooks' actions from a real broker, and sends no stale one.
+// Tests that `rfmd deliver` reads actions from a real broker, and sends none that has expired or been withdrawn. An
+// action is an event with which a playbook (an automated campaign) asks for a customer to be contacted.
 import Foundation
 import KafkaTransport
 import Model
@@ -8,6 +9,7 @@ import Worker
 
 extension BrokerTests {
     @Suite struct DeliverActions {
+        /// Returns an action event of the type "due" or "withdrawn". `age` and `expiresIn` are in ms.
         private func record(
             _ type: String, _ customer: String, arm: String = "coupon", age: Int64 = 0, expiresIn: Int64 = 3_600_000
         ) -> NewRecord {
@@ -25,7 +27,7 @@ extension BrokerTests {
                 """)
         }
 
-        @Test func onlyActionsThatStillStandArrive() throws {
+        @Test func expiredAndWithdrawnActionsAreNotDelivered() throws {
             let fixture = try DeliveryFixture("deliver-actions", ["hook": "webhook"])
             let (topic, receivers) = ("\(fixture.topics.name).actions", fixture.receivers)
             try fixture.topics.cluster.create([topic], partitions: 2)

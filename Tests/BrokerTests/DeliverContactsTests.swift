@@ -1,4 +1,6 @@
-// Tests tag events and the lookup of contacts with a real daemon, cockpit and sender.
+// Tests that `rfmd deliver` (the sender) delivers tag events under a customer's email address, which it looks up in the
+// cockpit (rfmd's web dashboard and query API), and that it never stores or logs that address. All three processes are
+// real.
 import Foundation
 import TestSupport
 import Testing
@@ -6,7 +8,7 @@ import Worker
 
 extension BrokerTests {
     @Suite struct DeliverContacts {
-        @Test func tagEventsReachCustomersByAddressAndLeaveNoContactBehind() throws {
+        @Test func tagEventsAreDeliveredByEmailAddressWithoutStoringTheAddress() throws {
             let (shop, kinds) = (try ShopWithCockpit("deliver-contacts"), ["klaviyo", "customerio", "braze"])
             let fixture = try DeliveryFixture(
                 shop.fixture, Dictionary(uniqueKeysWithValues: (kinds + ["webhook"]).map { ($0, $0) }))
@@ -35,7 +37,8 @@ extension BrokerTests {
                     #""type":"purchase","order_id":"o-\#(customer)","amount":"9.00","attributes":{\#(values)}"#)
             }
 
-            // The marketing systems skip the customer who refused. The other two wait for the cockpit.
+            // The marketing systems skip the customer who refused consent. The messages of the other two customers
+            // wait, because the cockpit is not running yet.
             for kind in kinds {
                 try fixture.awaitStatus(kind) { $0.state == "stalled" && $0["waiting"] == 2 && $0["skipped"] == 1 }
             }
@@ -79,7 +82,7 @@ extension BrokerTests {
             }
             #expect(try fixture.receivers.events("customerio").count == 1)
 
-            // The write-ahead logs still hold deleted messages while the sender runs.
+            // Read the queue files before the sender stops, while their write-ahead logs still hold deleted messages.
             for file in try FileManager.default.contentsOfDirectory(atPath: fixture.queues.url.path) {
                 written += String(decoding: try Data(contentsOf: fixture.queues.url(file)), as: UTF8.self)
             }

@@ -38,7 +38,8 @@ extension BrokerTests {
                 produced += records.map { String(decoding: $0.value ?? [], as: UTF8.self) }
                 try producer.begin()
                 try producer.send(records, to: fixture.tierTopic)
-                // A digest lists at most ten customers, so send few enough warnings for each one to appear.
+                // A chat digest (one message that summarises several events) lists at most ten customers, so send few
+                // enough warnings for each one to appear.
                 if round % 5 == 0 {
                     warnings.append(2 * total + round)
                     let warning = DeliveryFixture.warning(2 * total + round, of: "warned\(2 * total + round)")
@@ -85,17 +86,17 @@ extension BrokerTests {
             }
             try fixture.awaitStatus("dead") { $0["waiting"] == total && $0.state == "failing" }
 
-            var places = [
+            var outputs = [
                 "log": Data((logs + sender.log).utf8), "/metrics": Data(try fixture.page("/metrics").utf8),
                 "/status": Data(try fixture.page("/status").utf8),
             ]
             for file in try FileManager.default.contentsOfDirectory(atPath: fixture.queues.url.path) {
-                places[file] = try Data(contentsOf: fixture.queues.url(file))
+                outputs[file] = try Data(contentsOf: fixture.queues.url(file))
             }
-            #expect(places["hook.db"] != nil)
-            for (place, bytes) in places {
+            #expect(outputs["hook.db"] != nil)
+            for (output, bytes) in outputs {
                 let leaked = receivers.confidentialTexts.filter { bytes.range(of: Data($0.utf8)) != nil }
-                #expect(leaked.isEmpty, "\(place)")
+                #expect(leaked.isEmpty, "\(output)")
             }
             try sender.stop()
         }

@@ -10,7 +10,7 @@ extension BrokerTests {
             Dictionary(uniqueKeysWithValues: kinds.map { ($0, $0) })
         }
 
-        @Test func judgesRejectBrokenRequests() throws {
+        @Test func mockReceiversRejectInvalidRequests() throws {
             let check = try Command.run(try MockReceivers.python(), ["-B", MockReceivers.script("check.py")])
             #expect(check.status == 0, "\(check.errorText)")
         }

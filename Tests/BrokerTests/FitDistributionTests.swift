@@ -1,4 +1,5 @@
-// Tests how fits reach the daemons of a group: by hand, by the timer, across kills and restarts, and with new rules.
+// Tests how fits reach the daemons of a group: through a manual or a scheduled `rfmd fit`, across kills and restarts,
+// and with new rules. A fit is the churn model and statistics that rfmd has learned from a shop's data.
 import Codec
 import Foundation
 import KafkaTransport
@@ -44,7 +45,8 @@ extension BrokerTests {
             return generator
         }
 
-        /// Returns the rules versions that each shard has used, in order, beginning with that of its latest genesis.
+        /// Returns the rules versions that each shard has used, in order, since its latest genesis (the first batch of
+        /// its journal).
         private func versions(_ fixture: DaemonFixture, _ collector: JournalCollector) throws -> [[Version]] {
             let (entries, stored) = try collector.catchUp(fixture)
             return entries.values.map { shard in
@@ -122,21 +124,22 @@ extension BrokerTests {
         @Test func theTimerFitsAndHoldsBackAndNewRulesNeedAFit() throws {
             let fixture = try DaemonFixture("fit-timer")
             let yaml = Self.yaml(fixture, emitFrom: "first-start")
-            func expectNothing(_ reason: String) throws {
+            func expectNoNewFit(_ reason: String) throws {
                 let run = try run(fixture, yaml, "fit", "--scheduled")
                 #expect(run.status == 0 && run.outputText.contains(reason), "\(run.outputText)\(run.errorText)")
             }
-            try expectNothing("there is no topic")
+            try expectNoNewFit("there is no topic")
             let daemon = try DaemonProcess(yaml).awaitReady()
             let collector = try JournalCollector(fixture)
-            try expectNothing("the rules need a model")
+            try expectNoNewFit("the rules need a model")
             #expect(try run(fixture, yaml, "fit", "--apply").errorText.contains("was not applied"))
             try sendHistory(fixture)
             let first = try publishedID(try run(fixture, yaml, "fit", "--scheduled"))
             try awaitFit(first, fixture, collector)
-            try expectNothing("\(first) stays in force")
+            try expectNoNewFit("\(first) stays in force")
 
-            // This fit is overdue, and it counts nearly everyone as high_value.
+            // Publish a fit that is old enough for a refit to be due, and that counts nearly everyone as high_value.
+            // The refit would move so many customers that it is held back.
             var old = try #require(try versions(fixture, collector)[0].last?.fit)
             old.statistics = old.statistics.mapValues { _ in Model.Decimal(coefficient: 1, scale: 0) }
             let record = FitRecord(old, publishedAt: wallClockMilliseconds() - 31 * CivilTime.millisecondsPerDay)

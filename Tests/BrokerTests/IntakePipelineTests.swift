@@ -1,5 +1,6 @@
-// Tests the intake. Source records become events exactly once, and no customer is evaluated before the records that are
-// waiting in a source have been counted.
+// Tests the intake, the stage that maps the records of source topics to events and repartitions them by customer id.
+// Source records become events exactly once, and no customer is evaluated before the records that are waiting in a
+// source have been counted.
 import Foundation
 import TestSupport
 import Testing
@@ -353,8 +354,8 @@ extension BrokerTests {
             #expect(try fixture.events().filter(isCold).count == 1)
         }
 
-        /// The shards trust the intake's watermark, so it must not pass a record in a partition that the intake has not
-        /// discovered yet.
+        /// The intake's watermark is the time up to which it has read every source. The shards rely on it, so it must
+        /// not pass a record in a partition that the intake has not discovered yet.
         @Test func watermarkDoesNotPassARecordInANewPartition() throws {
             let fixture = try makeFixture("new-partition", partitions: 1, ladders: ["pulse"])
             let daemon = try fixture.startDaemon(withIdleLadder(fixture, 10)).awaitReady()

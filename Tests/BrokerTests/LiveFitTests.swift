@@ -1,4 +1,5 @@
-// Tests that `rfmd fit` finds the same fit through a running cockpit as from a state that it loads itself.
+// Tests that `rfmd fit` computes the same fit (churn model and statistics) whether it queries the cockpit (rfmd's web
+// dashboard and query API) or loads the state itself.
 import Foundation
 import TestSupport
 import Testing

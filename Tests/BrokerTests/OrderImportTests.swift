@@ -40,7 +40,8 @@ extension BrokerTests {
                 uniqueKeysWithValues: all.map { ($0.customerId, "\($0.ordersTotal) \($0.spendTotal)") })
         }
 
-        /// Returns 20 weeks of orders. A fit puts a fifth of the customers in High value, which otherwise has more than half.
+        /// Returns 20 weeks of orders. With a fit (the model and statistics learned from these orders), a fifth of the
+        /// customers are in the High value tier. Without one, more than half are.
         private func weeklyOrders(customers: Int) -> String {
             var rows = "order_id,customer_id,created_at,total,currency\n"
             for customer in 0..<customers {

@@ -1,4 +1,5 @@
-// Kills two daemons that run playbooks, and checks the promises about actions on the topics themselves.
+// Kills two daemons that run playbooks (automated campaigns), and checks on the output topics that no action is lost or
+// repeated, and that holdouts, unsubscribes, quiet hours and contact limits are respected.
 import Foundation
 import Model
 import TestSupport
@@ -35,7 +36,8 @@ extension BrokerTests {
             var time: Int64 { CivilTime.parse(self["decided_at"]) ?? 0 }
         }
 
-        /// Adds an unsubscribe after every 100th record. Returns the time of each customer's first one too.
+        /// Returns generated records with an unsubscribe after every 100th, and the time at which each of those
+        /// customers unsubscribed.
         private func records(seed: UInt64) -> (all: [NewRecord], unsubscribed: [String: Int64]) {
             var generator = EventGenerator(seed: seed, customers: 500, meanInterval: 300_000)
             var (records, unsubscribed) = ([NewRecord](), [String: Int64]())
@@ -62,8 +64,8 @@ extension BrokerTests {
                 .awaitReady()
         }
 
-        @Test func killsLoseNoActionAndBreakNoPromise() throws {
-            var random = TestRandom("killsLoseNoActionAndBreakNoPromise")
+        @Test func killsLoseNoActionAndBreakNoGuarantee() throws {
+            var random = TestRandom("killsLoseNoActionAndBreakNoGuarantee")
             let fixture = try DaemonFixture("playbooks")
             let (all, unsubscribed) = records(seed: random.seed)
             let (names, producer) = (["one", "two"], try fixture.producer())
@@ -92,10 +94,10 @@ extension BrokerTests {
                 eventsByCustomer(try run.events()) { $0.replacingOccurrences(of: run.name, with: "") }
             }
             #expect(firstDifference(runs[0], runs[1]) == nil, "seed \(random.seed)")
-            try checkPromises(fixture, unsubscribed)
+            try checkGuarantees(fixture, unsubscribed)
         }
 
-        private func checkPromises(_ fixture: DaemonFixture, _ unsubscribed: [String: Int64]) throws {
+        private func checkGuarantees(_ fixture: DaemonFixture, _ unsubscribed: [String: Int64]) throws {
             let trials = try fixture.read(fixture.outputs.trials).map(Event.init)
             let actions = try fixture.read(fixture.outputs.actions).map(Event.init)
             let entries = trials.filter { $0.type == "rfm.trial.entered.v1" }

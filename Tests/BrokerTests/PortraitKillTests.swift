@@ -1,4 +1,5 @@
-// Kills a daemon that keeps portraits and tags, and checks that consumers see the same as from an uninterrupted run.
+// Kills a daemon that keeps portraits (customers' attributes, tags and preferences), and checks that consumers see the
+// same events as from an uninterrupted run.
 import Foundation
 import Model
 import TestSupport
@@ -20,8 +21,9 @@ extension BrokerTests {
             """
         private static let start: Int64 = 1_735_689_600_000
 
-        /// Adds portrait data to the generator's records. Profiles have shuffled times. Every fifth customer opts out
-        /// once, and is then granted consent again by orders and by a re-sync.
+        /// Returns generated records with portrait data, and the customers who opted out. Profile updates have
+        /// out-of-order event times. Every fifth customer opts out once. Their later orders and backfilled profiles
+        /// claim consent again, which must not undo the opt-out.
         private func records(_ count: Int, _ random: inout TestRandom) -> (all: [NewRecord], refused: Set<String>) {
             var generator = EventGenerator(seed: random.seed, customers: 500, meanInterval: 300_000)
             var (records, refused) = ([NewRecord](), Set<String>())
@@ -50,8 +52,8 @@ extension BrokerTests {
             return (records, refused)
         }
 
-        @Test func killsChangeNoTagAndOverturnNoRefusal() throws {
-            var random = TestRandom("killsChangeNoTagAndOverturnNoRefusal")
+        @Test func killsChangeNoTagAndUndoNoOptOut() throws {
+            var random = TestRandom("killsChangeNoTagAndUndoNoOptOut")
             let configure: (inout DaemonFixture.Options) -> Void = { $0.extraYAML = PortraitKills.declarations }
             let fixture = try DaemonFixture("portraits")
             fixture.hasTags = true
@@ -100,7 +102,7 @@ extension BrokerTests {
             }
             #expect(tags.contains { $0.contains(#""tag":"adult""#) && $0.contains(#""kind":"deadline""#) })
             #expect(!(log + last.log + events.map(\.valueText).joined()).contains("private.example"))
-            // Once an event has shown a refusal, all later ones of that customer show it too.
+            // Once an event has shown that a customer refused consent, all of their later events must show it too.
             var hasRefused: Set<String> = []
             for record in try fixture.read(fixture.outputs.tags) {
                 let customer = String(decoding: record.key ?? [], as: UTF8.self)

@@ -19,7 +19,7 @@ extension BrokerTests {
                   - { name: ordinary }
             """
 
-        @Test func newRulesAreActivatedInTheirOwnSlice() throws {
+        @Test func restartActivatesNewRulesInTheirOwnJournalSlice() throws {
             let added = "added-\(UUID().uuidString.lowercased())"
             let fixture = try DaemonFixture("rules")
             let producer = try fixture.producer()
@@ -195,7 +195,8 @@ extension BrokerTests {
             try daemon.stop()
         }
 
-        /// The shards have only seen backfill when their input moves to the intake, so they no longer fetch it.
+        /// The shards have read only backfill when their input is switched to the intake (the mapping and repartition
+        /// stage). From then on they no longer fetch that input themselves.
         @Test(arguments: [false, true]) func backfilledShardsContinueWithoutTheirInput(changesRules: Bool) throws {
             let fixture = try DaemonFixture("moved", partitions: 1)
             let producer = try fixture.producer()

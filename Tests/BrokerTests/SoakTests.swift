@@ -18,12 +18,13 @@ extension BrokerTests {
         private static let events =
             ProcessInfo.processInfo.environment["RFMD_SOAK_EVENTS"].flatMap { Int($0) } ?? 420_000
 
-        /// Event time ends with 2025, because an event whose time is ahead of its Kafka timestamp is rejected.
+        /// The time of the first event. It is chosen so that the last event falls at the end of 2025, because an event
+        /// whose time is ahead of its Kafka timestamp is rejected.
         private static let start = 1_767_225_600_000 - Int64(events) * eventInterval
 
-        /// The allowed growth in bytes after twice as many events. The allocator's free memory varies by a few MB. A
-        /// long run detects a leak of one byte per ten events, and the short run detects one small allocation per
-        /// event.
+        /// The memory growth in bytes that is allowed between the middle and the last third of the run. The allocator's
+        /// free memory varies by a few MB. A long run detects a leak of one byte per ten events, and the short run
+        /// detects one small allocation per event.
         private static let tolerance = 12 << 20
 
         /// Returns a purchase, refund, click, duplicate or invalid record, cycling through all customers.

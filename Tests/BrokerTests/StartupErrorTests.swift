@@ -139,7 +139,8 @@ extension BrokerTests {
             try Auditor(fixture).run(collector)
         }
 
-        /// Both groups may write a genesis. The order in the journal then decides which group owns the shard.
+        /// Both groups may write a genesis (the first batch of a shard's journal). The order in the journal then
+        /// decides which group owns the shard.
         @Test func onlyOneOfTwoRacingGroupsOwnsAShard() throws {
             let fixture = try DaemonFixture("race")
             var generator = EventGenerator(seed: 24, customers: 100, meanInterval: 600_000)

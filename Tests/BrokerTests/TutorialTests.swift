@@ -92,7 +92,8 @@ private final class TutorialReader {
         return terminal
     }
 
-    /// Runs the next step to its end. The page shows its own output, or else that of `other`.
+    /// Runs the next step to its end, and checks the output that the page shows for it. If `other` is given, that
+    /// output is expected in the other terminal.
     func run(_ words: String, showing other: Terminal? = nil) throws {
         let step = try take(words)
         let terminal = try launch(step.command)

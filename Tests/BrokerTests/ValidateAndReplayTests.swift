@@ -90,7 +90,7 @@ extension BrokerTests {
             line.range(of: "\"occurred_at\":\"").map { line[$0.upperBound...].prefix(20) } ?? ""
         }
 
-        /// Returns the customer, time and new rung of each rung change.
+        /// Returns the customer, time and new segment of each segment change.
         private func changes(_ command: Command) -> [String] {
             command.outputText.split(separator: "\n").compactMap { line in
                 line.firstMatch(of: /"subject":"(\w+)","time":"([^"]*)".*"to":"(\w+)"/).map {

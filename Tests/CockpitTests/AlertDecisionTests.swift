@@ -1,4 +1,5 @@
-// Tests when alerts are raised and resolved, what their events contain, and that the store keeps both.
+// Tests when alerts are raised and resolved, what their events contain, and that the store keeps both. An alert reports
+// an unusual change in a shop's metrics. An episode lasts from an alert's raise to its resolution.
 import Foundation
 import History
 import TestSupport
@@ -7,6 +8,7 @@ import Testing
 @testable import Cockpit
 
 @Suite struct AlertDecisionTests {
+    /// Returns a reading of the alert about customers who left the best rung (segment). More than 30 is unusual.
     private static func departures(_ value: Double, from rung: String = "high_value") -> Alerts.Reading {
         Alerts.Reading(
             alert: .init(

@@ -1,4 +1,5 @@
-// Tests how entries and feedback are recorded, how members are measured, and that results outlast their sources.
+// Tests how the cockpit records customers' entries into campaigns and their feedback, how it measures what each member
+// bought, and that the results survive when the orders or the settings behind them are gone.
 import Analysis
 import Codec
 import Foundation
@@ -42,14 +43,14 @@ import Worker
         #expect(campaign.nextResultAt == TestShop.now + TestShop.day)
     }
 
-    @Test func beyondTheRetentionNobodyIsMeasured() throws {
+    @Test func entriesOlderThanTheOrderRetentionAreNotMeasured() throws {
         let shop = try shop(["ann": [(490, 5), (1, 1)], "bo": [(380, 5)]])
         try shop.record(
             Shop.entry("ann", daysAgo: 500), Shop.entry("unknown", daysAgo: 500), Shop.entry("bo", daysAgo: 390),
             Shop.feedback("old", "bo", .sent, daysAgo: 390))
         let listed = try shop.listed()
         #expect(listed.map { $0.string("name") } == ["old", "win_back"])
-        // Without a holdout, the window before is needed too.
+        // A campaign without a holdout group also needs the orders of the window before the entry.
         #expect(listed.map { $0.number("unmeasurable") } == [1, 2])
         #expect(listed.map { $0.number("measured") } == [0, 1])
     }
@@ -72,8 +73,8 @@ import Worker
         #expect(try spend(["bo": [(30, 4)]], daysLater: 8) == 300)
     }
 
-    /// A working shard that reports a given status.
-    private struct TroubledShard: ShardProvider {
+    /// A shard that responds to queries, but reports a given status and lag.
+    private struct ShardWithStatus: ShardProvider {
         let status: FollowerStatus
         let working: FollowedShards
         let shardCount = 1
@@ -92,12 +93,12 @@ import Worker
     }
 
     @Test(arguments: [(nil, 0, true), (nil, 120_000, false), ("away", 0, false)] as [(String?, Int64, Bool)])
-    func nobodyIsMeasuredWhileAShardIsAwayOrBehind(problem: String?, lag: Int64, isMeasured: Bool) throws {
+    func nobodyIsMeasuredWhileAShardIsUnavailableOrLagging(problem: String?, lag: Int64, isMeasured: Bool) throws {
         var status = FollowerStatus()
         status.shards = [.init(index: 0, problem: problem, asOf: TestShop.now, lagMilliseconds: lag)]
         let shards = FollowedShards()
         let shop = try shop()
-        shards.start([TroubledShard(status: status, working: shop.cockpit.shards)])
+        shards.start([ShardWithStatus(status: status, working: shop.cockpit.shards)])
         try shop.record(Shop.entry("ann", daysAgo: 40))
         let store = shop.recorder.store
         let finished = try CampaignMeasurer(store: store, shards: shards).measureDue(now: 0)
@@ -105,16 +106,16 @@ import Worker
         #expect(try store.unmeasured(endedBy: .max / 2, limit: 9).isEmpty == isMeasured)
     }
 
-    @Test func noListIsDrawnWhileAShardIsBehind() throws {
+    @Test func noRecipientsAreSelectedWhileAShardIsLagging() throws {
         var status = FollowerStatus()
         status.shards = [.init(index: 0, problem: nil, asOf: TestShop.now, lagMilliseconds: 600_000)]
         let (shards, shop) = (FollowedShards(), try shop())
-        shards.start([TroubledShard(status: status, working: shop.cockpit.shards)])
+        shards.start([ShardWithStatus(status: status, working: shop.cockpit.shards)])
         #expect(throws: Problem.self) { try shards.query { _ in }.requireCurrentConsents() }
         try shop.cockpit.shards.query { _ in }.requireCurrentConsents()
     }
 
-    @Test func resultsKeepTheLastEconomicsAndANewLimitAppliesToThePast() throws {
+    @Test func resultsKeepTheLastCostSettingsAndANewSpendLimitIsRetroactive() throws {
         let folder = try TemporaryFolder()
         let path = folder.url("campaigns.db").path
         let orders = try TestShop(["ann": [(30, 100)]], ladders: [])
@@ -136,7 +137,7 @@ import Worker
         #expect(try later.recorder.store.offsets(of: "trials") == [0: 7])
     }
 
-    @Test func aPlaybookIsNotJudgedUntilItsCostsAreKnown() throws {
+    @Test func aPlaybookHasNoVerdictUntilItsCostsAreKnown() throws {
         let shop = try shop()
         try shop.record(Shop.entry("ann", daysAgo: 40))
         #expect(CampaignResult(try shop.campaign()).problem == .unknownCosts)
@@ -217,7 +218,7 @@ import Worker
         #expect(shop.send("POST /v1/campaigns/win_back/recipients", ["days": "3"]).status == 409)
     }
 
-    @Test(arguments: [false, true]) func eventsAreParsedInBothModes(isBinary: Bool) {
+    @Test(arguments: [false, true]) func structuredAndBinaryCloudEventsAreParsed(isBinary: Bool) {
         func parse(_ type: String, _ members: String) -> TrialEvent? {
             let data = #"{"customer_id":"c7",\#(members),"rung":"top","decided_at":"2026-02-25T12:00:00.000Z"}"#
             let headers = [("ce_type", type), ("ce_id", "1")].map { RecordHeader(name: $0, value: Array($1.utf8)) }
@@ -234,7 +235,8 @@ import Worker
         #expect(
             parse("rfm.trial.feedback.v1", feedback + #""2026-02-25T12:00:00Z""#)
                 == Shop.feedback("spring", "c7", nil, daysAgo: 0))
-        // A day later, the rung no longer says what the customer was before the campaign.
+        // Feedback that is decided a day after it occurred gets no rung (segment), because the customer's rung may have
+        // changed since the campaign.
         let late = CampaignMember(customer: Array("c7".utf8), arm: "holdout", enteredAt: Shop.time(daysAgo: 1))
         #expect(
             parse("rfm.trial.feedback.v1", feedback + #""2026-02-24T12:00:00Z""#)

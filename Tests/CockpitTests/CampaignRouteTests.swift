@@ -22,7 +22,8 @@ import Testing
         return lines.dropFirst().map { String($0.prefix { $0 != "," }) }
     }
 
-    /// The buckets of the three customers for this salt are 2351, 6307 and 3564.
+    /// The campaign's name is the salt of the hash that assigns customers to buckets from 0 to 9999. The three selected
+    /// customers get 2351, 6307 and 3564, so a holdout of 30% contains only the first.
     @Test func aOneOffCampaignExportsOnlyItsRecipients() throws {
         let parameters = ["name": "win_back", "holdout": "0.3", "where": "recency < 50", "days": "7", "cost": "0.5"]
         #expect(
@@ -38,11 +39,11 @@ import Testing
         #expect(campaign.kind == .oneOff && campaign.window == 7 * TestShop.day)
         #expect(campaign.groups.mapValues(\.entered) == ["action": 2, "holdout": 1])
         #expect(campaign.shares["holdout"] == 0.3 && campaign.economics.defaultCosts.perCustomer == 50)
-        // The order that c7 placed at the shard's time is not an outcome.
+        // The campaign starts 1 ms after the shard's clock, so the order that c7 has just placed is not an outcome.
         #expect(campaign.firstEntryAt == TestShop.now + 1)
     }
 
-    @Test func customersWhoRefusedAreLeftOutOfTheDrawAndOfTheExport() throws {
+    @Test func customersWhoRefusedConsentAreNeitherSelectedNorExported() throws {
         let named = try CampaignShop(try NamedShop.make())
         #expect(
             named.send("POST /v1/campaigns", ["name": "all", "holdout": "0"]).text
@@ -124,7 +125,7 @@ import Testing
         #expect(shop.send("POST /v1/campaigns", ["name": "a", "holdout": "0"], body: "{ }\n").status == 200)
     }
 
-    @Test func theArmControlIsTheHoldout() throws {
+    @Test func aGroupNamedControlIsTheHoldout() throws {
         let body = #"{"recipients":[["c7","mail",\#(sentAt)],["c8","Control",\#(sentAt)]]}"#
         #expect(shop.send("POST /v1/campaigns/a/recipients", body: body).text.contains(#""orders_kept_from":"20"#))
         #expect(try shop.campaign("a").groups.mapValues(\.entered) == ["mail": 1, "holdout": 1])

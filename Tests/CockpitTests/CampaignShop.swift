@@ -1,4 +1,4 @@
-// A cockpit that stores campaigns, over the shards of another test shop.
+// A test fixture that adds a campaign store to the cockpit (rfmd's web dashboard and query API) of a `TestShop`.
 import Analysis
 import Foundation
 import HTTPServer
@@ -27,7 +27,8 @@ struct CampaignShop {
         CampaignMember(customer: Array(customer.utf8), arm: arm, rung: "top", enteredAt: time(daysAgo: daysAgo))
     }
 
-    /// Returns an entry into the playbook `win_back`, whose window is 30 days.
+    /// Returns the event of a customer entering the playbook (automated campaign) `win_back`, whose measurement window
+    /// is 30 days. `arm` is the customer's group in the experiment.
     static func entry(_ customer: String, _ arm: String = "action", daysAgo: Int64, phase: String = "p1") -> TrialEvent
     {
         let campaign = CampaignRecord(

@@ -1,4 +1,5 @@
-// Tests the lookup of contacts, and that a read-only user can learn nothing about them.
+// Tests the lookup of contacts (personal data such as names and email addresses), and that a read-only user can learn
+// nothing about them.
 import Codec
 import Engine
 import Foundation
@@ -34,6 +35,7 @@ import Worker
 
     private func route(_ path: String) throws -> Route { try #require(Route.table.first { $0.path == path }) }
 
+    /// The name and the email address of the customer "007" both contain "arker".
     @Test func noRouteShowsAContactToAReadOnlyUser() throws {
         let shop = try NamedShop.make()
         let variants: [[String: String]] = [

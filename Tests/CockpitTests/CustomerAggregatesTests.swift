@@ -49,7 +49,7 @@ import Testing
     }
 
     @Test(arguments: [(1, 5_000), (2, 5_000), (3, 1_000)] as [(Int, Int64)])
-    func onlyAFewOrdersBeforeALongGapAreStrays(early: Int, opening: Int64) {
+    func onlyAFewOrdersBeforeALongGapAreIgnoredAsOutliers(early: Int, opening: Int64) {
         var days = OrderDays(today: 5_100, retentionDays: 400, hasArchive: true, rungs: 0)
         for index in 0..<200 { days.addCustomer([(index < early ? 1_000 : 5_000, 1, true)], rolledUp: nil, rungs: []) }
         days.finish()

@@ -1,4 +1,4 @@
-// Tests that a customer is found by the id that stands in an export, although the import normalised it.
+// Tests that a customer is found by their id as it is spelled in an order export, although the import normalised it.
 import HTTPServer
 import Rules
 import Testing

@@ -1,4 +1,5 @@
-// Tests the portraits of single customers, and what lists, rules and previews say about attributes and tags.
+// Tests the portraits of single customers (their attributes, tags and preferences), and what lists, rules and previews
+// say about attributes and tags.
 import Codec
 import Engine
 import Foundation
@@ -18,7 +19,7 @@ import Testing
         try shop.json(path, parameters).objects("rows").compactMap { $0.string("customer_id") }
     }
 
-    @Test func theNamesListWhatIsDeclared() throws {
+    @Test func theNamesRouteListsWhatIsDeclared() throws {
         let text = try shop.text("/v1/names")
         #expect(text.contains(#""attributes":[{"name":"email","type":"contact"},"#))
         #expect(text.contains(#""dimensions":["category"],"actions":["cart"],"tags":[{"name":"regular","rule":"#))
@@ -43,7 +44,7 @@ import Testing
         #expect(rows.map { $0.string("display_name") } == [name])
     }
 
-    @Test func aLadderKeepsItsName() throws {
+    @Test func aLadderNamedTagsProducesNoDuplicateField() throws {
         var version = NamedShop.version
         version.ladders.append(LadderSource(name: "tags", rungs: [.init(name: "all", rule: nil)]))
         let shop = try NamedShop.make(version)
@@ -102,7 +103,7 @@ import Testing
         #expect(try shop.text("/v1/customer", ["id": "007", "as": "text"]).contains("\n\(line)\n"))
     }
 
-    @Test func followUpsLeaveOutThoseWhoOnlyRefused() throws {
+    @Test func followUpsOmitCustomersWhoRefusedAConsentAndGrantedNone() throws {
         let list = try shop.json("/v1/follow-up")
         #expect(try ids("/v1/follow-up", [:]) == ["007", "bo"])
         #expect(list.object("all").number("customers") == 2)

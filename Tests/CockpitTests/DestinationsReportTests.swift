@@ -1,4 +1,4 @@
-// Tests how the sender's status becomes the `delivery` of /v1/operations.
+// Tests how the status of the sender (`rfmd deliver`) becomes the `delivery` field of /v1/operations.
 import Codec
 import Model
 import Testing
@@ -30,7 +30,7 @@ import Testing
         #expect(report(.success(status)).contains(counts))
     }
 
-    @Test func aSilentSenderIsAProblem() {
+    @Test func anUnreachableSenderIsAProblem() {
         #expect(report(.failure(.init(text: "refused"))) == #""delivery":{"problem":"refused","destinations":[]}"#)
     }
 

@@ -56,7 +56,7 @@ import Testing
         #expect(try store.dailyValues(key, from: today - 3, to: today - 3).values.allSatisfy { $0 == 8_000 })
     }
 
-    @Test(arguments: paths) func aBlankFilterIsNoneAndAnInvalidOneIsRefused(path: String) throws {
+    @Test(arguments: paths) func aBlankFilterIsIgnoredAndAnInvalidOneIsRefused(path: String) throws {
         let shop = try TestShop(["ann": [(3, 10)]], ladders: [PortraitShop.ladder])
         #expect(try shop.json(path, ["where": " "])["filter"] == nil)
         #expect(try shop.json(path, ["where": "orders_total > 5"]).object("filter").number("customers") == 0)

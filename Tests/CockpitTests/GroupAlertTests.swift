@@ -1,4 +1,5 @@
-// Tests the alerts about rungs and regions on simulated shops: steady customers raise none, and a planted change does.
+// Tests the alerts about rungs (customer segments) and regions on simulated shops: steady customers raise none, and an
+// injected change in behaviour does.
 import Engine
 import Foundation
 import History
@@ -50,7 +51,7 @@ import Testing
         #expect(alerts.allSatisfy { $0.id == RungEngagement.alertID })
     }
 
-    @Test func aFallingRegionIsFoundAndLeadsToItsCustomers() throws {
+    @Test func aRegionWithFewerOrdersIsFoundAndLinksToItsCustomers() throws {
         let (alerts, shop) = try simulate { customer, daysAgo in (customer % 5 == 2 && daysAgo < 15 ? 0.04 : 0.15, 0.3)
         }
         #expect(alerts.last?.map(\.rung) == ["r2"])

@@ -1,4 +1,5 @@
-// Compares the contents of the history store with the results of a naive computation.
+// Compares the contents of the history store, which records customers' moves between rungs (segments), with the results
+// of a naive computation.
 import FoundationEssentials
 import History
 import Model

@@ -1,4 +1,4 @@
-// Checks the cockpit's answers while customers are merged and erased.
+// Checks the responses of the cockpit (rfmd's web dashboard and query API) while customers are merged and erased.
 import Codec
 import Engine
 import History
@@ -38,7 +38,7 @@ import Testing
         engine.finishSlice(advancingTo: TestShop.now)
     }
 
-    /// The merge is muted, so only the state shows it.
+    /// Merges two customers without emitting events, so that only the state shows the merge.
     private func merge(_ old: String, into new: String) {
         Array(new.utf8).withUnsafeBytes { survivor in
             let state = Array(old.utf8).withUnsafeBytes {

@@ -1,4 +1,4 @@
-// Checks the monthly report against a small shop that is computed by hand, and against the dashboard's own figures.
+// Checks the monthly report against a small shop that is computed by hand, and against the dashboard's own metrics.
 import Analysis
 import Foundation
 import HTTPServer
@@ -64,7 +64,7 @@ import Testing
         }
     }
 
-    /// Renders January of the small shop with parts that are given.
+    /// Renders the small shop's report for January, with the given campaigns and reconstructed history.
     private func page(campaigns: [Campaign] = [], past: Reconstruction? = nil, isRunning: Bool = false) throws -> String
     {
         let cockpit = try smallShop().cockpit
@@ -104,7 +104,7 @@ import Testing
         #expect(Set(text.matches(of: /[A-Za-z]+/).map { String($0.output) }) == ["rfmd", "USD", "UTC", "Other"])
     }
 
-    @Test func thePageIsADownloadThatNeedsNothingElseAndNamesNoCustomer() throws {
+    @Test func thePageIsASelfContainedDownloadThatNamesNoCustomer() throws {
         let shop = try smallShop()
         let (response, html) = (shop.cockpit.handle(HTTPRequest("/v1/report")), try shop.text("/v1/report"))
         #expect(response.type == "text/html; charset=utf-8")
@@ -119,7 +119,7 @@ import Testing
         #expect(rows(html).first == "Revenue|70.00|500.00 (−86.0%)")
     }
 
-    @Test func whatTheShopHasNoDataForIsLeftOut() throws {
+    @Test func sectionsWithoutDataAreOmitted() throws {
         let html = try smallShop(hasHistory: false).text("/v1/report")
         for text in ["Churn rate", "Entered", "January 2025", "Campaigns", "warnings", "†", "‡"] {
             #expect(!html.contains(text), "\(text)")
@@ -155,7 +155,7 @@ import Testing
         #expect(try page(isRunning: true).contains("still loading"))
     }
 
-    @Test(arguments: ShopWithPast.Source.allCases) func theFiguresAreThoseOfTheDashboard(source: ShopWithPast.Source)
+    @Test(arguments: ShopWithPast.Source.allCases) func theMetricsMatchTheDashboard(source: ShopWithPast.Source)
         throws
     {
         let shop = try ShopWithPast(source).shop
@@ -187,7 +187,7 @@ import Testing
         }
     }
 
-    @Test func theAccuracyOfWarningsIsTheBacktests() throws {
+    @Test func theAccuracyOfWarningsMatchesTheBacktest() throws {
         var orders: TestShop.Orders = [:]
         for index: Int64 in 0..<120 { orders["c\(index)"] = TestShop.regular(6, gap: 40, silence: index, amount: 10) }
         let shop = try TestShop(
@@ -237,7 +237,7 @@ import Testing
             campaign("too new", on: "2026-02-01", buyers: ["action": 1]),
         ])
         #expect(html.contains("Campaigns that pay: “&lt;img&gt;”. Too early to judge: “arms”."))
-        // 200 more buyers at 100 and a margin of a half bring 10,000, and contacting costs 1,000.
+        // 200 more buyers who spend 100 each bring 10,000 at a margin of 50%, and contacting the group costs 1,000.
         let paying = try #require(rows(html).first { $0.hasPrefix("Contacted|1,000|1,000|30.0%|30.00|+9,000.00") })
         #expect(paying.hasSuffix("|900.0%") && rows(html).contains { $0.hasPrefix("&lt;a&gt;|") })
         #expect(html.contains("letter: before and after, not an effect"))

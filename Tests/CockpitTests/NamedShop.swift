@@ -1,4 +1,5 @@
-// A shop of four customers with contacts, attributes, dimensions, actions and tags.
+// A test shop of four customers with names and other contact details, attributes, order dimensions, click actions and
+// tags.
 import Codec
 import Engine
 import History

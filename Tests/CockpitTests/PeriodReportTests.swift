@@ -37,7 +37,7 @@ import Testing
         "2024-12-31 year 2024-01-01..2024-12-31 2023-01-01..2023-12-31 2023-01-01..2023-12-31",
         "2024-02-10 2024 2024-01-01..2024-02-10 2023-01-01..2023-02-10 2023-01-01..2023-02-10",
     ])
-    func aPeriodIsComparedWithLikeDays(line: String) throws {
+    func aPeriodIsComparedWithTheCorrespondingDays(line: String) throws {
         let fields = line.split(separator: " ").map { String($0) }
         let period = try Period(parameter: fields[1], firstDay: 0, lastWholeDay: Shop.day(fields[0]))
         let ranges = [period.days, period.days(comparedBy: .previous), period.days(comparedBy: .year)]
@@ -199,7 +199,7 @@ import Testing
         }
     }
 
-    @Test func countsOutlastThePruningOfChanges() throws {
+    @Test func countsSurviveThePruningOfChanges() throws {
         let past = try Shop(.daemon)
         // Without a history, a scan saves nothing by itself.
         past.shop.cockpit.history = nil

@@ -1,4 +1,5 @@
-// Tests what the cockpit says about playbooks: their reach, the rules report, and that they leave the past alone.
+// Tests what the cockpit reports about playbooks (automated campaigns): how many customers they would have reached, how
+// the rules report lists them, and that they do not change the reconstructed history.
 import Codec
 import History
 import Rules
@@ -18,7 +19,8 @@ import Testing
         try NamedShop.make(candidate: candidate).json("/v1/whatif", post: "{}").object("reach")
     }
 
-    /// "007" falls silent three times, and the customer with the long id once. Both refuse SMS. "bo" refuses nothing.
+    /// "007" triggers the warning three times, and the customer with the long id once. Both refuse SMS. "bo" refuses
+    /// nothing.
     @Test func reachRespectsTodaysConsentsAndSaysSo() throws {
         var candidate = version(.warning("quiet"))
         let reach = try whatIf(candidate)
@@ -70,7 +72,7 @@ import Testing
         #expect(problem?.status == 422 && problem?.detail?.contains("the playbook 'win_back'") == true)
     }
 
-    /// A reconstruction drops the tags, so the trigger would no longer compile.
+    /// A reconstruction runs without tags. It must drop the playbook too, or else its tag trigger would not compile.
     @Test func aPlaybookDoesNotChangeTheReconstructedPast() throws {
         let yesterday = TestShop.now / TestShop.day - 1
         let pasts = try [NamedShop.version, version(.tag("regular"))].map { version in

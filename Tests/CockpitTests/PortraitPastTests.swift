@@ -1,4 +1,5 @@
-// Tests the reconstructed past and the backtest of a shop whose rules read portraits.
+// Tests the reconstruction of past days and the backtest for a shop whose rules read portraits (customers' attributes,
+// tags and preferences).
 import Codec
 import History
 import Rules

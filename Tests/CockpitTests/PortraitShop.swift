@@ -1,4 +1,5 @@
-// A shop of two shards whose customers have portraits, for the tests of reports and alerts.
+// A shop of two shards whose customers have portraits (attributes, tags and preferences), for the tests of reports and
+// alerts.
 import Codec
 import Engine
 import Model
@@ -13,7 +14,8 @@ final class PortraitShop {
             .init("name", .contact), .init("region", .text), .init("born", .date), .init("points", .number),
             .init("vip", .flag), .init("marketing", .consent),
         ], dimensions: ["product", "category"])
-    /// Its rungs depend on orders, so the past orders of their present customers are not typical.
+    /// The shop's segmentation. Its rungs (segments) depend on recent orders, so the past orders of the customers who
+    /// are now on a rung are a biased sample.
     static let ladder = LadderSource(
         name: "tier", rungs: [.init(name: "active", rule: "recency < 10"), .init(name: "lapsed", rule: nil)])
 
@@ -127,7 +129,8 @@ extension TestShop {
         cockpit = Cockpit(shards, options)
     }
 
-    /// Checks that every `where` and every link in a response selects the `customers` beside it. Returns their number.
+    /// Checks that every `where` rule and every link in a response selects as many customers as the `customers` field
+    /// beside it says. Returns the number of rules and links that were checked.
     func checkCells(_ value: Any, _ selection: [String: String] = [:]) throws -> Int {
         if let array = value as? [Any] { return try array.reduce(0) { $0 + (try checkCells($1, selection)) } }
         guard let object = value as? JSON else { return 0 }

@@ -1,4 +1,5 @@
-// Tests the portraits report, above all that each cell's rule selects the customers whom the cell counts.
+// Tests the portraits report, which shows who the selected customers are, what they buy, and when. Above all, each
+// cell's rule must select the customers whom the cell counts.
 import Engine
 import HTTPServer
 import Model
@@ -11,7 +12,7 @@ import Testing
         [:], ["where": "customer.vip || orders_total > 7", "days": "30", "dimension": "product"],
         ["q": "c1", "ordered": "2026-01-01..2026-01-31"],
     ])
-    func everyCellLeadsToItsCustomers(parameters: [String: String]) throws {
+    func everyCellsRuleSelectsItsCustomers(parameters: [String: String]) throws {
         let shop = try PortraitShop.random()
         let report = try shop.json("/v1/portraits", parameters)
         let selection = parameters.filter { $0.key != "days" && $0.key != "dimension" }
@@ -66,7 +67,7 @@ import Testing
         #expect(abs(try #require(region.number("risk")) - mean) < 0.0001)
     }
 
-    @Test func longTextsLeaveAValidRuleForTheOthers() throws {
+    @Test func theRuleForOtherValuesStaysValidWithLongStrings() throws {
         let shop = try PortraitShop()
         for customer in 0..<14 {
             let region = String(repeating: "\"", count: 250) + "\(customer)"

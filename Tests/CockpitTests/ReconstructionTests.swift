@@ -1,4 +1,5 @@
-// Reconstructs the past from a state, and compares it with an engine that lived through the same days.
+// Tests how the cockpit reconstructs the segments and warnings of past days from the current state. The result is
+// compared with an engine that processed the same events as they occurred.
 import Codec
 import Engine
 import Foundation
@@ -65,7 +66,7 @@ import Testing
             for engine in engines { repeat { engine.finishSlice(advancingTo: end) } while !engine.isSettled }
         }
 
-        /// The first check only notes that a reconstruction is due.
+        /// Runs the reconstructor's check twice, because the first check only notes that a reconstruction is due.
         func reconstruct() { for _ in 0..<2 { cockpit.reconstructor.check(history) } }
 
         var counts: HistoryStore.Counts {
@@ -97,24 +98,25 @@ import Testing
         return events.sorted { $0.at < $1.at }
     }
 
-    private func countsOfLivedDay(_ events: [Event], _ day: Int64, grace: Int64 = 0) throws -> HistoryStore.Counts {
-        let lived = try Shop(grace: grace)
-        lived.receive(events, atOnce: false, until: (day + 1) * Self.day - 1)
-        return lived.counts
+    /// Returns the customers per tier at the end of `day`, from an engine that received each event when it occurred.
+    private func realTimeCounts(_ events: [Event], _ day: Int64, grace: Int64 = 0) throws -> HistoryStore.Counts {
+        let realTime = try Shop(grace: grace)
+        realTime.receive(events, atOnce: false, until: (day + 1) * Self.day - 1)
+        return realTime.counts
     }
 
-    @Test func anImportedPastEqualsTheLivedOne() throws {
-        let (events, shop, lived) = (orders(days: 390), try Shop(), try Shop())
+    @Test func reconstructionAfterAnImportMatchesRealTimeProcessing() throws {
+        let (events, shop, realTime) = (orders(days: 390), try Shop(), try Shop())
         shop.receive(events, atOnce: true)
         shop.cockpit.reconstructor.check(shop.history)
         #expect(try shop.json("/v1/trend").object("reconstruction")["running"] as? Bool == true)
         shop.cockpit.reconstructor.check(shop.history)
         for day in stride(from: Self.today - 1, to: Self.today - 370, by: -23) {
-            #expect(try shop.counts(on: day) == countsOfLivedDay(events, day))
+            #expect(try shop.counts(on: day) == realTimeCounts(events, day))
         }
-        lived.receive(events, atOnce: false)
+        realTime.receive(events, atOnce: false)
         var expected: [String] = []
-        for engine in lived.engines {
+        for engine in realTime.engines {
             engine.takeEffects { expected.append("\(Array($0.customer)) \($0.decidedAt) \(Array($0.name))") }
         }
         let stored = try shop.store.changes(.init(), limit: 100_000).map {
@@ -128,20 +130,20 @@ import Testing
             trend.objects("points").map { $0["reconstructed"] as? Bool } == Array(repeating: true, count: 26) + [false])
     }
 
-    @Test(arguments: [true, false]) func thePastLeadsUpToTheStateWithOrWithoutGracePeriods(atOnce: Bool) throws {
+    @Test(arguments: [true, false]) func reconstructionAppliesGracePeriodsOnlyIfTheStateDid(atOnce: Bool) throws {
         let (events, grace) = (orders(days: 390), 30 * Self.day)
         let shop = try Shop(grace: grace)
         shop.receive(events, atOnce: atOnce)
         shop.reconstruct()
         let yesterday = Self.today - 1
         let (delayed, immediate) = (
-            try countsOfLivedDay(events, yesterday, grace: grace), try countsOfLivedDay(events, yesterday)
+            try realTimeCounts(events, yesterday, grace: grace), try realTimeCounts(events, yesterday)
         )
         #expect(delayed != immediate)
         #expect(try shop.counts(on: yesterday) == (atOnce ? immediate : delayed))
     }
 
-    @Test func recordedDaysWinOverEveryImport() throws {
+    @Test func anImportNeverOverwritesRecordedDays() throws {
         let (first, second, shop) = (orders(days: 300), orders(days: 300, customers: 200..<260), try Shop())
         let start = Self.today - 3
         var batch = HistoryBatch()
@@ -157,7 +159,7 @@ import Testing
             events = (events + more).sorted { $0.at < $1.at }
             shop.receive(more, atOnce: true)
             shop.reconstruct()
-            #expect(try shop.counts(on: start - 1) == countsOfLivedDay(events, start - 1))
+            #expect(try shop.counts(on: start - 1) == realTimeCounts(events, start - 1))
             #expect(try shop.counts(on: start) == ["recent": 1])
             let changes = try shop.store.changes(.init(), limit: 100_000)
             #expect(changes[0].customer == Array("live".utf8) && changes[1].at < changes[0].at)
@@ -208,14 +210,14 @@ import Testing
         let lastRolledUp = try #require(shop.cockpit.lastRolledUpDay)
         #expect(try shop.store.reconstruction()?.estimates == [.rolledUpOrders: lastRolledUp + 60])
         for day in [lastRolledUp + 61, Self.today - 100] {
-            #expect(try shop.counts(on: day) == countsOfLivedDay(events, day))
+            #expect(try shop.counts(on: day) == realTimeCounts(events, day))
         }
         let marks = try shop.json("/v1/trend", ["days": "399"]).objects("points").map { $0["estimated"] as? Bool }
         #expect(marks.first == true && marks[10] == false)
     }
 
     @Test(arguments: [("recency > 45", false), ("idle > 45d", true)])
-    func clicksMakeEstimatesOnlyIfARuleReadsThem(warning: String, readsClicks: Bool) throws {
+    func clicksMarkThePastAsEstimatedOnlyIfARuleReadsThem(warning: String, readsClicks: Bool) throws {
         let shop = try Shop(warning: warning)
         let clicks: [Event] = [(.click, "visitor", Self.now - 50 * Self.day, 1)]
         shop.receive(orders(days: 200) + clicks, atOnce: true)
@@ -237,7 +239,7 @@ import Testing
         }
     }
 
-    @Test func aRefundEventMakesEstimates() throws {
+    @Test func aRefundEventMarksThePastAsEstimated() throws {
         let (events, shop) = (orders(days: 200), try Shop())
         shop.receive(events + [(.refund, events[0].customer, Self.now - Self.day, events[0].order)], atOnce: true)
         shop.reconstruct()
@@ -253,10 +255,10 @@ import Testing
         let changes = try shop.store.changes(.init(), limit: 10_000)
         #expect(limits.days == 50 ? first == Self.today - 51 : (150...200).contains(changes.count))
         #expect(changes.allSatisfy { $0.at / Self.day > first })
-        #expect(try shop.counts(on: Self.today - 300) == countsOfLivedDay(events, Self.today - 300))
+        #expect(try shop.counts(on: Self.today - 300) == realTimeCounts(events, Self.today - 300))
     }
 
-    @Test func changesThatAnEarlierReleasePrunedAreNotTakenForNoMoves() throws {
+    @Test func daysThatAnEarlierReleasePrunedAreNotMistakenForDaysWithoutMoves() throws {
         let folder = try TemporaryFolder()
         let (path, limits) = (folder.url("history.db").path, HistoryStore.Limits(days: 400, bytes: 1 << 30))
         var batch = HistoryBatch()

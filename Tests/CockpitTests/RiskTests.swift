@@ -1,4 +1,6 @@
-// Tests the risks and scores in responses, the follow-up list that they sort, and the caveats that come with them.
+// Tests the churn risks and scores in the cockpit's responses, the follow-up list that is sorted by them, and the
+// caveats that come with them. They come from a fit (a churn model and statistics learned from the shop). If the daemon
+// has none, the cockpit makes a private fit, which is only for display.
 import Foundation
 import Model
 import Rules

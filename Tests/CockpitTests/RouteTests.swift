@@ -175,7 +175,7 @@ import Testing
         #expect(status("GET /v1/unknown", ["tier": "lost"], from: viewer) == 400)
     }
 
-    @Test func deleteNeedsTheOwnOriginAndReachesNoOtherRoute() {
+    @Test func deleteRequiresTheSameOriginAndReachesNoOtherRoute() {
         var request = makeRequest("DELETE /v1/campaigns/spring")
         let cookie = authenticator.startSession(RouteTests.editor, request)
         request.headers["cookie"] = cookie
@@ -197,7 +197,7 @@ import Testing
         #expect(rejection("GET /v1/new", ["days": "7"]) == nil)
         #expect(rejection("GET /v1/new", ["where": "recency > 7"]) == 400)
         #expect(rejection("POST /v1/new", [:]) == 405)
-        // This number must never grow.
+        // The number of legacy routes with looser checks must never grow.
         #expect(Route.table.filter { $0.compatibility != .strict }.count == 31)
     }
 

@@ -1,4 +1,6 @@
-// Tests that reports follow the declared ranks and lost rungs, and explain downgrades that a ladder delays.
+// Tests that reports use the ranks and `lost` flags that a ladder declares for its rungs, and that they explain
+// downgrades that are delayed by a grace period or a margin. A ladder is an ordered list of customer segments, and a
+// rung is one of them.
 import Foundation
 import Rules
 import Testing
@@ -6,7 +8,8 @@ import Testing
 @testable import Cockpit
 
 @Suite struct RungMeaningTests {
-    /// The best rung is evaluated second, and the rung that is called `lost` is not the lost one.
+    /// In this ladder the best rung is evaluated second, and the rung that is flagged as lost is `gone`, not the one
+    /// that is named `lost`.
     private static let ladder = LadderSource(
         name: "card",
         rungs: [
@@ -21,7 +24,8 @@ import Testing
         shop = try TestShop(
             [
                 "gold": TestShop.regular(6, gap: 5, silence: 1, amount: 100),
-                // The fourth newest order left the window 25 days ago, and the margin needs four.
+                // With the margin, four orders in the window are enough to stay gold. The fourth newest order left the
+                // window 25 days ago.
                 "pending": TestShop.regular(5, gap: 30, silence: 35, amount: 10) + [(126, 10), (127, 10)],
                 "margin": [(110, 10), (40, 10), (30, 10), (20, 10), (15, 10)],
                 "short": TestShop.regular(4, gap: 5, silence: 1, amount: 50),
@@ -29,7 +33,7 @@ import Testing
             ], ladders: [RungMeaningTests.ladder])
     }
 
-    @Test func namesCarryRanksGraceAndMargin() throws {
+    @Test func theNamesRouteReportsRanksGraceAndMargin() throws {
         let ladder = try #require(try shop.json("/v1/names").objects("ladders").first)
         #expect(ladder.objects("rungs").map { $0.number("rank") } == [3, 1, 2])
         #expect(ladder.objects("rungs").map { $0["lost"] as? Bool } == [true, false, false])
@@ -46,7 +50,7 @@ import Testing
         #expect(try shop.json("/v1/tiers").objects("funnel").last?.number("customers") == 3)
     }
 
-    @Test func aPendingDowngradeHasItsDateAndItsPrevention() throws {
+    @Test func aPendingDowngradeShowsItsDateAndHowToPreventIt() throws {
         let customer = try shop.json("/v1/customers/pending")
         let pending = try #require(customer.objects("ladders").first).object("pending_downgrade")
         #expect(pending.string("effective_at") == "2026-03-02T00:00:00.000Z" && pending.string("to") == "lost")

@@ -1,5 +1,5 @@
-// A shop in Berlin with random orders and moves from 2021-11-10 to 2024-03-20, and the naive computations that
-// reports on it are compared with.
+// A shop in Berlin with random orders and random moves between rungs (customer segments) from 2021-11-10 to 2024-03-20,
+// and the naive computations that reports on it are compared with.
 import Codec
 import Engine
 import HTTPServer
@@ -12,9 +12,10 @@ import Testing
 
 struct ShopWithPast {
     enum Source: CaseIterable {
-        /// The last day is whole, and an archive has the rolled-up orders.
+        /// The data comes from files. The last day is complete, and an archive keeps the old orders that the state has
+        /// rolled up into totals.
         case files
-        /// It is noon on the last day, and rolled-up orders are known only as totals.
+        /// The data comes from a daemon. It is noon on the last day, and rolled-up orders are known only as totals.
         case daemon
     }
 
@@ -114,7 +115,7 @@ struct ShopWithPast {
         for (index, order) in orders.enumerated() {
             apply(.purchase, order, id: "o\(index)", amount: order.amount * 100)
             guard index % 20 == 19 else { continue }
-            // A fully refunded order must not appear in any figure.
+            // A fully refunded order must not appear in any metric.
             apply(.purchase, order, id: "r\(index)", amount: 5_000)
             apply(.refund, order, id: "r\(index)", amount: nil)
         }
@@ -176,10 +177,10 @@ struct ShopWithPast {
 
     // MARK: Requests
 
-    /// Returns the customers that a figure's link selects, or nil if it has none.
-    func linked(_ figure: TestShop.JSON) throws -> Set<String>? {
-        guard var parameters = figure["moved"] as? [String: String] else { return nil }
-        (parameters["where"], parameters["limit"]) = (figure.string("where"), "1000")
+    /// Returns the customers that a metric's link selects, or nil if it has none.
+    func linked(_ metric: TestShop.JSON) throws -> Set<String>? {
+        guard var parameters = metric["moved"] as? [String: String] else { return nil }
+        (parameters["where"], parameters["limit"]) = (metric.string("where"), "1000")
         return Set(try shop.json("/v1/customers", parameters).objects("rows").compactMap { $0.string("customer_id") })
     }
 

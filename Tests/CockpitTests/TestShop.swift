@@ -1,4 +1,5 @@
-// A cockpit over a hand-made shop, with a given fit, for tests that read its responses.
+// A test fixture that runs the cockpit (rfmd's web dashboard and query API) on a hand-made shop, for tests that read
+// its responses.
 import Codec
 import Engine
 import Foundation
@@ -22,7 +23,8 @@ struct TestShop {
 
     let cockpit: Cockpit
 
-    /// `fit` comes into force after the last order, like a shop's first fit. Without it, the cockpit fits privately.
+    /// `fit` (a churn model and statistics) is installed after the last order, like a shop's first fit. Without it, the
+    /// cockpit computes a fit of its own, which is only for display.
     init(
         _ orders: Orders, ladders: [LadderSource], warnings: [WarningSource] = [], fit: Fit? = nil,
         limits: StateLimits = StateLimits(), followUp: String? = nil

@@ -17,7 +17,7 @@ import Testing
         #expect(decode(record.encoded) == record)
     }
 
-    @Test func otherValuesAreNoControlRecords() {
+    @Test func otherValuesAreNotControlRecords() {
         var record = ControlRecord(.leave)
         let whole = record.encoded
         for count in whole.indices { #expect(decode(Array(whole[..<count])) == nil) }

@@ -1,4 +1,6 @@
-// Tests how events encode the values of an effect's conditions as JSON, for each unit and its extreme values.
+// Tests the `distance` field of a segment change, which shows how far the customer is from the neighbouring rungs
+// (segments). It lists the value and the threshold of each condition, and is tested for each unit and its extreme
+// values.
 import Codec
 import Model
 import Rules

@@ -1,4 +1,5 @@
-// Tests placeholder addresses and loosely spelt kinds, and that the mappings of earlier releases still ignore both.
+// Tests that placeholder email addresses count as missing ids, and that event types match regardless of case and
+// surrounding whitespace. The mappings that earlier releases stored must do neither.
 import Codec
 import Model
 import Testing
@@ -21,7 +22,7 @@ extension Mapping {
         "deleted@site.invalid", " U17@Anonymized.INVALID ", "noemail@shop.de", "No-Reply@amazon.com", "n/a@na.com",
         "no_email@example.com", "anonymous@psgdpr.com", "no@email.com", "customer@noemail.com", "Invalid Request",
     ])
-    func aPlaceholderAddressNamesNobody(address: String) {
+    func aPlaceholderAddressCountsAsAMissingID(address: String) {
         #expect(read(record(of: address)).text == "missing_field customer_id")
         #expect(read(record(of: address), Mapping.native(topic: "t").asReleased).text.hasPrefix("purchase"))
     }
@@ -41,7 +42,7 @@ extension Mapping {
         #expect(read(call, .segment(topic: "t")).text.hasPrefix("click a1 "))
     }
 
-    @Test(arguments: ["purchase", "refund", "click", "order"]) func aKindMayHaveCapitalsAndBlanks(kind: String) {
+    @Test(arguments: ["purchase", "refund", "click", "order"]) func eventTypesIgnoreCaseAndWhitespace(kind: String) {
         for spelling in [kind.uppercased(), " \(kind)\\t"] {
             #expect(read(record(spelling)).text.hasPrefix(kind))
             #expect(read(record(spelling), Mapping.native(topic: "t").asReleased).text == "skipped")

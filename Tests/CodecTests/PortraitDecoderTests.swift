@@ -1,4 +1,5 @@
-// Tests how attributes, dimensions and actions are read from a record, and which values are dropped.
+// Tests how portrait data (customer attributes, order dimensions and click actions) is read from a record, and which
+// values are dropped.
 import Codec
 import Model
 import Testing
@@ -34,7 +35,7 @@ import Testing
                 == ["text 0 华东", "integer 1 19800517", "integer 2 0"])
     }
 
-    @Test func onlyAProfileClears() {
+    @Test func onlyAProfileEventClearsAttributes() {
         let members = #""attributes":{"region":"","born":null}"#
         #expect(values("profile", members) == ["cleared 0 ", "cleared 1 "])
         #expect(values("purchase", members).isEmpty)

@@ -3,7 +3,8 @@ import Codec
 import Rules
 
 extension Version {
-    /// The version without signs of life, holds, ranks and the corrected `slipping` rule. It needs no tagged section.
+    /// This rules version without the later additions: `readsSignsOfLife`, holds, ranks and the corrected `slipping`
+    /// rule. Its encoding therefore needs none of the optional tagged sections.
     var asReleased: Version {
         var version = self
         version.readsSignsOfLife = false

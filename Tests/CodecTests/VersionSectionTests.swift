@@ -1,4 +1,5 @@
-// Tests the tagged sections of a rules version, and the encoding of a fit.
+// Tests the optional, tagged sections at the end of an encoded rules version (the stored form of the configured rules),
+// and the encoding of a fit (a churn model and statistics learned from a shop).
 import Codec
 import Model
 import Rules

@@ -1,4 +1,5 @@
-// Runs `rfmd backtest` and `rfmd suggest` on files and states, as a user does.
+// Runs `rfmd backtest` and `rfmd suggest` on files and states, as a user does. A backtest makes predictions as of an
+// earlier day (the cut), and compares them with the orders of the following days (the horizon).
 import Foundation
 import Model
 import TestSupport
@@ -6,7 +7,7 @@ import Testing
 
 @Suite struct BacktestCommandTests {
     private let runs: BacktestRuns
-    /// From 2024-01-01 to 2024-12-31.
+    /// The sample orders, from 2024-01-01 to 2024-12-31.
     private let orders =
         SampleOrder.shop(customers: 400, days: 365) + [SampleOrder("last", day: SampleOrder.start + 365)]
     private let events: String
@@ -109,7 +110,7 @@ import Testing
         #expect(run.errorText.contains(advice) && run.output.isEmpty, "\(run.errorText)")
     }
 
-    @Test func theAdviceForALateCutKeepsToOneHorizon() throws {
+    @Test func theAdviceForALateCutUsesAConsistentHorizon() throws {
         let message = try runs.rfmd(["backtest", events, "-c", adaptive, "--cut", "2024-12-30"], status: 1).errorText
         let match = try #require(message.firstMatch(of: /of the horizon's ([0-9]+) days/))
         let days = try #require(Int64(match.1))
@@ -117,8 +118,8 @@ import Testing
         #expect(message.contains("to \(lastCut) with a horizon of \(days)d"), "\(message)")
     }
 
-    @Test func aWarningIsJudgedFromTheDayOfItsRaise() throws {
-        // Raises count from day 101 to day 190, and each comes 10 days after an order.
+    @Test func aWarningIsEvaluatedFromTheDayItWasRaised() throws {
+        // Warnings count if they are raised from day 101 to day 190. Each is raised 10 days after an order.
         let file = try shop([
             "before": [90], "first": [91], "onLastDay": [100, 120], "dayAfter": [100, 121], "last": [180],
             "after": [181], "end": [200],
@@ -165,7 +166,7 @@ import Testing
         #expect(refusal.contains("has rolled up the orders around 2024-09-01: use event files, or choose a cut from"))
     }
 
-    @Test func oddShopsAreExplained() throws {
+    @Test func degenerateDataIsExplained() throws {
         func expect(_ sentence: String, customers: Int64 = 150, _ days: (Int64) -> [Int64]) throws {
             let file = try shop(Dictionary(uniqueKeysWithValues: (0..<customers).map { ("c\($0)", days($0)) }))
             try runs.rfmd(["suggest", file, "-c", adaptive, "--horizon", "30d"])

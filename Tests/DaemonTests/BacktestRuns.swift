@@ -3,7 +3,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// The fields of both reports.
+/// The fields of the JSON reports of `rfmd backtest` and `rfmd suggest`.
 struct PastResult: Decodable, Equatable {
     struct Rung: Decodable, Equatable {
         var name: String

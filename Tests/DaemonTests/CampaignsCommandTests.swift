@@ -47,7 +47,7 @@ import Testing
         #expect(text.contains("total profit +15.00 after costs of 5.00, an ROI of 300%"), "\(text)")
     }
 
-    @Test func withoutAControlGroupItComparesBeforeAndAfter() throws {
+    @Test func withoutAControlGroupBeforeAndAfterAreCompared() throws {
         let text = words(try measure("c1\nc2\n", orders: orders, twoWeeks))
         #expect(text.hasPrefix("list.csv (external): a before-and-after comparison There is no control group"))
         #expect(text.contains("before 2 - 2 1 50% 5.0000 action 2 - 2 2 100% 40.0000"), "\(text)")
@@ -74,7 +74,7 @@ import Testing
         #expect(try !measure("c1\nc8\n", orders: orders, twoWeeks).errorText.contains("leading zeros"))
     }
 
-    @Test func itSaysWhetherACampaignIsMeasuredNowOrNever() throws {
+    @Test func theListSaysWhetherACampaignIsBeingMeasuredOrNeverCanBe() throws {
         let socket = runs.folder.url("socket").path
         let server = try HTTPServer(socket: socket, .init(acceptsPosts: true, acceptsDeletes: true)) { request in
             if request.method != "GET" {
@@ -112,7 +112,7 @@ import Testing
         let all = Mutex<[HTTPRequest]>([])
     }
 
-    @Test func itShowsAddsAndRemovesThroughTheCockpit() throws {
+    @Test func campaignsAreShownAddedAndRemovedThroughTheCockpit() throws {
         var campaign = Campaign(name: "win_back", kind: .playbook, phase: "1a2b3c4d", window: 86_400_000)
         for (name, spend) in [("holdout", Int64(100)), ("mail", 400)] {
             var group = CampaignGroup()

@@ -1,4 +1,4 @@
-// Tests who can sign in to `rfmd cockpit`, and from where, while no broker is reachable.
+// Tests who can sign in to `rfmd cockpit` (the web dashboard), and from where, while no broker is reachable.
 import Foundation
 import TestSupport
 import Testing
@@ -51,19 +51,19 @@ import Testing
             #expect(try WebResponse.fetch("\(address)/v1/session").body.contains("\"people\":true"))
             let script = """
                 import http.client, json, sys
-                def ask(method, path, body=None, cookie=""):
+                def request(method, path, body=None, cookie=""):
                     connection = http.client.HTTPConnection(sys.argv[1], timeout=20)
                     headers = {"Origin": "http://" + sys.argv[1], "Cookie": cookie}
                     connection.request(method, path, body, headers)
-                    answer = connection.getresponse()
-                    return answer.status, (answer.getheader("Set-Cookie") or "").split(";")[0], answer.read().decode()
+                    response = connection.getresponse()
+                    return response.status, (response.getheader("Set-Cookie") or "").split(";")[0], response.read().decode()
                 def enter(name, password):
-                    return ask("POST", "/v1/session", json.dumps({"name": name, "password": password}))
+                    return request("POST", "/v1/session", json.dumps({"name": name, "password": password}))
                 print(enter("mei", "wrong")[0], enter("nobody", "a longer one")[0])
                 status, cookie, _ = enter("bo", "only looks")
-                print(status, json.loads(ask("GET", "/v1/session", cookie=cookie)[2])["may"])
-                print(ask("GET", "/v1/customers.csv", cookie=cookie)[0], ask("POST", "/v1/follow-up/a", "{}", cookie)[0])
-                print(ask("POST", "/v1/session/end", "", cookie)[0], ask("GET", "/v1/session", cookie=cookie)[0])
+                print(status, json.loads(request("GET", "/v1/session", cookie=cookie)[2])["may"])
+                print(request("GET", "/v1/customers.csv", cookie=cookie)[0], request("POST", "/v1/follow-up/a", "{}", cookie)[0])
+                print(request("POST", "/v1/session/end", "", cookie)[0], request("GET", "/v1/session", cookie=cookie)[0])
                 print([enter("bo", "wrong")[0] for _ in range(6)], enter("bo", "only looks")[0])
                 """
             let host = String(address.dropFirst("http://".count))

@@ -35,8 +35,9 @@ struct CostTests {
             try CostTests.configuration.write(to: configuration, atomically: false, encoding: .utf8)
             return ["replay", "--config", configuration.path, input.path]
         },
-        // The same with the churn model. Its series and its search for timers must not run longer than they need to.
-        // The allocations come from rolling up the orders of customers who have had a pending downgrade.
+        // The same path with the churn model. The limit ensures that the model's series expansion and the search for
+        // each customer's next timer stop as early as they can. The allocations come from rolling up the orders of
+        // customers who have had a pending downgrade.
         Part(name: "adaptive", maxInstructions: 19_100, maxAllocations: 0.22) { events, folder in
             let (input, configuration, fit) = (
                 folder.url("\(events).ndjson"), folder.url("rfmd.yaml"), folder.url("fit.yaml")

@@ -1,4 +1,5 @@
-// Tests that the topic of pending downgrades exists only with a grace period, and that its names stay free otherwise.
+// Tests that the topic of pending downgrades exists only if a ladder (a customer segmentation) has a grace period.
+// Otherwise the topic's name and its configuration key remain available for other uses.
 import Codec
 import Foundation
 import Settings

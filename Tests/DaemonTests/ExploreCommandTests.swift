@@ -1,4 +1,5 @@
-// Runs `rfmd explore` on exports and event files, and compares its cockpit with `rfmd fit` and `rfmd replay`.
+// Runs `rfmd explore` on exports and event files, and compares the dashboard that it serves with the results of `rfmd
+// fit` and `rfmd replay`.
 import Foundation
 import TestSupport
 import Testing
@@ -103,7 +104,7 @@ import Testing
         }
     }
 
-    @Test func itSaysWhatItShowsAndLeavesNothingBehind() throws {
+    @Test func exploreDescribesItsDataAndLeavesNoFiles() throws {
         try writeExport()
         let explorer = try explore("orders.csv --currency eur")
         let source = try #require(try explorer.json("/v1/session")["source"] as? [String: Any])
@@ -140,7 +141,7 @@ import Testing
         #expect(try trend(try explore("parts")) == expected)
     }
 
-    @Test func theLastDayCountsOnlyIfItIsWhole() throws {
+    @Test func theLastDayCountsOnlyIfItIsComplete() throws {
         // The shop takes an order at 09:00 and one at 18:00 each day until 2023-03-01.
         let all = (0..<120).map { (half: Int) in
             let seconds = 1_672_531_200 + half / 2 * 86_400 + (half % 2 + 1) * 32_400
@@ -167,7 +168,7 @@ import Testing
         #expect(explorer.log.contains("Left out: \(orders.count / 10) events (unknown_currency)"), "\(explorer.log)")
     }
 
-    @Test func itAsksAtATerminalAndRefusesElsewhere() throws {
+    @Test func aMissingCurrencyIsPromptedForOnlyAtATerminal() throws {
         try writeExport()
         let refused = try shell("$RFMD explore orders.csv")
         #expect(refused.status == 1 && refused.errorText.contains("--currency"), "\(refused.errorText)")
@@ -177,7 +178,7 @@ import Testing
         #expect(try explorer.json("/v1/names")["currency"] as? String == "CHF")
     }
 
-    @Test func aTakenPortAndUselessFilesAreRefused() throws {
+    @Test func aPortInUseAndUnusableFilesAreRefused() throws {
         try writeExport()
         let explorer = try explore("orders.csv --currency EUR --listen 127.0.0.1:0")
         let port = try #require(explorer.link?.firstMatch(of: /:(\d+)\//)?.1)

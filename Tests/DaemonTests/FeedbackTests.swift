@@ -1,4 +1,5 @@
-// Tests how feedback is read, both directly and through the intake, with `rfmd validate`, `rfmd replay` and the daemon's applier.
+// Tests how campaign feedback (such as sent, opened or unsubscribed) is read, both directly and through the intake (the
+// mapping stage), with `rfmd validate`, `rfmd replay` and the daemon's `RecordApplier`.
 import Codec
 import Engine
 import Foundation
@@ -144,7 +145,7 @@ import Worker
         #expect(events.ranges(of: "rfm.trial.feedback.v1").count == 1)
     }
 
-    @Test func anInputNamesItsOwnFieldsAndWords() throws {
+    @Test func anInputCanMapItsOwnFieldsAndValues() throws {
         let record = #"{"type":"mail","event_id":"e","customer_id":"c",\#(Self.time),"what":"Spam","name":"june"}"#
         let words =
             "kind: { feedback: [mail] }, fields: { campaign: /name, feedback: { at: /what, values: { %: spam } } }"

@@ -1,4 +1,5 @@
-// Runs `rfmd fit`, and `rfmd replay` and `rfmd whatif` with fits, as a user does.
+// Runs `rfmd fit`, and `rfmd replay` and `rfmd whatif` with fits, as a user does. A fit is the churn model and
+// statistics that rfmd has learned from a shop's data.
 import Foundation
 import TestSupport
 import Testing
@@ -34,7 +35,7 @@ import Testing
         try folder.write(FitCommandTests.head + "warnings: [{ name: w, severity: low, when: \"\(rule)\" }]\n", to: name)
     }
 
-    @Test func aFitFromFilesDecidesAReplay() throws {
+    @Test func aReplayUsesAFitFromFiles() throws {
         let fit = try rfmd("fit", events, "-c", adaptive, "--horizon", "90d", "-o", path("fit.yaml")).outputText
         for part in ["300 customers", "no order in the next 90 days", "-> high_value", "without sending events"] {
             #expect(fit.contains(part), "\(fit)")
@@ -62,7 +63,7 @@ import Testing
         #expect(date == time && date != plain)
     }
 
-    @Test func nothingAfterUntilIsSeen() throws {
+    @Test func eventsAfterTheUntilDateAreIgnored() throws {
         let early = orders.filter { $0.day <= SampleOrder.start + 243 }
         let later = [
             #"{"type":"refund","event_id":"r","customer_id":"c0","order_id":"e0","occurred_at":"2024-09-01T00:00:00Z"}"#,
@@ -77,7 +78,7 @@ import Testing
         #expect(cut.outputText.contains("history_days: 243") && !cut.errorText.contains("rejected"), "\(cut.errorText)")
     }
 
-    @Test func littleDataIsExplained() throws {
+    @Test func insufficientDataIsExplained() throws {
         let run = try rfmd("fit", events, "-c", adaptive, "--until", "2024-01-31", "-o", path("fit.yaml"), "--json")
         #expect(try (json(run)["no_model_reason"] as? String)?.contains("60 days of orders (the shop has 30)") == true)
         #expect(

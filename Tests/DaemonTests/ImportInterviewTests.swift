@@ -1,4 +1,4 @@
-// Tests the questions that are asked at a terminal about what an export does not say.
+// Tests the prompts at a terminal for information that an order export lacks, such as its time zone or currency.
 import Foundation
 import TestSupport
 import Testing
@@ -50,7 +50,7 @@ import Testing
         #expect(result.screen.contains("add --zone \(zone)\n"))
     }
 
-    @Test func theEndOfInputEndsWithTheRefusal() throws {
+    @Test func theImportIsRefusedIfInputEndsEarly() throws {
         #expect(try interview(orders, ["UTC"]).options == nil)
     }
 
@@ -71,7 +71,7 @@ import Testing
     }
 
     /// Only `rfmd explore` asks. The script types Ctrl-D at a pseudo-terminal.
-    @Test(arguments: ["explore", "import"]) func commandsAtATerminal(command: String) throws {
+    @Test(arguments: ["explore", "import"]) func onlyExplorePromptsAtATerminal(command: String) throws {
         let folder = try TemporaryFolder()
         let config = try folder.write("kafka: { bootstrap: unused }\ninputs: [ { topic: t } ]\n", to: "rfmd.yaml")
         let script = """

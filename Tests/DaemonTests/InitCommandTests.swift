@@ -1,4 +1,4 @@
-// Runs `rfmd init` without a broker, and the commands that read files with a configuration that names none.
+// Runs `rfmd init` without a broker. Also runs the commands that read files with a configuration that names no broker.
 import Foundation
 import Settings
 import TestSupport
@@ -115,7 +115,7 @@ import Testing
     }
 
     @Test(arguments: [["validate"], ["run"], ["cockpit"], ["query"], ["replay", "--topic", "t"], ["fit", "--list"]])
-    func commandsThatUseKafkaStillRequireBoth(arguments: [String]) throws {
+    func commandsThatUseKafkaStillRequireBrokersAndInputs(arguments: [String]) throws {
         let path = try folder.write("cockpit: { socket: \(folder.url("none").path) }\n", to: "rfmd.yaml")
         let result = try Command.run(try Repository.binary(), arguments + ["--config", path])
         #expect(result.status == 78 && result.errorText.contains("kafka.bootstrap: is required"), "\(result.errorText)")

@@ -67,9 +67,9 @@ import Testing
             .init(index: 0, problem: nil, customers: 5, batch: 3, asOf: 1_796_083_200_000, lagMilliseconds: 1_500),
             .init(index: 1, problem: "a \"reason\""),
         ]
-        var questions = DurationHistogram()
-        questions.add(30)
-        return CockpitMetrics(followers: [status], requestDurations: questions, memoryLimit: 1 << 30).text
+        var durations = DurationHistogram()
+        durations.add(30)
+        return CockpitMetrics(followers: [status], requestDurations: durations, memoryLimit: 1 << 30).text
     }
 
     /// Returns the names of the samples, without labels.

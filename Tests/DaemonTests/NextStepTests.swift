@@ -5,7 +5,7 @@ import Testing
 
 @Suite struct NextStepTests {
     private let folder: TemporaryFolder
-    /// The names of the files need quotes in a shell.
+    /// These file names need quoting in a shell, which the suggested commands must get right.
     private let configuration = "Ann's shop.yaml"
     private let events = "all events.ndjson"
     private let state = "the state.snapshot"
@@ -31,7 +31,7 @@ import Testing
         try shell("exec \"$@\"", [try Repository.binary()] + arguments)
     }
 
-    /// Runs rfmd in a pseudo-terminal, and returns what it shows. If `marker` appears, it is stopped.
+    /// Runs rfmd in a pseudo-terminal, and returns its output. The process is stopped as soon as `marker` appears.
     private func atTerminal(_ arguments: [String], until marker: String = "") throws -> String {
         let script = """
             import os, pty, select, signal, sys

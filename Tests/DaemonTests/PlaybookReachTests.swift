@@ -1,4 +1,6 @@
-// Tries playbooks with `rfmd replay`, `whatif` and `explain`, as a user does before switching one on.
+// Tries playbooks with `rfmd replay`, `whatif` and `explain`, as a user does before switching one on. A playbook is a
+// configured campaign that reacts to a warning, a segment change or a tag. Its reach is the number of customers whom it
+// would have contacted in the last 90 days.
 import Analysis
 import Codec
 import Foundation
@@ -35,7 +37,7 @@ import Testing
         ("客7", 171, 100), ("soon", 179, 100), ("last", 200, 10),
     ]
 
-    /// It has enough triggers that old ones are discarded during the replay.
+    /// This shop has so many triggers that old ones are discarded during the replay.
     private static let largeShop: [Order] = {
         var random = SplitMix64(seed: 3)
         return (0..<12_000).map { index in
@@ -193,7 +195,8 @@ import Testing
         #expect(last.contains("  2025-08-11  playbook win_back: is skipped (condition)\n"), "\(last)")
     }
 
-    /// A suggestion replaces the ladders and drops the warnings, which the triggers name.
+    /// `rfmd suggest` replaces the ladders and drops the warnings that the playbooks' triggers name, so it must ignore
+    /// the playbooks.
     @Test(arguments: ["backtest", "suggest"]) func playbooksDoNotChangeAnAnalysis(command: String) throws {
         let events = try file(Self.largeShop)
         let outputs = try [plain, proposed].map { try rfmd(command, "--json", "--config", $0, events).outputText }

@@ -1,4 +1,6 @@
-// Tests when the topics of actions and trials are in use, and what rfmd says about a changed playbook.
+// Tests when the two output topics of playbooks (automated campaigns) are in use, and what rfmd reports about a changed
+// playbook. `rfm.actions` has the requests to contact a customer, and `rfm.trials` the events for measuring the
+// results.
 import Codec
 import Foundation
 import Settings
@@ -25,7 +27,7 @@ import Worker
         return ""
     }
 
-    /// Leaves behind what a daemon with this configuration would.
+    /// Writes the file of declared names that a daemon with this configuration would have saved beside its snapshots.
     private func saveNames(_ more: String) throws {
         let configuration = try load(more)
         try PortraitNames(configuration.version).save(to: configuration.portraitNamesPath)
@@ -70,7 +72,7 @@ import Worker
         "actions: rfm.trials", "trials: rfm.actions", "tier: rfm.trials", "trials: rfm.churn-warnings",
         "actions: both, trials: both", "alerts: rfm.trials", "trials: in",
     ])
-    func trialsShareTheirTopicWithNothing(topics: String) {
+    func theTrialsTopicCannotBeShared(topics: String) {
         #expect(problem(Self.playbook + "outputs: { topics: { \(topics) } }").contains("' is already "))
     }
 

@@ -50,7 +50,7 @@ import Testing
         #expect(dated.outputText.split(separator: "\n").count == 2, "\(dated.errorText)")
     }
 
-    @Test func exploreDeclaresWhatItFindsAndKeepsItsEnd() throws {
+    @Test func exploreDeclaresWhatItFindsAndEndsAtTheLastOrder() throws {
         let explorer = try RunningExplorer(
             "$RFMD explore orders.csv --customers customers.csv --column region=Gebiet", in: folder.url)
         #expect(explorer.log.contains("Showing 3 customers as of 2025-09-15"), "\(explorer.log)")
@@ -59,7 +59,7 @@ import Testing
         #expect(try count(explorer, #"customer.city == "Rom""#) == 1)
     }
 
-    @Test func exploreShowsCustomersAloneAndTheNamesOfEventFiles() throws {
+    @Test func exploreReadsACustomerFileAloneOrWithEventFiles() throws {
         let alone = try RunningExplorer("$RFMD explore --customers customers.csv", in: folder.url)
         #expect(try count(alone, "has(customer.city)") == 2)
         _ = try folder.write(

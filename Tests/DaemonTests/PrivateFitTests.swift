@@ -1,4 +1,6 @@
-// Tests when the cockpit makes its private fit, and that a fit needs every shard.
+// Tests when the cockpit (rfmd's web dashboard and query API) makes its private fit, and that a fit needs every shard.
+// A fit is a churn model and statistics learned from the shop. While the daemon has none, the cockpit makes a private
+// one, which is only for display.
 import Analysis
 import Codec
 import HTTPServer

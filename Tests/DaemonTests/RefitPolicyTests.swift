@@ -1,4 +1,5 @@
-// Tests when a scheduled run makes a fit and what becomes of it, and the command line of the options that publish fits.
+// Tests when `rfmd fit --scheduled` makes a new fit (a churn model and statistics learned from the shop), and whether
+// it is published, held back or discarded. Also tests the command-line options that publish fits.
 import Codec
 import Model
 import Rules
@@ -67,7 +68,7 @@ import Testing
         #expect(try policy(old).decision(for: new, movedShare: 0.251) == .holdBack)
         #expect(try policy().decision(for: new, movedShare: 1) == .publish)
         #expect(try policy(record(fit(model: false), daysAgo: 1)).decision(for: new, movedShare: 1) == .publish)
-        // An edited configuration file does not make a refit a first fit.
+        // A first fit is never held back, but editing the rules does not turn a refit into a first fit.
         let edited = try policy(old, rule: "churn_risk > 0.5 && orders_total > mean(orders_total)")
         #expect(edited.decision(for: new, movedShare: 1) == .holdBack)
     }

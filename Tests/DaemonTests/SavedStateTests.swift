@@ -99,7 +99,7 @@ import Testing
         #expect(direct.errorText.contains("Left out: 1 rejected record."), "\(direct)")
     }
 
-    @Test func ordersOfOneDayAreNoRhythm() throws {
+    @Test func ordersOnOneDayGiveNoPurchaseInterval() throws {
         let lines = [9, 10].map {
             #"{"type":"purchase","event_id":"e\#($0)","order_id":"o\#($0)","customer_id":"ann","amount":"5.00","#
                 + #""currency":"USD","occurred_at":"2026-01-01T\#($0 + 1):00:00Z"}"#

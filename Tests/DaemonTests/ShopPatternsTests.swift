@@ -1,4 +1,5 @@
-// Tests that `rfmd validate` points to a setting when its sample shows the pattern, and no longer once it is applied.
+// Tests that `rfmd validate` suggests a setting when its sample shows a known pattern, such as deleted or free orders,
+// and stops suggesting it once the setting is applied.
 import Foundation
 import TestSupport
 import Testing

@@ -1,5 +1,5 @@
 // Replays short histories under the presets, to check that loyal customers raise no false alarms and that only real
-// signs of life count.
+// signs of life count. A click or a placed order, even an unpaid one, is a sign of life. A refund is not.
 import Foundation
 import TestSupport
 import Testing
@@ -40,7 +40,7 @@ import Testing
         }
     }
 
-    @Test func aMonthlyBuyerSlipsOnlyAfterMissingAnOrder() throws {
+    @Test func aMonthlyBuyerGetsASlippingWarningOnlyAfterMissingAnOrder() throws {
         let visits = ["01-12", "02-12", "03-12", "04-12"].flatMap { [record("click", $0), purchase($0)] }
         #expect(try replay(visits, until: "06-30").filter { $0.hasSuffix("slipping") } == ["05-27 c slipping"])
     }
@@ -51,7 +51,7 @@ import Testing
         #expect(warnings.count { $0.hasSuffix("slipping") } == 1)
     }
 
-    @Test func twoOrdersOfOneDayAreNoRhythm() throws {
+    @Test func twoOrdersOnOneDayGiveNoPurchaseInterval() throws {
         let records = [
             record("click", "01-02"), purchase("01-02"), purchase("01-02").replacing("01-02\"", with: "again\""),
         ]
@@ -68,7 +68,7 @@ import Testing
         #expect(try replay(records, until: "03-10", format: "stripe") == ["01-01 c potential", "03-01 c ordinary"])
     }
 
-    @Test func aLostCustomerDoesNotSlip() throws {
+    @Test func aLostCustomerGetsNoSlippingWarning() throws {
         let records = [purchase("01-02"), purchase("01-09"), record("click", "07-01")]
         #expect(try replay(records, until: "12-31").last == "04-09 c lost")
     }
@@ -83,14 +83,14 @@ import Testing
     }
 
     @Test(arguments: ["four-tier", "adaptive"])
-    func aReturnDoesNotUndoAComeback(preset: String) throws {
+    func aRefundDoesNotUndoAReactivation(preset: String) throws {
         let orders = ["01-01", "01-08", "01-15", "08-01"].map(purchase)
         let changes = try replay(orders + [record("refund", "08-10", order: "08-01")], until: "08-30", preset: preset)
         #expect(changes.last == "08-01 c potential")
     }
 
     @Test(arguments: ["four-tier", "adaptive"])
-    func aChargebackWinsNobodyBack(preset: String) throws {
+    func aChargebackDoesNotReactivateALostCustomer(preset: String) throws {
         let records = [purchase("01-01"), record("refund", "07-01", order: "01-01")]
         #expect(try replay(records, until: "07-05", preset: preset).last?.hasSuffix("lost") == true)
         #expect(try replay(records.reversed(), until: "08-05", preset: preset).last?.hasSuffix("lost") == true)

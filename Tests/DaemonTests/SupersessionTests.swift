@@ -1,4 +1,5 @@
-// Tests which dead letters may still be replayed after rfmd has read its inputs again.
+// Tests which dead letters may still be replayed after a recount or a rebuild has read the inputs again. A dead letter
+// is superseded if replaying it could count its record twice.
 import Model
 import Testing
 import Worker
@@ -13,7 +14,8 @@ import Worker
 
     private static let shop = TopicPartition(topic: "shop", partition: 0)
 
-    /// Writes the entries to one partition, and returns the verdict on each dead letter that was not replayed.
+    /// Writes the entries to one partition. For each dead letter that was not replayed, returns why it is superseded,
+    /// or nil if it is not.
     private func causes(_ entries: Entry..., rebuilt: Range<Int64>? = nil) -> [Supersession.Cause?] {
         var supersession = Supersession(intakeOutput: "events")
         supersession.rebuilt[SupersessionTests.shop] = rebuilt
@@ -36,8 +38,8 @@ import Worker
                 if isReplayed { replayed.insert(id) }
             }
             supersession.add(record, at: id)
-            if !replayed.contains(id), let letter = StoredDeadLetter(record, at: id, isReplayed: false) {
-                waiting.append(letter)
+            if !replayed.contains(id), let deadLetter = StoredDeadLetter(record, at: id, isReplayed: false) {
+                waiting.append(deadLetter)
             }
         }
         return waiting.map { supersession.cause(for: $0, replayed: replayed) }

@@ -1,4 +1,5 @@
-// Tests when the topic of tags is in use, and what rfmd says about a change to the declared names.
+// Tests when the output topic for tag events is in use, and what rfmd reports when the declared attributes, actions or
+// tags change.
 import Codec
 import Foundation
 import Settings
@@ -29,7 +30,7 @@ import Worker
         return ""
     }
 
-    /// Leaves behind what a daemon with this configuration would.
+    /// Writes the file of declared names that a daemon with this configuration would have saved beside its snapshots.
     private func saveNames(_ more: String) throws {
         let configuration = try load(more)
         try PortraitNames(configuration.version).save(to: configuration.portraitNamesPath)

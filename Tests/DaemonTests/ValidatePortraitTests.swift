@@ -1,4 +1,5 @@
-// Runs `rfmd validate` on records with portrait data, both directly and through the intake.
+// Runs `rfmd validate` on records with portrait data (customer attributes, order dimensions and click actions), both
+// directly and through the intake (the mapping stage).
 import Foundation
 import TestSupport
 import Testing

@@ -1,4 +1,6 @@
-// Tests the delivery of playbooks' actions against a simulated receiver and clock.
+// Tests the delivery of actions against a simulated receiver and clock. An action is an event with which a playbook (an
+// automated campaign) asks for a customer to be contacted. It belongs to a trial (one customer's entry into the
+// playbook) and an arm (a variant of the campaign), and is stale once it has expired or been withdrawn.
 import Foundation
 import HTTPClient
 import History
@@ -17,7 +19,7 @@ private func status(_ code: Int, _ body: String = "") -> (outcome: WebPool.Outco
 }
 
 extension SenderSimulation {
-    /// It starts at midnight in UTC, and receives the arm `coupon` of `win_back`.
+    /// Returns a simulation that starts at midnight UTC, and whose destination receives the arm `coupon` of `win_back`.
     fileprivate static func forActions(_ kind: KindName = .webhook) throws -> SenderSimulation {
         let simulation = try SenderSimulation(kind: kind)
         simulation.destination.actions.routes = [.init(playbook: "win_back", arm: "coupon")]
@@ -54,7 +56,7 @@ extension SenderSimulation {
         try queue.append(entry.map { [$0] } ?? [], skipped: entry == nil ? 1 : 0, now: now)
     }
 
-    /// The counts that are not zero, apart from `read`, which must be their sum.
+    /// Returns the queue's counts that are not zero, apart from `read`, and checks that `read` is their sum.
     fileprivate func states() throws -> [String: Int64] {
         let counts = try queue.counts()
         let states = QueueCounts.all.dropFirst().map { ($0.name, counts[keyPath: $0.count]) }.filter { $0.1 != 0 }
@@ -167,7 +169,8 @@ extension SenderSimulation {
         let start = simulation.now
         try simulation.due(1)
         try simulation.add(7..<8, customers: 6)
-        // The topic was never read, was last read before the action came, and was last read long ago.
+        // The action must wait in three cases: the topic was never read to its end, it was last read before the action
+        // was queued, or it was last read too long ago.
         for (readAt, time) in [(nil, 500), (start - 1, 10_000), (start + 1, 10_000)] as [(Int64?, Int64)] {
             simulation.actionsReadAt = { _ in readAt }
             try simulation.run(for: time)

@@ -1,4 +1,5 @@
-// Tests what a chat digest says: its text in both languages, cancelling, summaries and customers' ids.
+// Tests the text of a chat digest (one message that summarises several events): its wording in both languages, events
+// that cancel each other out, summaries, and the escaping of customer ids.
 import Testing
 
 @testable import Delivery
@@ -85,7 +86,7 @@ private typealias S = ChatSamples
         [S.warning("c", cause: "version"), S.warning("c", "resolved")],
         [S.warning("c"), S.warning("c", "resolved", cause: "version")],
     ])
-    func anEpisodeCancelsOut(events: [String]) throws {
+    func aRaiseAndItsResolutionCancelOut(events: [String]) throws {
         #expect(try !S.digest([events[0]]).isEmpty)
         #expect(try !S.digest([events[1]]).isEmpty)
         #expect(try S.digest(events).isEmpty)
@@ -134,7 +135,7 @@ private typealias S = ChatSamples
         ("\u{202E}\u{2066}\u{200B}\u{3164}\u{2800}\u{E0041}", String(repeating: "\u{FFFD}", count: 6)),
         (String(repeating: "😀", count: 64), String(repeating: "😀", count: 24) + "…"),
     ])
-    func anIDStaysText(id: String, shown: String) throws {
+    func anIDCannotInjectMarkupOrMentions(id: String, shown: String) throws {
         for kind in [KindName.dingtalk, .wecom, .feishu, .slack] {
             let texts = S.texts(in: try S.request([S.warning(id)], S.destination(kind)))
             #expect(texts.contains { $0.contains("\n1. \(shown): Warning") })

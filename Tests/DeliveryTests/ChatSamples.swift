@@ -1,4 +1,4 @@
-// Builds the events, digests and requests that the tests of the chat kinds use.
+// Builds the events, digests (messages that summarise several events) and requests for the tests of chat destinations.
 import HTTPClient
 import Intake
 import Testing
@@ -50,8 +50,9 @@ enum ChatSamples {
             common(id, "650.00", "event") + #","ladder":"club","from":"gold","to":"member","episode":"a""#)
     }
 
-    static func alert(_ name: String, _ verb: String = "raised", _ figures: String = #""value":1"#) -> String {
-        event("alert.\(verb)", #""alert":"\#(name)","episode":"a","ladder":"tier","rung":"high_value",\#(figures)"#)
+    static func alert(_ name: String, _ verb: String = "raised", _ measurements: String = #""value":1"#) -> String {
+        event(
+            "alert.\(verb)", #""alert":"\#(name)","episode":"a","ladder":"tier","rung":"high_value",\#(measurements)"#)
     }
 
     static func digest(_ events: some Sequence<String>) throws -> ChatDigest {

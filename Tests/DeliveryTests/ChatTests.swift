@@ -1,4 +1,5 @@
-// Tests the four chat kinds: their requests, signatures, limits and verdicts.
+// Tests the four kinds of chat destination (DingTalk, WeCom, Feishu and Slack): their requests, signatures and size
+// limits, and how their responses are classified as verdicts.
 import HTTPClient
 import Testing
 
@@ -67,7 +68,7 @@ private typealias S = ChatSamples
         #expect(texts.last?.contains(S.link) == true)
     }
 
-    @Test func everyLimitIsKeptAndNoHeadingIsLeftAlone() throws {
+    @Test func everySizeLimitIsRespectedWithoutOrphanedHeadings() throws {
         let digest = try S.digest([S.alert("churn"), S.warning("客7")])
         for limit in 120...400 {
             let text = digest.text(for: S.destination(.wecom, .zh), limit: limit)

@@ -17,7 +17,7 @@ import Worker
         return try Configuration.load(text: Array((base + text).utf8), file: "f", isForKafka: false)
     }
 
-    /// The problems of loading, or else those of reading the secrets.
+    /// Returns the errors from loading the configuration or, if it loads, from reading its secrets.
     private func problems(_ text: String) -> [String] {
         do throws(SettingsProblems) { _ = try load(text).destinations() } catch {
             return error.problems.map(\.description)

@@ -1,4 +1,5 @@
-// Tests the lookup of contacts against a simulated cockpit, and that no contact outlasts its request.
+// Tests how the sender looks up contacts (such as email addresses) in a simulated cockpit, the process that serves
+// customer data. Also tests that no contact is kept after its request.
 import Foundation
 import HTTPClient
 import History
@@ -7,14 +8,14 @@ import Testing
 
 @testable import Delivery
 
-/// It knows the customers "c0", "c1" and so on, whose addresses are "Ann0@shop.example" and so on.
+/// The simulated cockpit knows the customers "c0", "c1" and so on, whose addresses are "Ann0@shop.example" and so on.
 private final class SimulatedCockpit {
     var isDown = false
     var status = 200
     var behind: Int? = 0
     var answeringShards = 2
     var attribute = "email"
-    /// The JSON of contacts that differ from the rule.
+    /// The JSON of the contacts that replace the default address, by customer id.
     var contacts: [String: String] = [:]
     var (unknown, pending, refusing): ([String], [String], [String]) = ([], [], [])
     private(set) var batchSizes: [Int] = []
@@ -118,7 +119,7 @@ private func reasons(_ simulation: SenderSimulation) throws -> [String: String] 
         #expect(simulation.requests.map(\.number).filter { $0 % 2 == 0 } == [0, 2, 4])
     }
 
-    @Test func anAnswerThatIsOlderThanTheEventDecidesNothing() throws {
+    @Test func aMessageWaitsWhileTheCockpitLagsBehindItsEvent() throws {
         let cockpit = SimulatedCockpit()
         (cockpit.behind, cockpit.unknown, cockpit.pending) = (3_000, ["c0"], ["c1"])
         let simulation = try cockpit.simulation(.webhook)

@@ -47,7 +47,7 @@ private let synced = message(
     \(scores),"rungs":{"tier":"silver","lifecycle":"active"}
     """, sendsEvent: false)
 
-private struct Built {
+private struct BuiltRequest {
     var url: String
     var headers: [String: String]
     var body: String
@@ -67,7 +67,7 @@ private struct Built {
 
 @Suite struct MarketingRequestTests {
     @Test func klaviyoRecordsAnEventWithItsProfile() throws {
-        let built = try Built(.klaviyo, [change()])
+        let built = try BuiltRequest(.klaviyo, [change()])
         #expect(built.url == "https://a.klaviyo.com/api/event-bulk-create-jobs")
         #expect(
             built.headers == [
@@ -86,7 +86,7 @@ private struct Built {
     }
 
     @Test func klaviyoImportsProfilesWithoutEvents() throws {
-        let built = try Built(.klaviyo, [synced], url: "http://127.0.0.1:1/", idIs: "email")
+        let built = try BuiltRequest(.klaviyo, [synced], url: "http://127.0.0.1:1/", idIs: "email")
         #expect(built.url == "http://127.0.0.1:1/api/profile-bulk-import-jobs")
         let expected = """
             {"data":{"type":"profile-bulk-import-job","attributes":{"profiles":{"data":[\
@@ -96,7 +96,7 @@ private struct Built {
     }
 
     @Test func customerIOIdentifiesEveryoneBeforeTheEvents() throws {
-        let built = try Built(.customerio, [change(), change(customer: "c8")])
+        let built = try BuiltRequest(.customerio, [change(), change(customer: "c8")])
         #expect(built.url == "https://track.customer.io/api/v2/batch")
         #expect(built.headers == ["Content-Type": "application/json", "Authorization": "Basic czpr"])
         let people = ["c7", "c8"].map { #"{"type":"person","identifiers":{"id":"\#($0)"},"action":"# }
@@ -111,7 +111,7 @@ private struct Built {
     }
 
     @Test func segmentIdentifiesAndTracksUnderDifferentIDs() throws {
-        let built = try Built(.segment, [change()])
+        let built = try BuiltRequest(.segment, [change()])
         #expect(built.url == "https://api.segment.io/v1/batch")
         #expect(built.headers == ["Content-Type": "application/json", "Authorization": "Basic azo="])
         let common = #""userId":"c7","timestamp":"\#(eventTime)","context":{"active":false}"#
@@ -128,13 +128,13 @@ private struct Built {
         ("http://localhost/api/public/apps/batch/", "http://localhost/api/public/apps/batch"),
     ])
     func segmentServesCompatibleSystems(url: String, expected: String) throws {
-        let built = try Built(.segment, [change()], url: url, key: "Basic YTpi")
+        let built = try BuiltRequest(.segment, [change()], url: url, key: "Basic YTpi")
         #expect(built.url == expected)
         #expect(built.headers["Authorization"] == "Basic YTpi")
     }
 
     @Test func brazeSetsAttributesAndRecordsEvents() throws {
-        let built = try Built(.braze, [change()], url: "http://localhost/")
+        let built = try BuiltRequest(.braze, [change()], url: "http://localhost/")
         #expect(built.url == "http://localhost/users/track")
         #expect(built.headers == ["Content-Type": "application/json", "Authorization": "Bearer k"])
         let expected = """
@@ -142,11 +142,11 @@ private struct Built {
             "name":"rfm_tier_changed","time":"\(eventTime)","properties":{\(changeProperties)}}]}
             """
         #expect(built.body == expected)
-        #expect(try Built(.braze, [synced]).body == #"{"attributes":[{"external_id":"c7",\#(syncProfile)}]}"#)
+        #expect(try BuiltRequest(.braze, [synced]).body == #"{"attributes":[{"external_id":"c7",\#(syncProfile)}]}"#)
     }
 
     @Test(arguments: marketingKinds) func aProfileUpdateRecordsNoEvent(kind: KindName) throws {
-        let body = try Built(kind, [change(sendsEvent: false)]).body
+        let body = try BuiltRequest(kind, [change(sendsEvent: false)]).body
         #expect(body.contains(changeProfile))
         #expect(!body.contains("event") && !body.contains("rfm_tier_changed"))
     }
@@ -155,29 +155,30 @@ private struct Built {
         ("churn.warning.raised", "rfm_churn_warning_raised", #""warning":"overdue","severity":"high""#),
         ("downgrade.pending", "rfm_downgrade_pending", #""ladder":"tier","from":"gold","to":"silver""#),
     ])
-    func onlyARungChangeSetsARung(type: String, name: String, fields: String) throws {
+    func onlyASegmentChangeSetsTheSegmentProperty(type: String, name: String, fields: String) throws {
         let expected = """
             {"attributes":[{"external_id":"c7",\(profileMeasures)}],"events":[{"external_id":"c7","name":"\(name)",\
             "time":"\(eventTime)","properties":{"event_id":"\(eventID)","cause":"event",\(fields),\(measures)}}]}
             """
-        #expect(try Built(.braze, [message(type, #""customer_id":"c7",\#(fields),\#(decision)"#)]).body == expected)
+        #expect(
+            try BuiltRequest(.braze, [message(type, #""customer_id":"c7",\#(fields),\#(decision)"#)]).body == expected)
     }
 
     @Test(arguments: ["horizon", "spend_90d", "updated_at"])
     func aLadderNeverTakesAnotherPropertysName(ladder: String) throws {
-        #expect(try Built(.braze, [change(ladder: ladder)]).body.contains(#""rfm_ladder_\#(ladder)":"silver""#))
+        #expect(try BuiltRequest(.braze, [change(ladder: ladder)]).body.contains(#""rfm_ladder_\#(ladder)":"silver""#))
     }
 
     @Test(arguments: [("0.50", "0.50"), ("-7", "-7"), ("", "null"), ("01", "null"), ("1.", "null"), ("1,2", "null")])
     func onlyADecimalBecomesANumber(text: String, expected: String) throws {
         let profile = message("customer.profile", #""customer_id":"c7","spend":{"7d":"\#(text)"}"#, sendsEvent: false)
-        #expect(try Built(.braze, [profile]).body.contains(#""rfm_spend_7d":\#(expected),"rfm_updated_at""#))
+        #expect(try BuiltRequest(.braze, [profile]).body.contains(#""rfm_spend_7d":\#(expected),"rfm_updated_at""#))
     }
 
     @Test(arguments: marketingKinds) func customerIDsStayEscaped(kind: KindName) throws {
         let escaped = #"a\"b\\c\n\u0001客"#
         for identifier in kind.identifiers {
-            let body = try Built(kind, [change(customer: escaped)], idIs: identifier).body
+            let body = try BuiltRequest(kind, [change(customer: escaped)], idIs: identifier).body
             #expect(body.contains(#""\#(identifier)":"\#(escaped)""#))
         }
     }
@@ -189,7 +190,7 @@ private struct Built {
         ]
         for identifier in kind.identifiers {
             for (sent, customer, name) in cases {
-                let body = try Built(kind, [sent], idIs: identifier).body
+                let body = try BuiltRequest(kind, [sent], idIs: identifier).body
                 #expect(body.contains(#""\#(kind.identifiers[0])":"\#(customer)""#))
                 #expect(body.contains(#""\#(name)""#) && !body.contains("rfm_updated_at"))
             }
@@ -198,24 +199,25 @@ private struct Built {
 
     @Test(arguments: marketingKinds) func aRequestHoldsOneSortOfMessage(kind: KindName) throws {
         let unreadable = Message(number: 9, id: "x", body: [])
-        #expect(try Built(kind, [change(), synced, unreadable, change()]).included == [0, 3])
-        #expect(try Built(kind, [synced, change(), change(sendsEvent: false)]).included == [0, 2])
-        #expect(try Built(kind, [unreadable, change()]).included == [0])
+        #expect(try BuiltRequest(kind, [change(), synced, unreadable, change()]).included == [0, 3])
+        #expect(try BuiltRequest(kind, [synced, change(), change(sendsEvent: false)]).included == [0, 2])
+        #expect(try BuiltRequest(kind, [unreadable, change()]).included == [0])
     }
 
     @Test func batchesKeepToTheLimitsInCount() throws {
-        #expect(try Built(.braze, Array(repeating: change(), count: 60)).included == Array(0..<25))
-        #expect(try Built(.braze, Array(repeating: synced, count: 60)).included == Array(0..<50))
-        #expect(try Built(.klaviyo, Array(repeating: change(), count: 1_001)).included == Array(0..<1_000))
+        #expect(try BuiltRequest(.braze, Array(repeating: change(), count: 60)).included == Array(0..<25))
+        #expect(try BuiltRequest(.braze, Array(repeating: synced, count: 60)).included == Array(0..<50))
+        #expect(try BuiltRequest(.klaviyo, Array(repeating: change(), count: 1_001)).included == Array(0..<1_000))
     }
 
     @Test(arguments: zip(marketingKinds, [5_000_000, 500_000, 500_000, 4_000_000]))
     func batchesKeepToTheLimitsInBytes(kind: KindName, limit: Int) throws {
         let large = change(customer: String(repeating: "客", count: limit / 30), sendsEvent: false)
-        let built = try Built(kind, Array(repeating: large, count: 11))
+        let built = try BuiltRequest(kind, Array(repeating: large, count: 11))
         #expect(built.included == Array(0..<9))
         #expect(built.body.utf8.count < limit)
-        #expect(try Built(kind, [change(customer: String(repeating: "x", count: limit)), change()]).included == [0])
+        #expect(
+            try BuiltRequest(kind, [change(customer: String(repeating: "x", count: limit)), change()]).included == [0])
     }
 
     @Test func onlyMarketingKindsKeepProfilesAndHaveIdentifiers() {

@@ -1,4 +1,5 @@
-// Tests when a destination may be sent its next request.
+// Tests when the next request may be sent to a destination: rate and concurrency limits, Retry-After, and the pause
+// after failures, during which only single probe requests are sent.
 import Testing
 
 @testable import Delivery
@@ -16,17 +17,17 @@ import Testing
     }
 
     @Test func retryAfterIsKeptBetweenASecondAndAnHour() {
-        for (asked, expected) in [(nil, 60_000), (0, 1_000), (7_000, 7_000), (9_000_000, 3_600_000)]
+        for (retryAfter, expected) in [(nil, 60_000), (0, 1_000), (7_000, 7_000), (9_000_000, 3_600_000)]
             as [(Int64?, Int64)]
         {
             var pace = makePace()
-            pace.record(.slowDown(asked), customerHashes: [1], wasProbe: false, now: 0)
+            pace.record(.slowDown(retryAfter), customerHashes: [1], wasProbe: false, now: 0)
             pace.resume()
             #expect(pace.wait(inFlight: 0, now: 0) == expected)
         }
     }
 
-    @Test func onlyFiveCustomersFailingInARowPause() {
+    @Test func aDestinationPausesOnlyAfterFiveCustomersFailInARow() {
         var pace = makePace()
         for customerHash: Int64 in [1, 1, 1, 1, 1, 2, 3, 4] {
             pace.record(.unavailable("down"), customerHashes: [customerHash], wasProbe: false, now: 0)

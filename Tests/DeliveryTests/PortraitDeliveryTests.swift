@@ -1,4 +1,5 @@
-// Tests how tags, consents and the alerts about portraits reach chats and marketing systems, and their configuration.
+// Tests how tags, consents and the alerts about portraits reach chats and marketing systems, and their configuration. A
+// portrait is a customer's attributes, tags and preferences.
 import Foundation
 import HTTPClient
 import History
@@ -83,7 +84,7 @@ import Testing
         #expect(problems(Self.declarations + destination + ladder).first?.contains("rename the ladder") == true)
     }
 
-    @Test func theFilterByTagHoldsBackOnlyOtherTags() throws {
+    @Test func theTagFilterDropsOnlyTheEventsOfOtherTags() throws {
         var filter = EventFilter()
         filter.tags = ["owl"]
         let events = try [tag("owl"), tag("owl", "left"), tag("vip"), ChatSamples.warning("c1")].map(event)
@@ -138,8 +139,10 @@ import Testing
 
     @Test func alertsAboutClicksAndRegionsAreWordedInBothLanguages() throws {
         func text(_ verb: String, _ language: Destination.Language) throws -> String {
-            let figures = #""value":31,"usual":80,"unit":"count","region":"@华东""#
-            let alerts = ["clicks_without_orders", "region_orders_fell"].map { ChatSamples.alert($0, verb, figures) }
+            let measurements = #""value":31,"usual":80,"unit":"count","region":"@华东""#
+            let alerts = ["clicks_without_orders", "region_orders_fell"].map {
+                ChatSamples.alert($0, verb, measurements)
+            }
             return try ChatSamples.text(alerts, language).split(separator: "\n").filter { $0.hasPrefix("•") }.joined()
         }
         #expect(

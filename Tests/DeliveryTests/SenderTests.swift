@@ -1,4 +1,4 @@
-// Tests the sender and its queue against a simulated receiver and clock.
+// Tests the sender (`rfmd deliver`) and its queue against a simulated receiver and clock.
 import Foundation
 import HTTPClient
 import History
@@ -25,7 +25,7 @@ final class SenderSimulation {
     /// Returns the time up to which the topic of actions has been read, given the present time.
     var actionsReadAt: (Int64) -> Int64? = { $0 }
     private(set) var pauses = 0
-    private var flights: [(tag: Int, outcome: WebPool.Outcome, end: Int64)] = []
+    private var inFlight: [(tag: Int, outcome: WebPool.Outcome, end: Int64)] = []
 
     init(kind: KindName = .webhook, rate: Double? = nil) throws {
         destination = Destination(name: "erp", kind: kind)
@@ -37,7 +37,7 @@ final class SenderSimulation {
 
     /// Drops the sender and its requests in flight, as a crash does.
     func restart() throws {
-        flights = []
+        inFlight = []
         sender = try Sender(
             destination, queue, Link(self), lookup: lookup, erasures: erasures, now: { [unowned self] in now },
             actionsReadAt: { [unowned self] in actionsReadAt(now) },
@@ -73,13 +73,13 @@ final class SenderSimulation {
         requests.append((number, now))
         bodies.append(String(decoding: request.body, as: UTF8.self))
         let (outcome, delay) = respond(number)
-        flights.append((tag, outcome, now + delay))
+        inFlight.append((tag, outcome, now + delay))
     }
 
     func poll(_ milliseconds: Int64) -> [(tag: Int, outcome: WebPool.Outcome)] {
-        now = max(now, min(now + milliseconds, flights.map(\.end).min() ?? .max))
-        defer { flights.removeAll { $0.end <= now } }
-        return flights.filter { $0.end <= now }.map { ($0.tag, $0.outcome) }
+        now = max(now, min(now + milliseconds, inFlight.map(\.end).min() ?? .max))
+        defer { inFlight.removeAll { $0.end <= now } }
+        return inFlight.filter { $0.end <= now }.map { ($0.tag, $0.outcome) }
     }
 }
 
@@ -105,7 +105,7 @@ private func parsedEvent(id: String = "1", type: String = "rfm.tier.changed.v1",
         #expect(counts.done == 471 && counts.refused + counts.waiting == 9 && counts.refused >= 7, "\(counts)")
     }
 
-    @Test func aRevokedKeyRefusesNothing() throws {
+    @Test func aRevokedKeyMarksNoMessageAsRefused() throws {
         let simulation = try SenderSimulation()
         simulation.respond = { [unowned simulation] _ in (status(simulation.requests.count > 100 ? 401 : 200), 10) }
         try simulation.add(0..<120, customers: 120)
@@ -180,7 +180,7 @@ private func parsedEvent(id: String = "1", type: String = "rfm.tier.changed.v1",
         }
     }
 
-    @Test func restartsAreNoWayAroundTheRate() throws {
+    @Test func restartsDoNotBypassTheRateLimit() throws {
         let simulation = try SenderSimulation(rate: 2)
         try simulation.add(0..<100, customers: 100)
         for _ in 0..<20 {

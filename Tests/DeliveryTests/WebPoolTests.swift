@@ -1,4 +1,5 @@
-// Tests WebPool against servers on loopback that answer, stall, throttle and drop connections.
+// Tests `WebPool`, the sender's HTTP client, against loopback servers that respond, stall, throttle and drop
+// connections.
 import Foundation
 import HTTPClient
 import TestSupport
@@ -18,7 +19,7 @@ import Testing
         private let child: BackgroundProcess
         private(set) var url = ""
 
-        /// With `certifiedFor`, it speaks TLS with a self-signed certificate for that IP address.
+        /// Starts the server. With `certifiedFor`, it uses TLS with a self-signed certificate for that IP address.
         init(certifiedFor address: String? = nil) throws {
             folder = try TemporaryFolder()
             let files = address == nil ? [] : [folder.url("certificate").path, folder.url("key").path]
@@ -118,7 +119,8 @@ import Testing
         try wait(for: "the request") { server.seen.count == 1 }
     }
 
-    /// libcurl repeats the second request on a new connection, and reports only that this one was refused.
+    /// The server dies on the second request. libcurl repeats it on a new connection, and reports only that this
+    /// connection was refused. The request must still not count as unsent.
     @Test func refusedConnectionIsNotSentUnlessAnEarlierOneCarriedTheRequest() throws {
         let (server, pool) = (try Server(), pool())
         #expect(try post(pool, "\(server.url)/echo").name == "200")

@@ -15,8 +15,8 @@ import Testing
         #expect(summary["warnings", default: 0] > 0)
     }
 
-    /// With `--stay`, the cockpit shows the demo's shop, including its history and its destination. The shop is old
-    /// enough for a fit.
+    /// With `--stay`, the cockpit (the web dashboard) shows the demo's shop, including its history and its delivery
+    /// destination. The shop has enough history to fit a churn model.
     @Test func demoShowsItsShopInTheCockpit() throws {
         let folder = try TemporaryFolder()
         let log = folder.url("log")
@@ -30,25 +30,25 @@ import Testing
         let link = try firstLink(in: output)
         #expect(output.components(separatedBy: link).count == 3, "the link is printed again at the end: \(output)")
         #expect(output.contains(#/fitted on \d+ customers: churn_risk looks \d+ days ahead/#), "\(output)")
-        // Only a daemon that has taken up the fit emits a risk.
+        // Only a daemon that has applied the fitted model emits a risk.
         #expect(output.contains(#/: warning \w+, \w+, risk \d+ %/#), "\(output)")
         #expect(output.contains(#/downgrades +[1-9]\d* announced/#), "\(output)")
         let script = """
             import http.client, json, sys, time, urllib.parse
             link = urllib.parse.urlparse(sys.argv[1])
-            def ask(path, cookie=""):
+            def get(path, cookie=""):
                 connection = http.client.HTTPConnection(link.netloc, timeout=20)
                 connection.request("GET", path, headers={"Cookie": cookie})
                 return connection.getresponse()
-            cookie = ask(f"{link.path}?{link.query}").getheader("Set-Cookie").split(";")[0]
+            cookie = get(f"{link.path}?{link.query}").getheader("Set-Cookie").split(";")[0]
             for _ in range(60):
-                points = json.loads(ask("/v1/trend?days=28", cookie).read())["points"]
+                points = json.loads(get("/v1/trend?days=28", cookie).read())["points"]
                 if all(sum(point["customers"].values()) > 0 for point in points if None not in point["customers"].values()):
                     if None not in points[0]["customers"].values(): break
                 time.sleep(0.5)
-            source = json.loads(ask("/v1/session", cookie).read())["source"]["kind"]
+            source = json.loads(get("/v1/session", cookie).read())["source"]["kind"]
             print(len(points), None not in points[0]["customers"].values(), source)
-            delivery = json.loads(ask("/v1/operations", cookie).read())["delivery"]
+            delivery = json.loads(get("/v1/operations", cookie).read())["delivery"]
             for each in delivery["destinations"]:
                 print(each["name"], each["state"], each["counts"]["done"] > 0, each["counts"]["refused"])
             """

@@ -43,8 +43,8 @@ import Testing
         #expect(visits.allSatisfy { $0.kind == .click && $0.occurredAt == ShopperGeneratorTests.start + 5 })
     }
 
-    /// Fits the preset adaptive to the 200 days of the default demo, and looks at the customers on the last day.
-    @Test func theShopIsAliveAtItsEnd() throws {
+    /// Fits the `adaptive` preset to the 200 days of the default demo, and checks the customers on the last day.
+    @Test func theLastDayHasCustomersInEverySegmentAndSteadyChurn() throws {
         let records = days(200)
         #expect(records.count < 30_000, "an unoptimised build must keep up")
         let folder = try TemporaryFolder()

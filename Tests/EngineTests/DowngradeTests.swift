@@ -1,4 +1,6 @@
-// Tests margins and grace periods, and the cause and the muting with which a delayed downgrade ends.
+// Tests delayed downgrades on a ladder (an ordered list of customer segments, called rungs). A margin loosens the
+// thresholds of the customer's current rung, and a grace period postpones the move. Also tests which cause the final
+// move reports, and whether it is muted (emits no event).
 import Model
 import Rules
 import Testing
@@ -61,6 +63,7 @@ import Testing
         #expect(try engine.advance(to: 70) == [])
     }
 
+    /// When the engine is restored from a snapshot. A sweep is the re-evaluation of all customers under new rules.
     enum Restore: CaseIterable { case never, duringSweep, duringGrace }
 
     @Test(arguments: Restore.allCases)
@@ -91,7 +94,7 @@ import Testing
         }
     }
 
-    /// Before a rebuild the announcement was emitted, so the end of the grace period must be emitted too.
+    /// The pending downgrade was announced before the rebuild, so the end of the grace period must be emitted too.
     @Test func aDowngradeThatARebuildRepeatsIsNotMuted() throws {
         let engine = try goldEngine()
         #expect(try refund(engine, mute: .rebuild) == [])

@@ -1,4 +1,5 @@
-// Helpers for calling the engine from tests. They use strings instead of bytes and turn effects into comparable values.
+// Helpers for calling the engine from tests. They use strings instead of bytes and turn effects (the engine's
+// decisions) into comparable values.
 import Engine
 import Model
 import Rules
@@ -106,7 +107,7 @@ struct Event {
     var isReimported = false
     /// Used only by events of kind `order`.
     var orderState = OrderState(isVoided: false)
-    /// A `PortraitUpdate`.
+    /// The encoded `PortraitUpdate` with the event's attributes, dimensions and action.
     var portrait: [UInt8] = []
     /// The original amount, if it is in a foreign currency.
     var paid: PaidAmount?

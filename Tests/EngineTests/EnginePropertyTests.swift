@@ -81,7 +81,7 @@ import Testing
         var copy = Engine(rules: rules, hashKey: UInt64(seed))
         var clock: Int64 = random.one(in: 2) ? 1_772_000_000_000 : 1_793_000_000_000
         var sent: [Event] = []
-        // Only the copy gets prefetch announcements. They must change nothing, whichever customer comes next.
+        // Only the copy gets prefetch hints. They must change nothing, whichever customer comes next.
         var prefetchRandom = RandomSource(seed: UInt64(seed) + 1_000)
         for step in 0..<60 {
             for _ in 0..<prefetchRandom.int(0...40) {

@@ -1,5 +1,6 @@
 // Tests that the store returns a customer's entries unchanged, whether they are packed or not, few or many, and
-// regardless of the other customers in the store.
+// regardless of the other customers in the store. An entry is one element of a customer's state, such as an order, a
+// refund or a warning. Packing stores it in a smaller form.
 import Model
 import TestSupport
 import Testing

@@ -1,4 +1,6 @@
-// Tests warnings that depend on a fit: their timers, the silent first fit, and one raise for each silence.
+// Tests warnings that depend on a fit (a churn model and statistics learned from the shop): their timers, that the
+// first fit raises them without emitting events, and that each is raised only once per silence. A silence lasts until
+// the customer orders on a later day.
 import Engine
 import Model
 import Rules
@@ -16,7 +18,7 @@ import Testing
         return engine
     }
 
-    @Test func theTimerFiresOnTheDayOfTheCrossing() throws {
+    @Test func theTimerFiresOnTheDayTheRiskCrossesItsThreshold() throws {
         let engine = try engine(rules(.reference()))
         #expect(try engine.advance(to: 30) == [])
         #expect(CustomerReader(engine).score(.churnRisk) == 391_282)
@@ -68,14 +70,14 @@ import Testing
         #expect(try engine.advance(to: 900).count { $0.hasSuffix("deadline: raised risky low") } == 1)
     }
 
-    @Test func aSilentRaiseCountsAsTheRaiseOfItsSilence() throws {
+    @Test func aWarningRaisedWithoutAnEventIsNotRaisedAgainInTheSameSilence() throws {
         let engine = try engine(rules(nil))
         #expect(try engine.install(rules(.reference()), on: 100) == [])
         #expect(try engine.install(rules(.reference(intercept: 0)), on: 110) == [])
         #expect(try engine.advance(to: 400) == [])
     }
 
-    @Test func aSilentFallbackThatTheFirstFitClosesDoesNotCount() throws {
+    @Test func aMutedFallbackWarningThatTheFirstFitResolvesCanBeRaisedAgain() throws {
         func rules(_ fit: Fit?) throws -> Ruleset {
             try Ruleset(
                 warnings: ["risky": "churn_risk >= 0.5 && orders_total >= 5 || !fitted && recency >= 60"], fit: fit)
@@ -111,7 +113,7 @@ import Testing
         #expect(CustomerReader(engine).withCustomer(0) { $0.warnings } == ["large"])
     }
 
-    @Test func aRaiseFromBeforeTheRuleReadTheFitCountsToo() throws {
+    @Test func aWarningRaisedBeforeItsRuleUsedTheFitIsNotRaisedAgain() throws {
         let engine = try engine(Ruleset(warnings: ["risky": "recency >= 60"], fit: .reference()))
         #expect(
             try engine.install(rules(.reference()), on: 70) == [

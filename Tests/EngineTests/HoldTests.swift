@@ -1,4 +1,5 @@
-// Tests signs of life: what an unpaid order, a refunded order and a refund do to warnings, rungs and `idle`.
+// Tests holds: an unpaid, cancelled or fully refunded order shows that the customer is still active, so it postpones
+// warnings and moves to a lower rung (segment) for a while. Also tests what a refund does to `idle`.
 import Model
 import Rules
 import Testing
@@ -45,7 +46,7 @@ import Testing
         #expect(try engine.advance(to: 200) == expected)
     }
 
-    @Test func anUnpaidOrderKeepsAValueRungUntilItIsCancelled() throws {
+    @Test func anUnpaidOrderKeepsASpendBasedRungUntilItIsCancelled() throws {
         let engine = try engine(try rules(), amount: 500)
         try apply(.pendingOrder, "p", on: 55, to: engine)
         #expect(try engine.advance(to: 64) == [])
@@ -75,7 +76,7 @@ import Testing
         #expect(try engine.advance(to: 48) == [])
     }
 
-    @Test func aRefundTakesAwayTheValueAtOnceAndTheSignOfLifeLater() throws {
+    @Test func aRefundReducesSpendAtOnceButAffectsRecencyOnlyAfterTheHold() throws {
         let engine = try engine(try rules())
         try engine.buy(500, on: 100)
         #expect(try apply(.refund, "o100", on: 102, to: engine) == ["day 102, e: tier gold -> active"])

@@ -60,7 +60,8 @@ import Testing
         CustomerReader(engine).withCustomer(0) { #expect($0.ordersTotal == 5) }
     }
 
-    /// The sum and the delay share 64 bits, and setting one must not change the other.
+    /// An order's sum and its read delay (the days from its placement to its latest record) share 64 bits, and setting
+    /// one must not change the other.
     @Test func sumAndDelayAreStoredIndependently() {
         for sum in [0, 1, -1, 123_456, -99_999, Limits.orderMinorUnits, -Limits.orderMinorUnits] {
             for delay in [0, 1, 511, 512, 4_711, Entry.maxReadDelayDays] {

@@ -1,4 +1,5 @@
-// Tests what the oracle does not cover: the hash vectors, new rules, rebuilds, snapshots and the size of playbook states.
+// Tests the aspects of playbooks (automated campaigns) that the Python reference implementation in Tests/Oracle does
+// not cover: the hash vectors, new rules, rebuilds, snapshots and the size of playbook states.
 import Model
 import Rules
 import Testing
@@ -39,7 +40,7 @@ extension Engine {
         .apply(to: self)
     }
 
-    /// Returns the effects about playbooks up to the start of a day.
+    /// Advances to the start of a day, and returns the engine's decisions about playbooks up to then.
     @discardableResult
     fileprivate func steps(until days: Int64) throws -> [String] {
         repeat { finishSlice(advancingTo: start + days * CivilTime.millisecondsPerDay) } while !isSettled
@@ -61,7 +62,7 @@ extension Engine {
         }
     }
 
-    @Test func aHeldOutEntryUsesUpTheCapAndHasNoAction() throws {
+    @Test func aHeldOutEntryCountsTowardsTheContactCapAndHasNoAction() throws {
         var contact = ContactPolicy()
         contact.cap = .init(times: 1, period: 7 * day)
         let engine = Engine(

@@ -1,4 +1,5 @@
-// Tests how the engine stores portraits, what rules read from them, and when tags change.
+// Tests how the engine stores portraits (customer attributes, order dimensions and click actions), what rules read from
+// them, and when tags change.
 import Glibc
 import Model
 import Rules
@@ -94,7 +95,7 @@ extension Engine {
         #expect(try engine.holds("customer.region != '\u{E9}' && customer.region == 'e\u{301}'"))
     }
 
-    @Test func onlyALiveProfileOverturnsARefusal() throws {
+    @Test func onlyALaterLiveProfileEventUndoesAnOptOut() throws {
         let refusal = Event(.profile, at: day, ["marketing=no"])
         let later = [
             Event(.profile, at: 2 * day, ["marketing=yes"]).with { $0.isBackfill = true },
@@ -140,7 +141,7 @@ extension Engine {
         ] { #expect(try engine.holds(rule), "\(rule)") }
         Event(.refund, "r", at: 3 * day).with { $0.order = "c" }.apply(to: engine)
         #expect(try engine.holds(#"top(category, 30d) == "mug""#))
-        // A duplicate fills in what is missing, a line adds, and an update replaces.
+        // A duplicate fills in missing dimensions, a further order line adds values, and an order update replaces them.
         #expect(Event(.purchase, "a", at: 0, ["category=lamp", "coupon=Y"]).apply(to: engine) == .duplicate)
         #expect(try engine.holds(#"orders(30d, category == "lamp") == 0 && orders(30d, coupon == "Y") == 1"#))
         Event(.purchase, "l", at: 0, ["category=lamp"]).with { ($0.order, $0.addsToOrder) = ("a", true) }.apply(
@@ -199,7 +200,7 @@ extension Engine {
             try engine.droppedPortraitValues == 2 && engine.holds("customer.marketing == false && orders_total == 1"))
     }
 
-    @Test(arguments: 0..<20 as Range<UInt64>) func aRestoredEngineContinuesAlike(seed: UInt64) throws {
+    @Test(arguments: 0..<20 as Range<UInt64>) func aRestoredEngineBehavesLikeTheOriginal(seed: UInt64) throws {
         var random = RandomSource(seed: seed)
         let rules = try ruleset([
             "a": #"top(category, 30d) == "1""#, "b": #"clicks(90d, "cart") > 1 || customer.region == "2""#,
@@ -287,7 +288,7 @@ extension Engine {
     }
 
     /// The example is the one in docs/portraits.md. The memory is what malloc has handed out, plus the table of blocks.
-    @Test func theFormulaIsCloseToTheMemory() throws {
+    @Test func theSizeFormulaIsCloseToTheAllocatedMemory() throws {
         let names = (0..<5).map { PortraitSchema.Attribute("a\($0)", .text) }
         let engine = Engine(try ruleset([:], PortraitSchema(attributes: names, dimensions: ["category"])))
         let (update, customers) = (ByteBuffer(), 1_000)

@@ -1,4 +1,5 @@
-// Tests the count of purchase days through refunds, roll-ups and snapshots, and long windows on an existing state.
+// Tests the count of purchase days (the distinct days on which a customer ordered) through refunds, snapshots and the
+// roll-up of old orders into totals. Also tests long windows on an existing state.
 import Model
 import Rules
 import TestSupport
@@ -107,21 +108,22 @@ import Testing
         return engine
     }
 
-    /// Otherwise two processes that recover from different snapshots would compute different risks for one batch.
+    /// The replayed state must equal that release's snapshot. Otherwise two processes that recover from different
+    /// snapshots would compute different risks for one batch.
     @Test func replayingTheBatchesOfAnEarlierReleaseYieldsTheStateOfItsSnapshot() throws {
         let engine = try rolledUpEngine(Ruleset(), predatesPurchaseDays: true)
-        // That release wrote no section, and flagged none in the customer's parts.
+        // That release wrote no section with the purchase days, and did not set the flag that announces sections.
         var expected = Array(snapshot(try rolledUpEngine(Ruleset())).customers.dropLast(14))
         expected[36] &= ~16
         #expect(snapshot(engine).customers == expected && purchaseDays(engine) == 4)
-        // Once there is a scorer, the days of further orders are counted exactly.
+        // Once the rules have a churn model, the days of further orders are counted exactly.
         try engine.install(fittedRules(), on: 500)
         try engine.buy(1, on: 500, id: "same day")
         try engine.buy(1, on: 1_000)
         #expect(purchaseDays(engine) == 5)
     }
 
-    @Test func aSnapshotStatesTheDaysInASection() throws {
+    @Test func aSnapshotStoresTheDaysInASection() throws {
         let (header, customers) = snapshot(try rolledUpEngine(Ruleset()))
         func section(tag: UInt8 = 1, _ contents: [UInt8]) -> [UInt8] {
             [tag, 0, UInt8(contents.count), 0, 0, 0] + contents

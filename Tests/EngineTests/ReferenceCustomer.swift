@@ -25,7 +25,7 @@ struct ReferenceCustomer {
         /// The gap as a numerator and a denominator.
         var typicalGap: (Int64, Int64)?
         var trend: Double?
-        /// The rungs decided so far, in ladder order.
+        /// The customer's rung (segment) on each ladder (segmentation) that has been decided so far, in ladder order.
         var rungs: [String]
     }
 
@@ -39,7 +39,7 @@ struct ReferenceCustomer {
         var refunded: Int64 = 0
         var hasRefund = false
         var isVoided = false
-        /// The latest order update, and below it the latest update that carried a `returned` amount.
+        /// `latest` is the latest order update, and `lastReturned` the latest one that carried a `returned` amount.
         var latest: (updatedAt: Int64, amount: Int64, isGone: Bool)?
         var lastReturned: (until: Int64, returned: Int64)?
 

@@ -1,5 +1,8 @@
 // Checks the exactly-once guarantee (docs/guarantees.md). Replays the committed journal through the engine in a loop
-// that is independent of the worker's, and compares the result with the records that a consumer reads.
+// that is independent of the worker's, and compares the result with the records that a consumer reads. The journal is
+// the topic that records each batch. A shard's journal starts with a genesis (batch 0), and each later batch consists
+// of slices, which name the input offsets that were applied. An effect is a decision of the engine, from which an
+// output event is written.
 import Codec
 import Engine
 import Foundation
@@ -43,7 +46,8 @@ struct Auditor {
     let fixture: DaemonFixture
     /// Every input topic that any rules version named.
     var inputs: [String]
-    /// The sources whose dead letters the intake writes. The journal does not cover them.
+    /// The source topics whose dead letters are not audited. The intake (the mapping and repartition stage) writes
+    /// those, and the journal does not cover them.
     var ignoresDeadLettersOf: [String] = []
 
     init(_ fixture: DaemonFixture, inputs: [String]? = nil) {
@@ -98,7 +102,8 @@ struct Auditor {
     }
 
     private func source() throws -> String {
-        // The source contains the cluster id, so take it from any event. An audit without events needs no source.
+        // The CloudEvents `source` attribute contains the cluster id, so take it from any event. An audit without
+        // events does not need it.
         let event = try fixture.events().first
         guard let event, let range = event.valueText.range(of: "\"source\":\"") else { return "" }
         return String(event.valueText[range.upperBound...].prefix { $0 != "\"" })

@@ -28,7 +28,7 @@ final class DaemonFixture {
     let inputs: [String]
     let partitions: Int32
     let folder: TemporaryFolder
-    /// The ladders that the test adds to those of the preset.
+    /// The ladders (customer segmentations) that the test adds to those of the preset. Each has its own output topic.
     let addedLadders: [String]
 
     var group: String { name }
@@ -46,11 +46,12 @@ final class DaemonFixture {
         (topics.relay, topics.erased) = ("\(name).relay", "\(name).erased")
         return topics
     }
-    /// Set this if the test's rules have a grace period, so that the topic of pending downgrades exists.
+    /// True if the test's rules have a grace period. The topic of pending downgrades then counts as an event topic.
     var hasGrace = false
     var hasTags = false
     var hasPlaybooks = false
-    /// These name the topics that `identity` and `erasure` need. The test configures the features themselves.
+    /// `hasIdentity` and `hasErasure` only add the topic names that the `identity` and `erasure` settings need. The
+    /// test must configure the features themselves.
     var hasIdentity = false
     var hasErasure = false
     var eventTopics: [String] {

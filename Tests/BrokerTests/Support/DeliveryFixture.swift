@@ -16,7 +16,8 @@ final class DeliveryFixture {
     let topics: DaemonFixture
     let receivers: MockReceivers
     let queues: TemporaryFolder
-    /// The entries of `destinations`, and the rest of the configuration.
+    /// `destinations` holds the entries of the configuration's `destinations` list, and `baseYAML` the rest of the
+    /// configuration.
     var destinations: [String] = []
     var baseYAML: String
     private let folder: TemporaryFolder
@@ -89,7 +90,7 @@ final class DeliveryFixture {
         return status
     }
 
-    /// Waits until a destination has read `count` records or more, and has no open message.
+    /// Waits until a destination has read `count` records or more, and no message is waiting or being sent.
     @discardableResult
     func awaitSettled(_ name: String, read count: Int, seconds: Double = 90) throws -> Status {
         try awaitStatus(name, seconds: seconds) { $0["read"] >= count && $0["waiting"] + $0["sending"] == 0 }

@@ -30,7 +30,8 @@ final class JournalCollector: Sendable {
     private let journal: String
     private let versionsTopic: String
     private let partitions: Int32
-    /// The intake's events topic if it is collected too, because `erasure` trims it like the journal.
+    /// The topic of mapped events, or nil unless the test uses `erasure`. That feature trims the topic like the
+    /// journal, so it must be collected too.
     let mappedTopic: String?
 
     /// The records of `mappedTopic`, without their headers. Call `catchUp` first.

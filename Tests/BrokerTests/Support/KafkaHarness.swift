@@ -1,4 +1,5 @@
-// Adapts a real broker to the port contract. Each clause gets its own topics and consumer group.
+// Lets the contract tests of rfmd's Kafka interfaces (source, sink and reader) run against a real broker. Each test
+// gets its own topics and consumer group.
 import Foundation
 import KafkaTransport
 import PortContract

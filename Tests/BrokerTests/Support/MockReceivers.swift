@@ -53,11 +53,11 @@ final class MockReceivers {
     private let child: BackgroundProcess
     private var ports: [String: Int] = [:]
 
-    /// Returns the Python that has the judges' libraries.
+    /// Returns the path of the Python interpreter that has the libraries with which the receivers validate requests.
     static func python() throws -> String {
         let environment = Repository.root.appending(path: ".build/receivers")
         guard FileManager.default.fileExists(atPath: environment.appending(path: "requirements.txt").path) else {
-            throw UnmetExpectation("the libraries that judge requests are not installed: run `make packages-test`")
+            throw UnmetExpectation("the libraries that validate requests are not installed: run `make packages-test`")
         }
         return environment.appending(path: "bin/python").path
     }
@@ -129,6 +129,7 @@ final class MockReceivers {
         return requests
     }
 
+    /// Returns the requests that the receiver acted on.
     func taken(_ name: String) throws -> [Request] { try requests(name).filter(\.taken) }
     func events(_ name: String) throws -> [Event] { try taken(name).flatMap(\.events) }
 }

@@ -1,5 +1,5 @@
-// Simulates an rfmd with an older engine. It runs the current worker on real ports, with the previous engine number in
-// its rules version.
+// Simulates an rfmd with an older engine. It runs the current worker with real Kafka clients and snapshot files, but
+// with the previous engine number in its rules version.
 import Codec
 import Engine
 import Foundation

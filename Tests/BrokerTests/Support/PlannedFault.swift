@@ -18,7 +18,7 @@ struct PlannedFault: CustomStringConvertible {
     var action: Action
     /// The injection point. Preload/faults.c lists the valid names.
     var point: String
-    /// The fault is injected on every Nth pass, where N is `every` through the point, at most `times` times.
+    /// The fault is injected on every Nth pass through the point, where N is `every`, and at most `times` times.
     var every = 1
     var times = 1
     /// The duration of `sleep`, the clock offset of `shiftClock`, or the response delay of `rejectBatch`.

@@ -1,4 +1,5 @@
-// A test shop that runs on event time, with a daemon and a cockpit, and the state that both must eventually reach.
+// A test shop that runs on event time, with a daemon and a cockpit (the process that serves the dashboard from its own
+// copy of the daemon's state). It also computes the state that both must eventually reach.
 import Foundation
 import KafkaTransport
 import TestSupport
@@ -44,7 +45,7 @@ final class ShopWithCockpit {
 
     func startCockpit() throws -> DaemonProcess { try DaemonProcess(yaml, subcommand: "cockpit") }
 
-    /// Adds a mapped input, which the intake reads and which stays empty.
+    /// Adds an input that stays empty, but needs the intake (the mapping and repartition stage).
     func addSource() throws {
         let source = "\(fixture.name).source"
         try fixture.cluster.create([source], partitions: 1)
@@ -101,7 +102,8 @@ final class ShopWithCockpit {
         return try String(contentsOfFile: state, encoding: .utf8).split(separator: "\n").map { String($0) }
     }
 
-    /// Returns the cockpit's customers without the scores of its private fit, which a replay does not have.
+    /// Returns the cockpit's customers without their scores. The cockpit computes those from a model that it fits only
+    /// for display, so a replay does not have them.
     func queriedState() throws -> [String] {
         let lines = try rfmd(["query", "--json", "--sort", "customer_id"]).outputText.split(separator: "\n")
         return lines.map { String($0.replacing(/,"scores":\{[^}]*\}/, with: "")) }
@@ -132,7 +134,7 @@ final class ShopWithCockpit {
         }
     }
 
-    /// Produces one day after another until the genesis has been trimmed from every journal partition.
+    /// Produces one day after another until the first batch has been trimmed from every journal partition.
     func awaitTrimmedJournal(_ daemon: DaemonProcess) throws {
         let reader = try fixture.cluster.reader()
         defer { reader.close() }
