@@ -1,4 +1,5 @@
-// Tests that removing customers keeps the index, the counters, a running snapshot and a running sweep intact.
+// Tests that removing customers keeps the index, the counters, a running snapshot and a running sweep intact. A sweep
+// re-evaluates every customer after the rules have changed.
 import Model
 import Rules
 import TestSupport
@@ -7,7 +8,7 @@ import Testing
 @testable import Engine
 
 @Suite struct RemovalTests {
-    /// Every third id is too long for a row.
+    /// Every third id is too long to be stored inline in the customer's row.
     private let ids = (0..<4_500).map { $0 % 3 == 0 ? "customer-\($0)@long-address.example" : "c\($0)" }
 
     private func populated() throws -> Engine {
@@ -26,7 +27,7 @@ import Testing
         #expect([engine.size, engine.customerCount, engine.suspendedCount, engine.pendingDeadlines] == [0, 0, 0, 0])
     }
 
-    @Test(arguments: [false, true]) func removalsDisturbNoSnapshotAndNoSweep(duringSweep: Bool) throws {
+    @Test(arguments: [false, true]) func removalsDoNotAffectARunningSnapshotOrSweep(duringSweep: Bool) throws {
         var random = RandomSource(seed: 1)
         let engine = try populated()
         let oldRules = engine.rules

@@ -1,4 +1,5 @@
-// Tests restoring from a snapshot. Memory grows with the data that arrives, whatever the header claims, and is freed.
+// Tests restoring from a snapshot. Memory use must grow with the data that is actually read, whatever the header
+// claims, and an abandoned restore must free its memory. A customer's ordinal is their position in the engine's table.
 import Foundation
 import Model
 import Rules
@@ -140,8 +141,8 @@ import Testing
         #expect(other.takeIndexingTask() != nil)
     }
 
-    /// Each state has exactly one encoding. Packable entries must be packed, packed entries must not use an earlier
-    /// epoch, and unused fields must be 0.
+    /// Each state has exactly one encoding. A customer's entries (such as orders and refunds) must use the 16-byte
+    /// packed form if they fit in it, packed entries must not use an earlier epoch, and unused fields must be 0.
     @Test func nonCanonicalCustomerEncodingIsRejected() throws {
         let engine = Engine(rules: RestoreTests.rules, hashKey: 7)
         let time: Int64 = 1_770_000_000_000

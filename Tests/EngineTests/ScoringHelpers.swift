@@ -1,4 +1,6 @@
-// Helpers for tests of fits and grace periods, in which everything happens at midnight UTC on a numbered day.
+// Helpers for tests of fits and grace periods, in which everything happens at midnight UTC on a numbered day. A fit
+// holds the churn model and the statistics that rfmd has learned from a shop's customers. A ladder is an ordered list
+// of customer segments, which are called rungs.
 import Engine
 import Model
 import Rules
@@ -7,7 +9,8 @@ import Rules
 func time(ofDay day: Int64) -> Int64 { (20_454 + day) * CivilTime.millisecondsPerDay }
 
 extension Fit {
-    /// The model of the CDNOW data at the end of 1 January 1998, and the mean of `spend_total` in major units.
+    /// Returns a fit with the churn model of the public CDNOW data set at the end of 1 January 1998. `meanSpend` is the
+    /// mean of `spend_total` in major units.
     static func reference(intercept: Double = 0.583, meanSpend: Int64 = 100) -> Fit {
         let model = ChurnModel(
             horizon: 90, r: 0.6054, alpha: 56.41, a: 0.6387, b: 1.176, meanSpend: 36.587, intercept: intercept,

@@ -1,4 +1,5 @@
-// Runs an engine test script. Each input line is followed by the engine's output, indented.
+// Runs an engine test script. Each input line is followed by the engine's output, indented. A ladder is an ordered list
+// of customer segments, which are called rungs. A slice is the part of a batch that the engine applies in one step.
 import Engine
 import Model
 import Rules

@@ -1,5 +1,5 @@
-// Tests the state budget. The running size must equal the size computed from a snapshot, and an event must be refused
-// exactly when it would exceed the budget.
+// Tests the state budget, which limits the bytes of customer state in a shard. The size that the engine tracks must
+// equal the size computed from a snapshot, and an event must be refused exactly when it would exceed the budget.
 import Engine
 import Model
 import Rules

@@ -1,4 +1,6 @@
-// Tests the data structures that hold the engine's state: the entry store, the index, the wheel and the table.
+// Tests the data structures that hold the engine's state: the store for each customer's entries (such as orders and
+// refunds), the hash index of customer ids, the timer wheel and the customer table. A customer's ordinal is their
+// position in that table.
 import CMemory
 import Model
 import Rules
@@ -14,38 +16,39 @@ import Testing
         var random = RandomSource(seed: UInt64(seed))
         var store = EntryStore()
         defer { store.deallocate() }
-        var allocated: [(block: UInt32, order: Int)] = []
+        var allocated: [(block: UInt32, sizeClass: Int)] = []
         var owner: [UInt32: UInt32] = [:]
         for step in 0..<4_000 {
             if allocated.isEmpty || random.int(0...99) < 55 {
-                let order = random.one(in: 20) ? random.int(0...EntryStore.largestSizeClass) : random.int(0...4)
-                let block = store.allocate(sizeClass: order)
-                #expect(block % (1 << UInt32(order)) == 0, "seed \(seed), step \(step)")
-                for index in block..<block + (1 << UInt32(order)) {
+                let sizeClass = random.one(in: 20) ? random.int(0...EntryStore.largestSizeClass) : random.int(0...4)
+                let block = store.allocate(sizeClass: sizeClass)
+                #expect(block % (1 << UInt32(sizeClass)) == 0, "seed \(seed), step \(step)")
+                for index in block..<block + (1 << UInt32(sizeClass)) {
                     if let other = owner.updateValue(block, forKey: index) {
                         Issue.record(
                             "seed \(seed), step \(step): entry \(index) is in the blocks \(other) and \(block)")
                         return
                     }
                 }
-                store.write(block, order: order)
-                allocated.append((block, order))
+                store.write(block, sizeClass: sizeClass)
+                allocated.append((block, sizeClass))
             } else {
-                let (block, order) = allocated.remove(at: random.int(0...allocated.count - 1))
-                #expect(store.isIntact(block, order: order), "seed \(seed), step \(step): a block was overwritten")
-                for index in block..<block + (1 << UInt32(order)) { owner[index] = nil }
-                store.release(block, sizeClass: order)
+                let (block, sizeClass) = allocated.remove(at: random.int(0...allocated.count - 1))
+                #expect(
+                    store.isIntact(block, sizeClass: sizeClass), "seed \(seed), step \(step): a block was overwritten")
+                for index in block..<block + (1 << UInt32(sizeClass)) { owner[index] = nil }
+                store.release(block, sizeClass: sizeClass)
             }
         }
-        for (block, order) in allocated { store.release(block, sizeClass: order) }
+        for (block, sizeClass) in allocated { store.release(block, sizeClass: sizeClass) }
         let bytes = store.bytes
         let largestBlockCount = (bytes / MemoryLayout<PackedEntry>.stride) >> EntryStore.largestSizeClass
         for _ in 0..<largestBlockCount { _ = store.allocate(sizeClass: EntryStore.largestSizeClass) }
         #expect(store.bytes == bytes, "seed \(seed): blocks did not coalesce")
     }
 
-    /// Every ordinal is found by its own hash and by no other, even if many hashes agree in the bits that select a
-    /// bucket.
+    /// The index finds every ordinal by its own hash and by no other, even if many hashes agree in the bits that select
+    /// a bucket.
     @Test(arguments: [UInt64.max, 0xFFFF_FFFF, 0x3F, 0x7_0000_0007])
     func indexFindsWhatWasInserted(mask: UInt64) {
         var random = RandomSource(seed: mask)
@@ -79,11 +82,11 @@ import Testing
         #expect(index.bytes < 40 * hashes.count + 100_000)
     }
 
-    @Test func blockOrderIsTheSmallestThatFits() {
+    @Test func sizeClassIsTheSmallestThatFits() {
         for count in 1...Limits.entriesPerCustomer + Limits.warnings {
-            let order = EntryStore.sizeClass(for: count)
-            #expect(EntryStore.capacity(sizeClass: order) >= count)
-            #expect(order == 0 || EntryStore.capacity(sizeClass: order - 1) < count)
+            let sizeClass = EntryStore.sizeClass(for: count)
+            #expect(EntryStore.capacity(sizeClass: sizeClass) >= count)
+            #expect(sizeClass == 0 || EntryStore.capacity(sizeClass: sizeClass - 1) < count)
         }
     }
 
@@ -186,7 +189,8 @@ import Testing
         #expect(maxMoved < customers / 100, "\(maxMoved) of \(customers) were moved at once")
     }
 
-    /// The pages for click activity are handed out for prefaulting only after the first click.
+    /// The memory pages for click activity are handed out for prefaulting (being touched ahead of their use) only after
+    /// the first click.
     @Test func activityPagesArePrefaultedOnlyAfterAClick() {
         let customers = 2_000_000
         var table = CustomerTable(seed: 1)
@@ -318,16 +322,16 @@ extension CustomerTable {
 
 extension EntryStore {
     /// Fills a block with a pattern that identifies it.
-    fileprivate func write(_ block: UInt32, order: Int) {
-        words(of: block, order: order).initialize(repeating: UInt64(block) << 8 | UInt64(order))
+    fileprivate func write(_ block: UInt32, sizeClass: Int) {
+        words(of: block, sizeClass: sizeClass).initialize(repeating: UInt64(block) << 8 | UInt64(sizeClass))
     }
 
-    fileprivate func isIntact(_ block: UInt32, order: Int) -> Bool {
-        words(of: block, order: order).allSatisfy { $0 == UInt64(block) << 8 | UInt64(order) }
+    fileprivate func isIntact(_ block: UInt32, sizeClass: Int) -> Bool {
+        words(of: block, sizeClass: sizeClass).allSatisfy { $0 == UInt64(block) << 8 | UInt64(sizeClass) }
     }
 
-    private func words(of block: UInt32, order: Int) -> UnsafeMutableBufferPointer<UInt64> {
-        let count = MemoryLayout<PackedEntry>.stride << order / MemoryLayout<UInt64>.stride
+    private func words(of block: UInt32, sizeClass: Int) -> UnsafeMutableBufferPointer<UInt64> {
+        let count = MemoryLayout<PackedEntry>.stride << sizeClass / MemoryLayout<UInt64>.stride
         let memory = UnsafeMutableRawPointer(unpacked(block))
         return UnsafeMutableBufferPointer(start: memory.assumingMemoryBound(to: UInt64.self), count: count)
     }

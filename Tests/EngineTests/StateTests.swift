@@ -1,4 +1,5 @@
-// Tests the engine's per-customer limits, its due set, and the detection of damaged snapshots.
+// Tests the engine's per-customer limits, its due set (the customers whose timers are due), and the detection of
+// damaged snapshots. An entry is one stored item of a customer, such as an order, a refund or a warning.
 import Model
 import Rules
 import Testing
@@ -65,7 +66,8 @@ import Testing
         #expect(engine.table.row(0).pointee.entryCount == 1)
     }
 
-    /// The events seen for an order are dropped when the order is rolled up.
+    /// The engine remembers which events it has applied to an order. It drops them when the order is rolled up, which
+    /// means that the old order is kept only as part of the customer's totals.
     @Test func seenEventsAreDroppedWithTheirOrder() throws {
         let engine = try StateTests.engine()
         let now: Int64 = 1_770_000_000_000

@@ -1,5 +1,6 @@
 // Tests that the cached summary of a customer's entries matches the entries. An engine with cached summaries must
-// behave like one that has to recompute them.
+// behave like one that has to recompute them. An entry is one stored item of a customer, such as an order, a refund or
+// a warning.
 import Model
 import Rules
 import TestSupport

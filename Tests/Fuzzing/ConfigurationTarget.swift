@@ -1,5 +1,6 @@
-// Fuzzes the configuration loader. An accepted configuration must yield a usable rules version that survives encoding
-// and decoding. For a rejected one, every reported location must lie within the file.
+// Fuzzes the configuration loader. An accepted configuration must yield a usable rules version (the settings that
+// determine rfmd's decisions) that survives encoding and decoding. For a rejected one, every reported location must lie
+// within the file.
 import Codec
 import Daemon
 import Model

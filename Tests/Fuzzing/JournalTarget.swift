@@ -1,5 +1,5 @@
-// Fuzzes the journal record codec. Every record must survive encoding and decoding, and only the canonical encoding may
-// be accepted.
+// Fuzzes the codec for journal records, each of which describes one committed batch. Every record must survive encoding
+// and decoding, and only the canonical encoding may be accepted.
 import Codec
 import Model
 

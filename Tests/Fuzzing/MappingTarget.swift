@@ -1,5 +1,5 @@
-// Fuzzes the intake's record mapper. Shards must be able to decode every event that it produces, and one record must
-// not affect the next.
+// Fuzzes the record mapper, which converts source records of any shape into rfmd's own events. Shards must be able to
+// decode every event that it produces, and one record must not affect the next.
 import Codec
 import Daemon
 import Intake
@@ -83,8 +83,8 @@ private struct MappingCheck {
     func run() throws(Finding) {
         let baseline = try outcome(RecordMapper(source, owners: StubOwners()))
         let reusedMapper = RecordMapper(source, owners: StubOwners())
-        for before in MappingCheck.before {
-            before.withUnsafeBytes { value in
+        for earlier in MappingCheck.earlierRecords {
+            earlier.withUnsafeBytes { value in
                 var other = record
                 other.value = value
                 _ = reusedMapper.read(other)
@@ -95,7 +95,7 @@ private struct MappingCheck {
             baseline == afterOtherRecords, "after other records: \(afterOtherRecords), expected \(baseline)")
     }
 
-    private static let before = [
+    private static let earlierRecords = [
         Array(#"{"id":"\#(String(repeating: "e", count: 3_000))","status":"paid","all":[{},{}]}"#.utf8),
         Array("{\"a\\n".utf8),
     ]

@@ -12,7 +12,8 @@ struct ReferenceRuleParser {
         var kind: Kind
         /// The text and value of the expression, if it is a number literal.
         var literal: (text: String, value: Rational)?
-        /// For a string expression, the name of a rung, or nil if the expression is the ladder `tier` itself.
+        /// For a string expression, the name of a rung (a customer segment) that it spells out, or nil if the
+        /// expression is the variable `tier`.
         var rung: String?
     }
 
@@ -170,7 +171,7 @@ struct ReferenceRuleParser {
         }
     }
 
-    /// Returns a comparison of two strings. nil stands for the customer's rung on the `tier` ladder.
+    /// Returns a comparison of two strings. nil stands for the customer's current tier.
     private static func compareStrings(_ symbol: String, _ a: String?, _ b: String?) -> Rule {
         switch (a, b) {
         case (nil, let rung?), (let rung?, nil): .compareTier(symbol, rung)

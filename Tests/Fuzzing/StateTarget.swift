@@ -11,12 +11,12 @@ extension FuzzTarget {
         "state",
         check: { bytes throws(Finding) in
             var inputReader = FuzzInputReader(bytes)
-            try StateCheck(knowsOldRules: inputReader.byte() & 1 == 1).run(inputReader.remaining)
+            try StateCheck(hasOldRules: inputReader.byte() & 1 == 1).run(inputReader.remaining)
         })
 }
 
 struct StateCheck {
-    var knowsOldRules: Bool
+    var hasOldRules: Bool
 
     static let headerBytes = 42
     private static let rules = compiled(Presets.fourTierWarnings)
@@ -81,7 +81,7 @@ struct StateCheck {
     private func restore(
         _ engine: Engine, _ header: UnsafeRawBufferPointer, _ customers: UnsafeRawBufferPointer
     ) throws(Engine.CorruptState) {
-        try engine.restoreHeader(header, oldRules: knowsOldRules ? StateCheck.oldRules : nil)
+        try engine.restoreHeader(header, oldRules: hasOldRules ? StateCheck.oldRules : nil)
         try engine.restoreCustomers(customers)
         try engine.finishRestore()
     }

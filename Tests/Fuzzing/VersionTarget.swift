@@ -1,4 +1,5 @@
-// Fuzzes the rules version codec. A version that decodes must be usable, and must encode to the same bytes.
+// Fuzzes the codec for rules versions, which hold all the settings that determine rfmd's decisions. A version that
+// decodes must be usable, and must encode to the same bytes.
 import Codec
 import Model
 import Rules

@@ -35,7 +35,7 @@ import Testing
         #expect(throws: HTTPFailure(text: "Address already in use")) { _ = try server(at: address) }
     }
 
-    @Test func aSocketReplacesOnlyAStaleSocket() throws {
+    @Test func unixSocketReplacesAStaleSocketButNoOtherFile() throws {
         let folder = try TemporaryFolder()
         let (socket, file) = (folder.url("socket").path, try folder.write("mine", to: "file"))
         for _ in 0..<2 { _ = try HTTPServer(socket: socket) { _ in HTTPResponse(200, "") } }

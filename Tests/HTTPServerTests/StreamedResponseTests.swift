@@ -49,13 +49,13 @@ import Testing
     }
 
     @Test(arguments: [("1.0", ""), ("1.1", "HTTP/1.0 nginx"), ("1.1", "1.1 outer, 1.0 inner")])
-    func aClientWithoutChunksGetsTheLengthOrAnError(version: String, via: String) throws {
+    func clientWithoutChunkedEncodingGetsAContentLengthOrAnError(version: String, via: String) throws {
         #expect(try fetch("/whole", version: version, via: via) == "200 196608 196608")
         #expect(try fetch("/broken", version: version, via: via).hasPrefix("503 "))
     }
 
     /// The response is larger than the socket buffers, and the pause is longer than the timeout of idle connections.
-    @Test func aReaderMayPause() throws {
+    @Test func clientMayPauseWhileReading() throws {
         #expect(try fetch("/whole?parts=512", pause: 12) == "200 None 33554432")
     }
 }

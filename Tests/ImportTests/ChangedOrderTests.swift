@@ -10,7 +10,8 @@ struct ChangedOrderTests {
         return try Importer.read([MemoryFile(text)], choices)
     }
 
-    /// The cancellation must be emitted, because an earlier export may have listed the order as paid.
+    /// The cancellation must be emitted as an order update with the status `gone`, because an earlier export may have
+    /// listed the order as paid.
     @Test func cancelledOrderIsEmittedAsGone() throws {
         let text = """
             order_id,email,created_at,total,status

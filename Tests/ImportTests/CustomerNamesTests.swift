@@ -1,4 +1,5 @@
-// Tests that the import detects files that identify customers differently from the live topic.
+// Tests that the import detects files that identify customers differently from the live topic, which is the Kafka topic
+// that rfmd already reads.
 import Import
 import Testing
 

@@ -81,7 +81,9 @@ struct CustomerTests {
         #expect(try ImportResults.orders(text) == ["7 15.00", "8 26.00"])
     }
 
-    @Test func namedOnceNeverGivesAGuestsOrderToTheCustomerAbove() throws {
+    /// `--named-once` means that only a customer's first row names them, so an empty cell stands for the customer
+    /// above.
+    @Test func namedOnceOptionDoesNotAssignAGuestOrderToTheCustomerAbove() throws {
         let text = """
             Order,Date,Customer ID,Customer name,Total
             1,2025-09-14,7,Ann Lee,10.00
@@ -97,13 +99,13 @@ struct CustomerTests {
         #expect(ImportResults.orders(events) == ["7 10.00", "7 11.00", "7 12.00", "8 30.00"])
     }
 
-    @Test func namedOnceIsNotSuggestedIfCustomersAreNamedRepeatedly() throws {
+    @Test func namedOnceOptionIsNotSuggestedIfCustomersAreNamedRepeatedly() throws {
         let text = "Order,Date,Customer,Total\n1,2025-01-14,ann,5.00\n2,2025-01-15,,6.00\n3,2025-01-16,ann,7.00\n"
         #expect(try !Importer.read([MemoryFile(text)], currency: "EUR").report.contains("--named-once"))
     }
 
     @Test(arguments: ["deleted@site.invalid", "NoEmail@example.com", "Former customer <deleted@site.invalid>"])
-    func placeholderAddressesNameNobody(address: String) throws {
+    func placeholderAddressesDoNotIdentifyACustomer(address: String) throws {
         let text = """
             Order,Date,Email,Customer name,Total
             1,2025-09-14,ann@example.com,Ann Lee,10.00

@@ -19,7 +19,7 @@ private struct Expected: Decodable {
         var amount: String
         var currency: String
         var occurredAt: String
-        /// An alternative that is also accepted.
+        /// An alternative event time that the test also accepts.
         var or: Alternative?
 
         private enum CodingKeys: String, CodingKey {
@@ -176,7 +176,7 @@ struct ExportFixtureTests {
     }
 
     private func expectImportedSums(of importer: Importer, toBeThoseOf events: [Expected.Event]) {
-        let account = importer.ledger.reconciliation
+        let reconciliation = importer.ledger.reconciliation
         var (orders, refunds) = (Tally(), Tally())
         for event in events {
             let currency = importer.ledger.currency(event.currency)
@@ -185,7 +185,9 @@ struct ExportFixtureTests {
             if event.kind == "purchase" { orders.add(minorUnits, in: currency) }
             if event.kind == "refund" { refunds.add(-minorUnits, in: currency) }
         }
-        #expect(account.orders.sums == orders.sums && account.refunds.sums == refunds.sums, "\(importer.report)")
+        #expect(
+            reconciliation.orders.sums == orders.sums && reconciliation.refunds.sums == refunds.sums,
+            "\(importer.report)")
     }
 
     private func expect(_ events: [[String: String]], _ customers: [String: Expected.Customer]) {

@@ -1,4 +1,5 @@
-// Tests that an import links guests to accounts as the intake does, and respects live merges and erasures.
+// Tests that an import links guests to accounts in the same way as the running daemon does, and respects the merges and
+// erasures that the daemon has already made. A link merges a guest's email address into the id of a customer account.
 import Foundation
 import Model
 import Testing
@@ -24,7 +25,7 @@ import Testing
             ImportChoices(), environment)
     }
 
-    /// Returns the customer of each event, followed by the ids in `also`.
+    /// Returns the customer of each event, followed by the customer's other ids from the event's `also` field.
     private func ids(_ importer: Importer) -> [String] {
         var lines: [String] = []
         importer.forEachEvent { event in
@@ -44,19 +45,19 @@ import Testing
         #expect(ids(try importer(nil)) == ["ann@x.de", "71", "72", "bo@x.de", "73"])
     }
 
-    @Test func theCustomerExportComesFirst() throws {
+    @Test func customerExportTakesPrecedenceOverOrders() throws {
         let linked = try importer(customers: "Customer ID,Email\n72,ann@x.de\n74,bo@x.de\n")
         #expect(ids(linked) == ["72 ann@x.de", "71", "72 ann@x.de", "74 bo@x.de", "73 cy@x.de"])
     }
 
-    @Test func theLimitsOfIdentityApply() throws {
+    @Test func ignoredIDsAndTheIDLimitAreRespected() throws {
         var (ignoring, limited) = (IdentityPolicy(), IdentityPolicy())
         (ignoring.ignored, limited.maxIDs) = ([TextPattern("ann@*")], 1)
         #expect(ids(try importer(ignoring)) == ["71", "72", "bo@x.de", "73 cy@x.de"])
         #expect(ids(try importer(limited)) == ids(try importer(nil)))
     }
 
-    @Test func aLiveLinkWinsOverTheFiles() throws {
+    @Test func liveLinkTakesPrecedenceOverTheFiles() throws {
         let importer = try self.importer()
         let alias = AliasTable.Alias(
             id: Array("ann@x.de".utf8), into: Array("72".utf8), isExplicit: false, openMerge: nil)
@@ -67,7 +68,7 @@ import Testing
         #expect(ids(importer) == ["72", "71", "72 ann@x.de", "bo@x.de", "73 cy@x.de"])
     }
 
-    @Test func aGuestWhomRfmdKnowsIsLinkedAfterTheOrders() throws {
+    @Test func previouslyImportedGuestIsLinkedAfterTheOrders() throws {
         let importer = try self.importer()
         importer.use(AliasTable(), ErasedList())
         let records = LiveRecords(importer)

@@ -1,4 +1,5 @@
-// Tests importing alongside live records. Each person must remain one customer, and each order must count once.
+// Tests importing alongside live records, which are the records already in the Kafka topics that rfmd reads. Each
+// person must remain one customer, and each order must count once.
 import Model
 import Testing
 

@@ -40,7 +40,8 @@ enum SystemZones {
 }
 
 extension Importer {
-    /// Imports the files with the current time fixed at 1 December 2026. Every import in these tests must reconcile.
+    /// Imports the files with the current time fixed at 1 December 2026. It also checks that the import reconciles,
+    /// which means that every row and every amount is accounted for.
     static func read(
         _ files: [MemoryFile], customers: MemoryFile? = nil, _ choices: ImportChoices = ImportChoices(),
         currency: String? = nil

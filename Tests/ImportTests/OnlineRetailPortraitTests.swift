@@ -1,4 +1,5 @@
-// Explores a real shop, and compares its countries and top products with an independent count of the file.
+// Runs `rfmd explore` on a real shop's orders, and compares the countries and top products that it reports with an
+// independent count of the same file.
 import Foundation
 import TestSupport
 import Testing
@@ -8,7 +9,7 @@ import Testing
         if: ProcessInfo.processInfo.environment["RFMD_TEST_DATA"] != nil,
         "set RFMD_TEST_DATA to the folder that holds online_retail/"))
 struct OnlineRetailPortraitTests {
-    /// Counts the file by these rules:
+    /// A Python script that counts the countries and products in the file by these rules:
     ///
     /// - Rows without a customer are left out. An order is an invoice with positive quantities.
     /// - A row with a negative quantity is a cancellation. In time order, each is subtracted from the customer's earlier

@@ -8,8 +8,9 @@ import Testing
         if: ProcessInfo.processInfo.environment["RFMD_TEST_DATA"] != nil,
         "set RFMD_TEST_DATA to the folder that holds online_retail/"))
 struct OnlineRetailTests {
-    /// Keeps one balance for each customer instead of matching returns with orders. A return can take no more than that
-    /// balance. The script prints the lines of the reconciliation, and then each customer's spend.
+    /// A Python script that computes the expected sums. It keeps one balance for each customer instead of matching
+    /// returns with orders. A return can take no more than that balance. The script prints the lines of the
+    /// reconciliation, and then each customer's spend.
     private static let script = """
         import collections, csv, decimal
         lines = collections.defaultdict(lambda: [0, 0])

@@ -1,4 +1,6 @@
-// Tests how the import finds, converts and writes attributes, dimensions and profiles.
+// Tests how the import finds, converts and writes portrait data: attributes (facts about a customer, such as their
+// region), dimensions (facts about an order, such as its products) and profiles (events that carry only a customer's
+// attributes).
 import Foundation
 import Model
 import TestSupport
@@ -26,7 +28,7 @@ import Testing
         return lines
     }
 
-    /// Returns what each order event has after its last standard field.
+    /// Returns the JSON of each order event after its last standard field, which holds its dimensions and attributes.
     private func orderValues(_ importer: Importer) -> [String] {
         lines(importer).compactMap { $0.firstMatch(of: #/"updated_at":"[^"]*",?(.*)\}/#).map { String($0.1) } }
     }
@@ -46,7 +48,7 @@ import Testing
         2,18,2025-09-15,S1,,1,3.00,paid,FR,bo@x.fr
         """
 
-    @Test func theLinesThatCountUnite() throws {
+    @Test func productsOfAllCountedLinesAreCombined() throws {
         #expect(
             orderValues(try read(Self.items)) == [
                 #""product":["Tea","Cup \"XL\""],"attributes":{"country":"DE","email":"ann@x.de"}"#,
@@ -54,7 +56,7 @@ import Testing
             ])
     }
 
-    @Test func onlyDeclaredNamesAreReadAndTheReportOffersTheOthers() throws {
+    @Test func onlyDeclaredNamesAreReadAndTheReportSuggestsTheOthers() throws {
         let plain = try read(Self.items, schema: PortraitSchema())
         #expect(orderValues(plain) == ["", ""])
         #expect(
@@ -65,7 +67,7 @@ import Testing
         #expect(some.summary.contains("dimensions: [sku, brand, product]"))
     }
 
-    @Test func theReportShowsNoContact() throws {
+    @Test func reportHidesContactDetails() throws {
         let report = try read(Self.items).report
         #expect(report.contains(#""country":"DE""#) && !report.contains("@x."), "\(report)")
     }
@@ -79,7 +81,7 @@ import Testing
         #expect(undeclared?.message.contains("'brand' is not declared") == true)
     }
 
-    @Test func aSupersededTableSuppliesWhatTheOtherLacks() throws {
+    @Test func supersededTableStillSuppliesMissingValues() throws {
         let totals = "Order ID,Customer ID,Order Date,Total,Country\n1,17,2025-09-14,22.00,AT\n9,17,2025-10-01,1.00,\n"
         let values = orderValues(try read(Self.items, totals, columns: ["email": "none"]))
         #expect(values.first == #""product":["Tea","Cup \"XL\""],"attributes":{"country":"AT"}"#)
@@ -108,7 +110,7 @@ import Testing
         #expect(importer.summary.contains("'Geburtsdatum'; 1 unusable value dropped"))
     }
 
-    @Test func anUntickedCheckoutBoxIsNoRefusal() throws {
+    @Test func uncheckedCheckoutBoxDoesNotDenyConsent() throws {
         let rows = "\n1,17,2025-09-14,5.00,no\n2,18,2025-09-15,6.00,yes\n"
         let (granted, refused) = (#""attributes":{"marketing":"implied"}"#, #""attributes":{"marketing":false}"#)
         let header = "Order ID,Customer ID,Order Date,Total,"
@@ -125,7 +127,7 @@ import Testing
         ("taobao/ExportOrderList202510020900.csv", ["region", "city", "phone", "product"]),
         ("magento/export.csv", ["customer_type", "name", "email", "store"]),
     ])
-    func theUsualColumnsOfRealExportsAreFound(path: String, names: [String]) throws {
+    func standardColumnsOfRealExportsAreDetected(path: String, names: [String]) throws {
         let url = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appending(path: "Histories/\(path)")
         let schema = try PortraitSchema(foundIn: MemoryFile(url.lastPathComponent, Array(try Data(contentsOf: url))))
         #expect(Set(names).subtracting(schema.attributes.map(\.name) + schema.dimensions) == [])
@@ -161,7 +163,8 @@ import Testing
         }
         #expect(try ids(Self.byEmail, "Email,City\nANN@x.de,Bonn\ncy@x.it,Rom\n") == ["ann@x.de", "cy@x.it"])
         #expect(try ids(Self.byEmail, "Customer ID,Email,City\n7,ann@x.de,Bonn\n8,cy@x.it,Rom\n") == ["7", "8"])
-        // The second row has no number, and its address is not in the orders.
+        // The second customer is left out, because their row has no customer number and their email address is not in
+        // the orders.
         #expect(try ids(Self.items, "Email,City\nann@x.de,Bonn\ncy@x.it,Rom\n") == ["17"])
         #expect(try ids(Self.items, "Customer ID,Email,City\n17,ann@x.de,Bonn\n19,ann@x.de,Rom\n") == ["17", "19"])
     }
@@ -181,7 +184,7 @@ import Testing
         #expect(profiles(dated) == [#"ann@x.de 2024-03-01 {"city":"Bonn"}"#])
     }
 
-    @Test func aRefusalHoldsUntilTheExport() throws {
+    @Test func deniedConsentIsRepeatedAtTheExportTime() throws {
         let customers = "Email,City,Newsletter\nann@x.de,Bonn,no\nbo@x.fr,Metz,yes\n"
         let schema = PortraitSchema(attributes: [.init("city", .text), .init("marketing", .consent)])
         #expect(
@@ -189,7 +192,7 @@ import Testing
                 == [#"ann@x.de 2025-11-01 {"marketing":false}"#])
     }
 
-    @Test func profilesFollowTheirOrdersToTheLiveIDs() throws {
+    @Test func profilesGetTheSameLiveIDsAsTheirOrders() throws {
         let importer = try read(
             "Order ID,Email,Order Date,Total\n1,ann@x.de,2025-09-14,5.00\n", customers: "Email,City\nann@x.de,Bonn\n",
             schema: Self.cities)
@@ -199,7 +202,7 @@ import Testing
         #expect(profiles(importer) == [#"4711 2025-09-14 {"city":"Bonn"}"#])
     }
 
-    @Test func profilesAloneMustFitTheLiveIDs() throws {
+    @Test func profilesWithoutOrdersMustMatchTheLiveIDs() throws {
         let records = LiveRecords(try read(customers: "Email,City\nann@x.de,Bonn\nbo@x.fr,Nice\n"))
         for id in ["17", "18"] { records.add(customer: id, order: nil, isImported: true) }
         let refusal = #expect(throws: Refusal.self) { try records.reconcile() }

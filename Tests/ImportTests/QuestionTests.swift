@@ -1,4 +1,5 @@
-// Tests the questions that refusals carry, and what a finished import tells its caller.
+// Tests the questions that the import has for the user when it refuses an ambiguous table, and the options that each
+// answer selects. It also tests what a finished import reports to its caller.
 import Model
 import Testing
 
@@ -31,7 +32,7 @@ import Testing
         #expect(ImportResults.orders(events).count == 40)
     }
 
-    @Test func unknownStatusesAreListedOrAllCount() throws {
+    @Test func answerSelectsWhichUnknownStatusesAreNotSales() throws {
         let rows = ["paid", "paid", "paid", "Blorp", "Zonk"].enumerated().map {
             "\($0 + 1),2025-09-14,c\($0),10.00,\($1)\n"
         }
@@ -51,7 +52,7 @@ import Testing
             ("+08:00", "+08:00", "Etc/GMT-8"), ("-05:00", "-05:00", "Etc/GMT+5"), ("Z", "Z", "UTC"),
             ("+05:30", "+05:30", "Asia/Kolkata"), ("+01:00", "+02:00", nil),
         ] as [(String, String, String?)])
-    func theZoneFollowsFromASingleOffset(first: String, second: String, zone: String?) throws {
+    func zoneIsInferredFromASingleUTCOffset(first: String, second: String, zone: String?) throws {
         let table = "\(header)\n1,2025-09-14T10:00:00\(first),ann,3.00\n2,2025-09-15T10:00:00\(second),bo,4.00\n"
         #expect(try Importer.read([MemoryFile(table)], currency: "EUR").zoneName == zone)
         var choices = ImportChoices()

@@ -60,7 +60,7 @@ import Testing
         "id,segment,send date\nc1,Coupon,2026-01-02\nc2,Control,2026-01-02\n",
         "id,segment,group,sent\nc1,VIP,Coupon,2026-01-02\nc2,VIP,Control,2026-01-02\n",
     ])
-    func aSegmentIsTheGroupUnlessAnotherColumnIs(text: String) throws {
+    func segmentColumnIsTheGroupUnlessThereIsAGroupColumn(text: String) throws {
         #expect(try read(text) == ["c1 Coupon 2026-01-02T00:00", "c2 holdout 2026-01-02T00:00"])
     }
 

@@ -1,4 +1,4 @@
-// Tests that the report accounts for every row and every amount, and where returns are subtracted.
+// Tests that the import report accounts for every row and every amount, and from which orders a return is deducted.
 import Testing
 
 @testable import Import
@@ -86,8 +86,9 @@ struct ReconciliationTests {
             ])
     }
 
-    /// The credit has no product of the sales, and the second return finds its product in an order that is used up.
-    @Test func aReturnWithoutAMatchComesOffEarlierOrders() throws {
+    /// The first return names a product that was never sold. The second one matches an order that the first has already
+    /// refunded in full.
+    @Test func unmatchedReturnIsDeductedFromEarlierOrders() throws {
         let importer = try read(
             """
             Invoice no,Date,Customer,Product,Unit price,Quantity
@@ -112,7 +113,7 @@ struct ReconciliationTests {
         #expect(importer.reconciliation.last == "1 -8.00 left out, refund of more than was bought: row 5")
     }
 
-    @Test func aReturnThatNamesItsOrderComesOffNoOther() throws {
+    @Test func returnThatNamesItsOrderIsDeductedOnlyFromThatOrder() throws {
         let importer = try read(
             """
             Order,Date,Customer,Total,Original order
@@ -126,7 +127,7 @@ struct ReconciliationTests {
         #expect(importer.reconciliation.last == "1 -5.00 left out, refund of an order that is not in the files: row 6")
     }
 
-    @Test func anAmountThatGetsLostIsReported() throws {
+    @Test func unaccountedAmountIsReported() throws {
         let importer = try read("Order,Date,Customer,Total\n1,2025-09-14,ann,30.00\n")
         importer.ledger.reconciliation.read.add(rows: 1, 500, in: 0)
         #expect(importer.reconciliation.last == "1 5.00 not accounted for: please report this bug")

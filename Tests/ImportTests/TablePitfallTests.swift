@@ -118,7 +118,7 @@ struct TablePitfallTests {
         #expect(events.map { $0["order_id"] } == ["R-0", "R-2", "R-3"])
     }
 
-    /// Such bytes appear when a program truncates a string or writes part of a file in another encoding.
+    /// Invalid UTF-8 bytes appear when a program truncates a string or writes part of a file in another encoding.
     @Test(arguments: [[0x81], [0xE5, 0x8C], [0xFF]] as [[UInt8]])
     func invalidBytesDoNotEndTheFile(bytes: [UInt8]) throws {
         let rows = (1...20).map { "\($0),2025-09-14,K\($0),Käse,30.00\n" }
@@ -280,7 +280,7 @@ struct TablePitfallTests {
         #expect(events.map { $0["type"] } == ["order", "refund"])
         #expect(events.first?["returned"] == "7.50" && events.last?["amount"] == "7.50")
         #expect(events.last?["event_id"] == "C600102" && events.last?["order_id"] == "600101")
-        // Otherwise the refund would be deducted twice.
+        // The order's update time must not be earlier than the refund. Otherwise the refund would be deducted twice.
         #expect((events.first?["updated_at"] ?? "") >= events.last?["occurred_at"] ?? "-")
     }
 

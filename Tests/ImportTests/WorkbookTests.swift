@@ -5,14 +5,14 @@ import TestSupport
 import Testing
 
 @Suite struct WorkbookTests {
-    /// A workbook with three orders. The properties are XML, except for the format codes.
-    private struct Book {
+    /// A workbook with three orders. Its properties hold XML fragments, except for the two number formats.
+    private struct TestWorkbook {
         var properties = ""
         var extensions = ""
         var sheetName = "Orders"
         var dateFormat = "yyyy\\-mm\\-dd"
         var totalFormat = "0.00"
-        var customers = ["ann", "bob", "ann"].map { Book.inline("\($0)@example.com") }
+        var customers = ["ann", "bob", "ann"].map { TestWorkbook.inline("\($0)@example.com") }
         var sharedStrings = ""
         /// The rows of a second sheet, if there is one.
         var otherRows: String?
@@ -20,7 +20,7 @@ import Testing
         static func inline(_ text: String) -> String { "<c t='inlineStr'><is><t>\(text)</t></is></c>" }
 
         private var parts: [String: String] {
-            let header = ["Order", "Email", "Date", "Total"].map(Book.inline).joined()
+            let header = ["Order", "Email", "Date", "Total"].map(TestWorkbook.inline).joined()
             // In the 1900 date system, day 44,000 is 2020-06-18.
             let rows = zip(customers, ["129.9", "45.5", "80"]).enumerated().map { index, order in
                 "<row><c><v>\(1_001 + index)</v></c>\(order.0)<c s='1'><v>\(44_000 + 20 * index)</v></c>"
@@ -73,11 +73,11 @@ import Testing
         arguments: [("1", "2024-06-19"), ("true", "2024-06-19"), ("false", "2020-06-18")],
         ["yyyy\\-mm\\-dd", "General"])
     func datesCountFromTheEpochOfTheWorkbook(epoch: (flag: String, day: String), format: String) throws {
-        var book = Book()
-        book.properties = "<workbookPr date1904='\(epoch.flag)'/>"
-        book.extensions = "<extLst><ext><x15:workbookPr chartTrackingRefBase='1'/></ext></extLst>"
-        book.dateFormat = format
-        #expect(try book.firstDay() == epoch.day)
+        var workbook = TestWorkbook()
+        workbook.properties = "<workbookPr date1904='\(epoch.flag)'/>"
+        workbook.extensions = "<extLst><ext><x15:workbookPr chartTrackingRefBase='1'/></ext></extLst>"
+        workbook.dateFormat = format
+        #expect(try workbook.firstDay() == epoch.day)
     }
 
     @Test(arguments: [
@@ -88,10 +88,10 @@ import Testing
         (#"[Red][$£-809]0.00"#, "GBP"), (#"General\ \z\ł"#, "PLN"),
     ])
     func onlyADisplayedSymbolIsACurrency(format: String, currency: String) throws {
-        var book = Book()
-        book.totalFormat = format
-        #expect(try book.imported("currency") == [currency, currency, currency])
-        #expect(try book.imported("amount") == ["129.90", "45.50", "80.00"])
+        var workbook = TestWorkbook()
+        workbook.totalFormat = format
+        #expect(try workbook.imported("currency") == [currency, currency, currency])
+        #expect(try workbook.imported("amount") == ["129.90", "45.50", "80.00"])
     }
 
     @Test(arguments: [
@@ -99,11 +99,11 @@ import Testing
         #"_(dd/mm/yyyy_);@"#,
     ])
     func dateFormatsAreNotAmounts(format: String) throws {
-        var book = Book()
-        book.dateFormat = format
-        #expect(try book.firstDay() == "2020-06-18")
-        book.totalFormat = format
-        #expect(throws: Refusal.self) { try book.imported("amount") }
+        var workbook = TestWorkbook()
+        workbook.dateFormat = format
+        #expect(try workbook.firstDay() == "2020-06-18")
+        workbook.totalFormat = format
+        #expect(throws: Refusal.self) { try workbook.imported("amount") }
     }
 
     @Test(arguments: [
@@ -113,25 +113,28 @@ import Testing
         ("ann_x+041_x12_@example.com", "ann_x+041_x12_@example.com"),
     ])
     func escapesAreDecodedInEveryKindOfString(written: String, customer: String) throws {
-        var book = Book()
-        book.sharedStrings = "<si><t>other_x000D_</t></si><si><r><t>\(written)</t></r><rPh><t>hint</t></rPh></si>"
-        book.customers = ["<c t='s'><v>1</v></c>", Book.inline(written), "<c t='str'><f>A1</f><v>\(written)</v></c>"]
-        #expect(try book.imported("customer_id") == [customer, customer, customer])
+        var workbook = TestWorkbook()
+        workbook.sharedStrings = "<si><t>other_x000D_</t></si><si><r><t>\(written)</t></r><rPh><t>hint</t></rPh></si>"
+        workbook.customers = [
+            "<c t='s'><v>1</v></c>", TestWorkbook.inline(written), "<c t='str'><f>A1</f><v>\(written)</v></c>",
+        ]
+        #expect(try workbook.imported("customer_id") == [customer, customer, customer])
     }
 
     @Test func aSheetWithoutAHeaderIsListedUnlessItIsEmpty() throws {
-        var book = Book()
-        book.otherRows = "<row><c><v>1004</v></c><c><v>70</v></c></row><row><c><v>1005</v></c><c><v>80</v></c></row>"
-        let report = try book.importer().report
+        var workbook = TestWorkbook()
+        workbook.otherRows =
+            "<row><c><v>1004</v></c><c><v>70</v></c></row><row><c><v>1005</v></c><c><v>80</v></c></row>"
+        let report = try workbook.importer().report
         #expect(report.contains("orders.xlsx, sheet 'Other': 2 rows, no header row with order columns"), "\(report)")
-        book.otherRows = ""
-        let reportWithEmptySheet = try book.importer().report
+        workbook.otherRows = ""
+        let reportWithEmptySheet = try workbook.importer().report
         #expect(!reportWithEmptySheet.contains("Other"))
     }
 
     @Test func escapesAreDecodedInSheetNames() throws {
-        var book = Book()
-        book.sheetName = "Orders_x0020_2020"
-        #expect(try book.imported("order_id", sheet: "Orders 2020") == ["1001", "1002", "1003"])
+        var workbook = TestWorkbook()
+        workbook.sheetName = "Orders_x0020_2020"
+        #expect(try workbook.imported("order_id", sheet: "Orders 2020") == ["1001", "1002", "1003"])
     }
 }

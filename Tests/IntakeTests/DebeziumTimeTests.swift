@@ -11,7 +11,7 @@ import Testing
     private static let connectTimestamp = "org.apache.kafka.connect.data.Timestamp"
     private static let tokyo = "format: debezium\nzone: Asia/Tokyo"
 
-    private final class OneSchema: SchemaSource {
+    private final class SingleSchemaSource: SchemaSource {
         private let schema: RegisteredSchema
 
         init(_ schema: RegisteredSchema) { self.schema = schema }
@@ -31,7 +31,7 @@ import Testing
     }
 
     private func time(_ value: [UInt8], _ mapping: SourceMapping, _ schema: RegisteredSchema? = nil) throws -> String {
-        let mapper = RecordMapper(mapping, owners: TestOwners(), schemas: schema.map(OneSchema.init))
+        let mapper = RecordMapper(mapping, owners: TestOwners(), schemas: schema.map(SingleSchemaSource.init))
         let (events, outcome) = mapper.texts(.init(key: nil, value: value, headers: [], timestamp: 0))
         return try events.first.flatMap { try TopicCase.object($0)["occurred_at"] as? String } ?? "\(outcome)"
     }

@@ -98,7 +98,7 @@ import Testing
         #expect(try describeOutcome(mapper, refund) == "refund 7")
     }
 
-    @Test func aRejectedRecordLeavesNothingBehind() throws {
+    @Test func rejectedRecordLeavesNoEventsOrOrderOwners() throws {
         let owners = TestOwners()
         let input = "each: /all/*\n" + EventTests.orders
         let mapper = try mapper(input, owners)
@@ -126,7 +126,8 @@ import Testing
         }
     }
 
-    /// Shards must be able to decode every event that the intake writes, with the same customer and time.
+    /// Shards must be able to decode every event that the intake (the mapping stage) writes, with the same customer and
+    /// time.
     @Test(arguments: try TopicCase.names)
     func shardsCanDecodeEveryMappedEvent(name: String) throws {
         let topic = try TopicCase(name)

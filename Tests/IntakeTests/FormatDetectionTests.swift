@@ -1,4 +1,5 @@
-// Tests how `rfmd init` chooses an input's settings from sampled records, and the configuration that it writes for them.
+// Tests how `rfmd init` chooses an input's settings from sampled records, and the configuration that it writes for
+// them. The intake is the stage that maps source records to events and repartitions them by customer id.
 import Codec
 import Foundation
 import Settings
@@ -82,7 +83,7 @@ import Worker
         #expect(try draft(recorded("taobao")).1.version.money.currency == "CNY")
     }
 
-    @Test func rowsGetTheZoneAndTheScaleThatTheyNeed() throws {
+    @Test func zoneAndScaleAreConfiguredOnlyIfTheRowsNeedThem() throws {
         func input(total: String, time: String) throws -> [String] {
             let row = #"{"order_id":1,"customer_id":7,"total":"\#(total)","created_at":"\#(time)"}"#
             guard case .found(let match)? = try draft(sample([row])).0.detection else { return [] }

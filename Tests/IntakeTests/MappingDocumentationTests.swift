@@ -21,7 +21,7 @@ import Testing
         #expect(mapper.texts(json[0]).events == [json[1]])
     }
 
-    /// Returns the YAML blocks below a heading, as far as the next one.
+    /// Returns the YAML blocks below a heading, up to the next heading.
     private func recipes(_ heading: String) throws -> [String] {
         let section = try Repository.text("docs/mapping.md").components(separatedBy: "\n### \(heading)\n")[1]
         return section.components(separatedBy: "\n#")[0].components(separatedBy: "```yaml\n").dropFirst().map {
@@ -61,7 +61,7 @@ import Testing
         }
     }
 
-    @Test func theRecipeForSubOrdersCountsTheParentAlone() throws {
+    @Test func theRecipeForSubOrdersCountsOnlyTheParent() throws {
         let found = try customers(
             "jdbc", recipes("Sub-orders")[0], row(1), row(2, #","parent_id":0"#), row(3, #","parent_id":2"#))
         #expect(found == ["7: 2 orders, 2000"])
@@ -74,7 +74,7 @@ import Testing
         #expect(found == ["wrong_field", "7: 2 orders, 1600"])
     }
 
-    @Test func theKeyForFreeOrdersLeavesThemOut() throws {
+    @Test func theRecipeForFreeOrdersSkipsThem() throws {
         let recipe = try recipes("Free orders")[0]
         let free = wooOrder(2, total: "0.00")
         #expect(try customers("woocommerce", recipe, free, free).isEmpty)

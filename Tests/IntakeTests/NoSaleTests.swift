@@ -12,14 +12,14 @@ import Testing
         #"{"id":\#(id),"order_key":"k","status":"completed","total":"10.00","currency":"EUR","date_created_gmt":"2025-09-01T10:00:00",\#(more)}"#
     }
 
-    @Test func anAnonymisedOrderStaysWithItsCustomerOrHasNone() throws {
+    @Test func anonymisedOrderKeepsItsKnownCustomerOrIsSkipped() throws {
         let anonymised = #""customer_id":0,"billing":{"email":"Deleted@site.invalid"}"#
         let found = try customers(
             "woocommerce", wooOrder(1, #""customer_id":7"#), wooOrder(1, anonymised), wooOrder(2, anonymised))
         #expect(found == ["7: 1 orders, 1000"])
     }
 
-    @Test func aPlaceholderAddressYieldsToTheNextAlternative() throws {
+    @Test func placeholderAddressFallsBackToTheNextAlternative() throws {
         let input = "native\nfields: { customer_id: [{ join: [/shop, /mail] }, { at: /mail, prefix: de- }, /phone] }"
         let purchase =
             #"{"type":"purchase","shop":"de","mail":"none@shop.de","phone":"555","amount":1,"occurred_at":"2025-09-01T10:00:00Z"}"#
@@ -46,7 +46,7 @@ import Testing
         #"{"id":1,"customer_id":7,"total":"10.00","currency":"EUR","created_at":"2025-09-01T10:00:00Z",\#(more)}"#
     }
 
-    @Test(arguments: tableFormats) func aMarkedRowStopsCountingUntilItIsRestored(format: String) throws {
+    @Test(arguments: tableFormats) func softDeletedRowStopsCountingUntilItIsRestored(format: String) throws {
         let live = row(#""note":1"#)
         let marks = [
             #""deleted_at":"2025-09-02T10:00:00Z""#, #""DELETED_AT":"2025-09-02 10:00:00""#,
@@ -61,7 +61,7 @@ import Testing
         #expect(try customers(format, live, row(marks[0]), live) == ["7: 1 orders, 1000"])
     }
 
-    @Test(arguments: tableFormats) func theMarksOfALiveRowLeaveItCounting(format: String) throws {
+    @Test(arguments: tableFormats) func rowWithAnUnsetDeletionMarkerStillCounts(format: String) throws {
         let marks = [
             #""deleted_at":null"#, #""deleted_at":0"#, #""deleted_at":"0000-00-00 00:00:00""#,
             #""deleted_at":"1970-01-01T08:00:00Z""#, #""deleted_at":"2099-12-31""#, #""deleted_at":253402300799000"#,
@@ -71,7 +71,7 @@ import Testing
         for mark in marks { #expect(try customers(format, row(mark)) == ["7: 1 orders, 1000"], "\(mark)") }
     }
 
-    @Test func markedEventRowsRemoveAPurchaseAndAddNothing() throws {
+    @Test func softDeletedEventRowsRemoveAPurchaseAndAddNothing() throws {
         let format = "debezium\nintake: true"
         let (purchase, mark) = (row(#""type":"purchase""#), #""deleted_at":"2025-09-02T10:00:00Z""#)
         #expect(try customers(format, purchase, row(#""type":"purchase",\#(mark)"#)) == ["7: 0 orders, 0"])
@@ -87,7 +87,7 @@ import Testing
     }
 
     @Test(arguments: ["jdbc", "debezium\nintake: true"])
-    func aMarkedRowMattersOnlyIfItMayHaveCounted(format: String) throws {
+    func softDeletedRowMattersOnlyIfItMayHaveCounted(format: String) throws {
         let (live, basket) = (row(#""status":"paid""#), row(#""state":"cart","deleted":true"#))
         let erased = #"{"id":1,"customer_id":null,"deleted":true}"#
         #expect(try customers(format, basket).isEmpty)
@@ -124,7 +124,7 @@ import Testing
         }
     }
 
-    @Test func shopifyLeavesOutOnlyWhatWasPaidForCardsAndNotRefunded() throws {
+    @Test func shopifyExcludesOnlyTheUnrefundedPriceOfGiftCards() throws {
         let cards = #""gift_card":true,"price":"50.00","quantity":2,"discount_allocations":[{"amount":"20.00"}]"#
         let refunds =
             #""refunds":[{"refund_line_items":[{"subtotal":40,"line_item":{"gift_card":true}},{"subtotal":5,"line_item":{"gift_card":false}}]}]"#
@@ -160,7 +160,9 @@ import Testing
             #"{"notificationItems":[{"NotificationRequestItem":{"eventCode":"\#(code)","pspReference":"\#(reference)"\#(original),"paymentMethod":"\#(method)","additionalData":{"shopperReference":"c"},"amount":{"value":500,"currency":"EUR"},"eventDate":"2025-09-01T10:00:00Z"}}]}"#
     }
 
-    @Test(arguments: ["adyen", "adyen-captures"]) func adyenFollowsTheMoney(format: String) throws {
+    @Test(arguments: ["adyen", "adyen-captures"]) func adyenHandlesGiftCardsVoidedRefundsAndChargebacks(format: String)
+        throws
+    {
         let paid = [adyen("AUTHORISATION", "P"), adyen("CAPTURE", "C1", of: "P"), adyen("CAPTURE", "C1", of: "P")]
             .joined(separator: "\n")
         let (kept, lost) = (["c: 1 orders, 500"], ["c: 0 orders, 0"])
@@ -178,7 +180,7 @@ import Testing
 
     // MARK: WeChat Shop and Sensors
 
-    @Test func aWeChatPresentCountsForItsGiver() throws {
+    @Test func weChatGiftCountsForItsGiver() throws {
         func order(_ status: Int) -> String {
             #"{"order":{"order_id":"1","status":\#(status),"create_time":1757000000,"openid":"friend","present_giver_openid":"giver","order_detail":{"price_info":{"order_price":900}}}}"#
         }
@@ -189,7 +191,7 @@ import Testing
     }
 
     @Test(arguments: ["$PlanMsgSendDone", "$PlanMsgArrived", "$PlanAudienceEnter", "$JourneyComponentEnter"])
-    func aSensorsCampaignIsNoClick(event: String) throws {
+    func sensorsCampaignEventIsNotAClick(event: String) throws {
         let record = #"{"type":"track","event":"\#(event)","distinct_id":"u","time":1756720800000}"#
         #expect(try customers("sensors", record).isEmpty)
     }

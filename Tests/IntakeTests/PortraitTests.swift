@@ -1,4 +1,6 @@
-// Tests how mappings and the built-in formats supply profiles, attributes, dimensions and actions.
+// Tests how mappings and the built-in formats supply portrait data: attributes (facts about a customer), dimensions
+// (facts about an order), actions (what a click was for) and profiles (events that carry only a customer's attributes).
+// The intake is the stage that maps source records to events and repartitions them by customer id.
 import Codec
 import Intake
 import Model
@@ -8,25 +10,26 @@ import Testing
 @testable import Daemon
 
 @Suite struct PortraitTests {
-    private static let usual = """
+    private static let declarations = """
         attributes: { region: text, born: date, points: number, marketing: consent, name: contact, email: contact }
         dimensions: [category, product, coupon, brand]
         actions: [view, cart]
         """
     private static let time = #""occurred_at":"2025-09-01T10:00:00.000Z""#
 
-    private func configuration(_ input: String, declaring declared: String = usual) throws -> Configuration {
+    private func configuration(_ input: String, declaring declared: String = declarations) throws -> Configuration {
         let text = "\(declared)\npreset: none\nmoney: { currency: EUR }\ninputs: [{ topic: shop, \(input) }]"
         return try Configuration.load(text: Array(text.utf8), file: "test", isForKafka: false)
     }
 
-    private func mapper(_ input: String, declaring declared: String = usual) throws -> RecordMapper {
+    private func mapper(_ input: String, declaring declared: String = declarations) throws -> RecordMapper {
         let source = try #require(configuration("intake: true, \(input)", declaring: declared).sources.first)
         return RecordMapper(source, owners: TestOwners())
     }
 
-    /// Returns the portrait members of the record's first event, or its outcome if it has none.
-    private func portrait(_ input: String, _ record: String, declaring declared: String = usual) throws -> String {
+    /// Returns the JSON members with portrait data in the record's first event, or the outcome if there is no event.
+    private func portrait(_ input: String, _ record: String, declaring declared: String = declarations) throws -> String
+    {
         let (events, outcome) = try mapper(input, declaring: declared).texts(record)
         guard let event = events.first else {
             if case .skipped(let reason) = outcome { return "skipped: \(reason)" }
@@ -67,7 +70,7 @@ import Testing
         #expect(try portrait("format: native", native("profile", attributes), declaring: "").hasPrefix("skipped"))
     }
 
-    @Test func anInputsOwnPathsComeFirst() throws {
+    @Test func configuredPathsTakePrecedenceOverTheFormat() throws {
         let input = """
             fields: { region: /state, brand: "/lines/[kind=item]/brand", attributes: { name: { join: [/a, /b, /c] }, \
             marketing: { at: /news, values: { granted: [J], denied: [N] } } } }
@@ -81,7 +84,7 @@ import Testing
                 == #""attributes":{"region":"BY","marketing":"denied","name":"Ann Weber"},"brand":["b"]"#)
     }
 
-    @Test func undeclaredNamesOfReleasedConfigurationsStillLoad() throws {
+    @Test func olderConfigurationsWithUndeclaredNamesStillLoad() throws {
         let input = "intake: true, fields: { category: items.category, region: /r, action: verb }"
         #expect(throws: Never.self) { try configuration(input, declaring: "") }
         #expect(throws: SettingsProblems.self) { try configuration(input) }
@@ -109,7 +112,7 @@ import Testing
 
     // MARK: Formats
 
-    @Test func aShopifyOrderSuppliesTheUsualNames() throws {
+    @Test func shopifyOrderSuppliesStandardAttributesAndDimensions() throws {
         let record = shopifyOrder(
             #""customer":{"id":7,"first_name":"Ann","last_name":"Weber"},"shipping_address":{"province":"Ohio"},"buyer_accepts_marketing":false,"line_items":[{"name":"Lamp"},{"name":"Oak"}],"discount_codes":[{"code":"TEN"}]"#
         )
@@ -123,7 +126,7 @@ import Testing
         ("\"unsubscribed\"", #""attributes":{"marketing":"denied"}"#),
         ("\"not_subscribed\"", ""), ("\"pending\"", ""), ("null", ""),
     ])
-    func shopifysConsentStates(state: String, expected: String) throws {
+    func shopifyConsentStatesAreMapped(state: String, expected: String) throws {
         let record = shopifyCustomer(#""email_marketing_consent":{"state":\#(state)}"#)
         #expect(try portrait("format: shopify", record) == expected)
     }
@@ -138,7 +141,7 @@ import Testing
         #expect(try portrait(input, record, declaring: "dimensions: [product]") == "skipped: noMatchingRule")
     }
 
-    @Test func aCachedTraitGrantsNoConsent() throws {
+    @Test func cachedSegmentTraitDoesNotGrantConsent() throws {
         let record =
             #"{"type":"identify","userId":"u","timestamp":"2025-09-01T10:00:00Z","context":{"traits":{"marketing":true}}}"#
         #expect(try portrait("format: segment", record) == "")
@@ -154,7 +157,7 @@ import Testing
         #expect(segment.events.map(\.occurredAt) == [1_757_837_552_000])
     }
 
-    @Test func anInputThatNamesCustomersItselfGetsNoSecondCustomer() throws {
+    @Test func profilesUseTheConfiguredCustomerID() throws {
         let input = "format: shopify, fields: { customer_id: { at: /email, case: lower } }"
         let events = try mapper(input).texts(shopifyCustomer(#""email":"A@example.com""#)).events
         #expect(events.first?.contains(#""customer_id":"a@example.com""#) == true)
@@ -176,7 +179,7 @@ import Testing
         }
     }
 
-    @Test func anEmptyConsentColumnWithdrawsNoRefusal() throws {
+    @Test func emptyConsentColumnDoesNotClearADeniedConsent() throws {
         let row = #"{"op":"u","source":{"table":"users"},"after":{"id":7,"newsletter":null,"region":null}}"#
         #expect(try portrait("format: debezium", row) == #""attributes":{"region":null}"#)
     }
@@ -210,7 +213,7 @@ import Testing
         }
     }
 
-    @Test func detectionFindsTheUsualNamesThatHaveValues() throws {
+    @Test func detectionFindsTheStandardFieldsThatHaveValues() throws {
         let record = shopifyOrder(#""customer":{"id":7,"email":"a@example.com","phone":null},"source_name":"web""#)
         let sample = TopicSample(records: [.init(key: nil, value: Array(record.utf8))])
         guard case .found(let match) = try FormatDetection(sample, currency: "EUR", zone: "UTC") else {
@@ -236,7 +239,7 @@ import Testing
         #expect(mapping.kinds.values.contains(.profile))
     }
 
-    @Test func attributesNeedTheIntakeOnlyForItsOwnForms() throws {
+    @Test func attributesNeedTheIntakeOnlyForAlternativesWildcardsAndJoins() throws {
         func needsIntake(_ source: String) throws -> Bool {
             try !configuration("fields: { attributes: { region: \(source) } }").sources.isEmpty
         }

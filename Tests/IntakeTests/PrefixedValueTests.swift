@@ -1,5 +1,5 @@
-// Tests records with a schema id in a prefix or header. Avro is decoded with the registry's schema, JSON is read as it is, and
-// unreadable records are rejected with a reason.
+// Tests records with a schema id in a prefix or header. Avro is decoded with the registry's schema, JSON is read as it
+// is, and unreadable records are rejected with a reason.
 import Codec
 import Intake
 import TestSupport
@@ -150,13 +150,13 @@ import Testing
 
     private let guidHeader: [UInt8] = [1] + Array(0xA0...0xAF)
     private let guid = SchemaID.guid(0xA0A1_A2A3_A4A5_A6A7_A8A9_AAAB_ACAD_AEAF)
-    /// Avro without a prefix that begins with a zero, as a Debezium envelope does.
+    /// Avro data that has no schema id prefix but still begins with a zero byte, as a Debezium envelope does.
     private var annAfterNull: [UInt8] { [0] + Array(ann[5...]) }
 
     @Test func schemaIDsAreReadFromHeaders() throws {
         let (mapper, schemas) = try clickMapper(guid, firstField: #"["null","int"]"#)
         schemas.responses[.number(8)] = .schema(RegisteredSchema(text: "\"string\""))
-        // The last header of a name counts.
+        // If several headers have the same name, the last one is used.
         let headers: [(String, [UInt8])] = [("__value_schema_id", [0, 0, 0, 0, 8]), ("__value_schema_id", guidHeader)]
         #expect(read(mapper, annAfterNull, headers: headers).contains(PrefixedValueTests.annEvent))
         let withKey = headers + [("__key_schema_id", [0, 0, 0, 0, 8])]
@@ -166,7 +166,7 @@ import Testing
         #expect(schemas.requests == ["a0a1a2a3-a4a5-a6a7-a8a9-aaabacadaeaf shop-value", "8 shop-key"])
     }
 
-    @Test func unusableIDsAreNamed() throws {
+    @Test func unusableSchemaIDsAreReported() throws {
         let (mapper, schemas) = try clickMapper(.number(7), firstField: #"["null","int"]"#)
         #expect(
             read(mapper, annAfterNull, headers: [("__value_schema_id", [1, 2, 3])])
@@ -185,7 +185,7 @@ import Testing
 
     // MARK: References
 
-    @Test func missingReferenceIsNotRemembered() throws {
+    @Test func missingReferenceIsNotCached() throws {
         let body = Array(#"{"schema":"\"Click\"","references":[{"subject":"click","version":3}]}"#.utf8)
         let response = try #require(body.withUnsafeBytes { RegistryResponse($0) })
         var schema = response.schema

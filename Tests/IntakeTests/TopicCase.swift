@@ -111,7 +111,7 @@ final class TestSchemas: SchemaSource {
     }
 }
 
-/// Remembers the customer of each order, as the intake does.
+/// Remembers the customer of each order, as the daemon's mapping stage does.
 final class TestOwners: OrderOwners {
     private(set) var owners: [String: [UInt8]] = [:]
 

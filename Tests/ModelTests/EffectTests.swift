@@ -1,4 +1,5 @@
-// Tests that effects round-trip and that truncated effects are rejected.
+// Tests that effects round-trip and that truncated effects are rejected. An effect is a decision of the engine, from
+// which an output event is written.
 import Model
 import Testing
 
@@ -35,6 +36,7 @@ import Testing
         for condition in conditions.dropFirst() { buffer.append(condition) }
     }
 
+    /// The distance lists the conditions that separate a customer from the rungs (segments) above and below theirs.
     @Test func distanceSurvivesARoundTrip() throws {
         let buffer = ByteBuffer()
         EffectTests.write(.warningRaised, to: buffer)

@@ -1,4 +1,5 @@
-// Tests that tagged sections round-trip, and that a reader refuses whatever it cannot read in full.
+// Tests that tagged sections round-trip, and that a reader refuses whatever it cannot read in full. A tagged section is
+// an optional part of a binary format that consists of a tag, a length and the contents.
 import Model
 import Testing
 

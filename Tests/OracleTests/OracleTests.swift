@@ -43,34 +43,35 @@ struct OracleTests {
     }
 
     @Test(
-        "the adaptive preset on real data, with the fit that rfmd makes",
+        "the adaptive preset on real data, with the model that rfmd fits",
         .enabled(if: data != nil, "set RFMD_TEST_DATA to the folder that holds cdnow/ and online_retail/"))
     func adaptiveOnRealData() throws {
         let run = try compare(["--scoring", "--dataset", "cdnow", "--of", TestMode.choose(short: "150", long: "10")])
         #expect(run.status == 0, "\(run.errorText)")
     }
 
-    @Test("generated portraits and tags, with no contact in the output")
+    @Test("generated portraits and tags, with no contact details in the output")
     func randomPortraits() throws {
         let seeds = TestMode.choose(short: "12", long: "120")
         let run = try compare(["--seed", "1", "--seeds", seeds], script: "compare_portraits.py")
         #expect(run.status == 0, "\(run.errorText)")
     }
 
-    @Test("the generated portraits cause tag events of every kind, and reveal wrong readings of the rules")
-    func portraitsDecideSomething() throws {
+    @Test("the generated portraits cause tag events of every kind, and reveal misinterpreted rules")
+    func generatedPortraitsCoverEveryTagEvent() throws {
         let run = try python("portrait_coverage.py", ["--seed", "1", "--seeds", "12"])
         #expect(run.status == 0, "\(run.errorText)")
     }
 
-    @Test("generated playbooks and feedback, which reach every trigger, event type and reason that a replay can")
+    @Test(
+        "generated playbooks and feedback, which reach every trigger, event type and reason that a replay can produce")
     func randomPlaybooks() throws {
         let seeds = TestMode.choose(short: "6", long: "60")
         let run = try compare(["--seed", "1", "--seeds", seeds], script: "compare_playbooks.py")
         #expect(run.status == 0, "\(run.errorText)")
     }
 
-    @Test("generated links, merges, moved orders and erasures, which reach every rule about them")
+    @Test("generated links, merges, moved orders and erasures, which exercise every identity rule")
     func randomIdentities() throws {
         let seeds = TestMode.choose(short: "8", long: "80")
         let run = try compare(["--seed", "1", "--seeds", seeds], script: "compare_identity.py")

@@ -1,4 +1,5 @@
-// The contract of each port, written as clauses that both the simulated and the real implementations must satisfy.
+// The contract of each port, written as clauses that both the simulated and the real implementations must satisfy. A
+// port is a protocol through which a worker reaches the outside world, such as Kafka or the disk.
 import Worker
 
 /// An error thrown when a clause is violated.

@@ -1,5 +1,6 @@
 // The contract of `TransactionSink`, including the offsets that it commits for the group
-// (Sources/Runtime/Worker/Ports/Ports.swift).
+// (Sources/Runtime/Worker/Ports/Ports.swift). Each clause tests one guarantee that both the simulated and the real
+// implementation must give.
 import Model
 import Worker
 
@@ -19,8 +20,8 @@ struct ContractTransaction {
         try sink.abort(InputOffsets(offsets: offsets, membership: membership))
     }
 
-    /// Produces each message in its own run and then overwrites the buffer, so that a sink that keeps a pointer to it
-    /// fails the clause.
+    /// Produces each message in a separate `produce` call and then overwrites the buffer, so that a sink that keeps a
+    /// pointer to it fails the clause.
     private func produce(to sink: any TransactionSink) throws(TransportFailure) {
         let buffer = ByteBuffer()
         var topics: [String] = []

@@ -1,4 +1,5 @@
-// The contracts of `RecordSource` and `LogReader` (Sources/Runtime/Worker/Ports/Ports.swift).
+// The contracts of `RecordSource` and `LogReader` (Sources/Runtime/Worker/Ports/Ports.swift). Each clause tests one
+// guarantee that both the simulated and the real implementations must give.
 import Worker
 
 /// A copy of a consumed record that owns its bytes.

@@ -1,4 +1,5 @@
-// The contract of `SnapshotStorage` (Sources/Runtime/Worker/Ports/SnapshotPort.swift).
+// The contract of `SnapshotStorage` (Sources/Runtime/Worker/Ports/SnapshotPort.swift). Each clause tests one guarantee
+// that both the simulated and the real implementation must give.
 import Model
 import Worker
 

@@ -100,7 +100,8 @@ extension SchemaRegistry {
         #expect(registry.schema(.guid(1), subject: "orders-value") == .unknown)
     }
 
-    /// Waiting for such a registry would block the intake forever.
+    /// A registry that does not support GUIDs must not count as unreachable, because the records would then wait for it
+    /// forever.
     @Test func registryWithoutGUIDsIsNotMistakenForAWrongURL() throws {
         let server = try MockSchemaRegistry([:], ["--no-guids"])
         #expect(registry(RegistryOptions(url: server.url())).schema(.guid(1), subject: "orders-value") == .unknown)

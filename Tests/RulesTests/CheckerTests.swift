@@ -1,4 +1,5 @@
-// Tests the rule checker: which expressions it accepts, and which error it reports for the others.
+// Tests the rule checker: which expressions it accepts, and which error it reports for the others. A `§` in a rule
+// marks the position of the expected error.
 import Model
 import Rules
 import Testing

@@ -1,5 +1,5 @@
-// Tests what is reported for each comparison against the reference implementation: its text, its two rounded sides, and
-// whether it holds.
+// Tests what rfmd reports for each comparison in a rule: its text, its two rounded sides, and whether it holds. The
+// results are compared with the reference implementation in Tests/SlowRules.
 import Model
 import TestSupport
 import Testing
@@ -125,7 +125,8 @@ import Testing
 
     // MARK: Rounding
 
-    /// Halves round to the even neighbour, for both signs and for both narrow and wide numbers.
+    /// Halves round to the even neighbour, for both signs and for both narrow (Int128) and wide (arbitrary-precision)
+    /// numbers.
     @Test(
         arguments: [
             (1, 2, 0), (3, 2, 2), (5, 2, 2), (7, 2, 4), (2, 3, 1), (1, 3, 0), (4, 2, 2), (0, 7, 0),

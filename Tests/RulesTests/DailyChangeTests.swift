@@ -1,5 +1,5 @@
 // Checks that rules on predictions, scores or dates never change their result before their timer fires, by evaluating
-// them on every day.
+// them on every day. A rule's timer is the earliest time at which its result can change without a new event.
 import Model
 import Rules
 import SlowRules
@@ -102,7 +102,8 @@ import Testing
         return changes
     }
 
-    /// The years include a leap year. In one zone 1 November 2026 begins twice, and in another 24 April has no midnight.
+    /// The tested period includes a leap year. In one zone 1 November 2026 begins twice, and in another 24 April has no
+    /// midnight.
     @Test(arguments: 0..<TestZones.all.count)
     func aDateComparisonChangesExactlyWhenTheDateDoes(zoneIndex: Int) throws {
         let zone = TestZones.all[zoneIndex]

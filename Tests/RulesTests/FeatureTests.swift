@@ -1,4 +1,5 @@
-// Checks every feature against its descriptor, so that a new feature cannot end up without a timer.
+// Checks every feature (a per-customer value that rules can read) against its descriptor, so that a new feature cannot
+// end up without a timer. The timer re-evaluates a rule when time alone could change its result.
 import Model
 import SlowRules
 import TestSupport

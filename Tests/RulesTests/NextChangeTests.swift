@@ -1,5 +1,6 @@
-// Compares rules with the reference implementation, and tests the guarantee that timers rely on: a result does not
-// change before the predicted time, and it does change at the predicted millisecond.
+// Compares rules with the reference implementation, and tests the guarantee that timers rely on. Each evaluation
+// predicts when time alone will change its result. The result does not change before the predicted time, and it does
+// change at the predicted millisecond.
 import Model
 import SlowRules
 import TestSupport

@@ -1,4 +1,5 @@
-// Tests which portrait expressions compile, and the messages for those that do not.
+// Tests which rules about a customer's portrait (their attributes, order dimensions and click actions) compile, and the
+// error messages for those that do not.
 import Model
 import Testing
 

@@ -1,4 +1,6 @@
-// Tests the churn model, and the parts of the rule language that read a fit, a score or the date.
+// Tests the churn model, and the parts of the rule language that read a fit, a score or the date. A fit holds the churn
+// model and the statistics that rfmd has learned from a shop's customers. A margin is the factor by which the
+// thresholds of a rung (a customer segment) are loosened for customers who are already on it.
 import Model
 import Rules
 import SlowRules
@@ -6,7 +8,7 @@ import Testing
 
 @Suite struct ScoringRuleTests {
     private let now: Int64 = 1_794_744_000_000  // 2026-11-15T12:00:00Z
-    /// Five purchase days within 200 days, 200.00 in all, and then 30 days of silence.
+    /// A customer who ordered on five days within 200 days, spent 200.00 in total, and has not ordered for 30 days.
     private var customer: Customer { Customer(daysAgo: [30, 80, 130, 180, 230], now: now) }
 
     private func holds(_ rule: String, margin: Int64 = LadderSource.noMargin, _ scope: RuleScope = fittedScope())
@@ -15,7 +17,8 @@ import Testing
         try customer.evaluate(rule: rule, margin: margin, at: now, scope: scope).holds
     }
 
-    /// The reference was computed with unrounded weights. The exact values come from Tests/Oracle/churn_model.py.
+    /// The reference risk of 0.392 was computed with unrounded weights, so it is compared with a tolerance. The exact
+    /// values come from Tests/Oracle/churn_model.py.
     @Test func theModelReproducesTheReferenceCustomer() throws {
         let history = PurchaseHistory(days: 5, span: 200, spend: 200)
         #expect(abs(referenceModel.risk(history, recency: 30) - 0.392) < 0.001)
@@ -48,7 +51,7 @@ import Testing
         "churn_risk", "base_risk", "p_alive", "expected_orders", "expected_spend", "horizon", "r_score", "f_score",
         "m_score", "value_score", "mean(recency)",
     ])
-    func aValueOfTheFitIsAbsentWithoutIt(name: String) throws {
+    func fittedValuesAreAbsentWithoutAFit(name: String) throws {
         for scope in [fittedScope(nil), fittedScope(makeFit(model: nil, ["mean(recency)": nil]))] {
             #expect(try !holds("\(name) >= 0 || \(name) < 0 || \(name) != 1 || fitted", scope))
             #expect(try !holds("\(name) * 0.123456789123456789 * 0.123456789123456789 * 0.123456789 >= 0", scope))
@@ -68,7 +71,7 @@ import Testing
         #expect(try holds("spend_total / orders_total < mean(spend_total / orders_total)", scope))
         var compiled = scope
         _ = try CompiledRule("mean(orders(30d)) > 1", scope: &compiled)
-        #expect(compiled.windows.isEmpty, "a statistic takes none of the rules' windows")
+        #expect(compiled.windows.isEmpty, "a statistic does not add its window to those of the rules")
     }
 
     /// The customer's recency is 30, and they have 5 orders for 200.00 in the window.

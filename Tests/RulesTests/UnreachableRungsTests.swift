@@ -1,4 +1,5 @@
-// Tests the detection of rungs that no customer can reach.
+// Tests the detection of rungs that no customer can reach. A rung is a segment in an ordered list, and each customer is
+// on the first rung whose rule is true.
 import Model
 import Testing
 
@@ -15,11 +16,11 @@ import Testing
         (["recency < 30", "recency < 7 || orders_total == 0"], []), (["recency != 3", "recency == 4"], []),
         (["recency < 60", "orders(90d) > 1", "recency < 30", "orders(90d) > 2"], [2, 3]),
     ])
-    func findsUnreachableRungs(rules: [String], hidden: [Int]) throws {
+    func findsUnreachableRungs(rules: [String], unreachable: [Int]) throws {
         let rungs = rules.enumerated().map { LadderSource.Rung(name: "r\($0)", rule: $1) }
         let ladder = LadderSource(name: "a", rungs: rungs + [.init(name: "rest", rule: nil)])
         let ruleset = try Ruleset(
             ladders: [ladder], warnings: [], zone: .utc, currencyExponent: 2, halfLives: [604_800_000, 2_419_200_000])
-        #expect(ruleset.ladders[0].unreachableRungs.map(\.rung) == hidden)
+        #expect(ruleset.ladders[0].unreachableRungs.map(\.rung) == unreachable)
     }
 }

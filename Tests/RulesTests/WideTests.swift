@@ -1,5 +1,5 @@
-// Tests numbers beyond Int128 against the reference implementation. Rules are accepted however large their numbers get
-// (docs/rules.md).
+// Tests wide numbers, which are those too large for Int128, against the reference implementation. Rules are accepted
+// however large their numbers get (docs/rules.md).
 import Model
 import SlowRules
 import TestSupport

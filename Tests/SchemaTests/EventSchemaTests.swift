@@ -53,6 +53,7 @@ import Testing
         var errors: [String]
     }
 
+    /// Validates each line against its schema. If `closed` is true, a field that the schema lacks is an error too.
     private static func validate(_ lines: [String], closed: Bool = false) throws -> [Verdict] {
         let script = Repository.root.appendingPathComponent("Tests/SchemaTests/validate.py").path
         // Only Debian's own interpreter can import the Debian package that the script needs.
@@ -96,7 +97,7 @@ import Testing
           - { name: win_back, trigger: { tag: recent }, holdout: 50% }
         """
 
-    /// The second order withdraws the action of `thanks`. `win_back` holds this customer out.
+    /// The second order withdraws the action of `thanks`. `win_back` puts this customer in its holdout (control) group.
     private static let campaignInput = """
         {"type":"purchase","event_id":"e1","customer_id":"c7","occurred_at":"2026-01-01T10:00:00Z","amount":"80","category":"tea"}
         {"type":"purchase","event_id":"e2","customer_id":"c7","occurred_at":"2026-01-02T10:00:00Z","amount":"20"}
@@ -140,7 +141,7 @@ import Testing
         playbooks: [{ name: thanks, trigger: { tag: recent } }, { name: later, trigger: { tag: recent }, wait: 5d }]
         """
 
-    /// Both customers have an open action and a wait when they leave.
+    /// When c6 is merged and c8 is erased, each has an open action from `thanks` and is still waiting for `later`.
     private static let identityInput = """
         {"type":"purchase","event_id":"e1","customer_id":"c6","occurred_at":"2026-01-01T10:00:00Z","amount":"80"}
         {"type":"purchase","event_id":"e2","customer_id":"c8","occurred_at":"2026-01-01T11:00:00Z","amount":"20"}

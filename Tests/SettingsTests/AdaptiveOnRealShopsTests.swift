@@ -1,4 +1,4 @@
-// Measures the preset `adaptive` on three public data sets. It prints the figures that docs/presets.md quotes.
+// Measures the preset `adaptive` on three public data sets. It prints the results that docs/presets.md quotes.
 import Foundation
 import Model
 import Rules
@@ -46,10 +46,12 @@ struct AdaptiveOnRealShopsTests {
         }
     }
 
-    /// The raises of one warning whose horizon ends within the data.
+    /// Counts how often one warning was raised. It includes only the cases whose prediction horizon ends within the
+    /// data set.
     private struct Outcomes: CustomStringConvertible {
         var raised = 0.0
-        /// The raises that no order followed within the horizon, and the number that their risks predicted.
+        /// `right` counts the warnings that were followed by no order within the horizon. `predicted` is the number
+        /// that their churn risks predicted.
         var right = 0.0
         var predicted = 0.0
 

@@ -1,4 +1,5 @@
-// Holds the configuration's JSON Schema to the loader, and validates configurations with an independent validator.
+// Checks that the configuration's JSON Schema agrees with the loader, and validates configurations with an independent
+// validator.
 import Foundation
 import TestSupport
 import Testing
@@ -165,7 +166,7 @@ import Testing
         }
     }
 
-    @Test func typicalMistakesFailInBoth() throws {
+    @Test func typicalMistakesFailInTheSchemaAndTheLoader() throws {
         let mistakes = [
             "kafka: { bootstrap_servers: b }", "inputs: { topic: t }", "inputs: [{ format: shopify }]",
             "inputs: [{ topic: t, format: shopfy }]", "inputs: [{ topic: t, intake: maybe }]", "preset: adaptiv",

@@ -109,7 +109,7 @@ private let minimalConfiguration = "kafka: { bootstrap: \"localhost:9092\" }\nin
         #expect(try warnings("https") == [])
     }
 
-    /// Applies to Debian's librdkafka. Newer versions need no warning.
+    /// The warning applies to the version of librdkafka that Debian ships. Newer versions need no warning.
     @Test(.enabled(if: rd_kafka_version() < 0x0206_01FF)) func warnsOfSCRAMThatKafkaRefuses() throws {
         for (mechanism, count) in [("SCRAM-SHA-256", 1), ("SCRAM-SHA-512", 1), ("PLAIN", 0)] {
             let text =
@@ -131,7 +131,8 @@ private let minimalConfiguration = "kafka: { bootstrap: \"localhost:9092\" }\nin
         }
     }
 
-    /// Many users list the rungs from the lowest up. The first rung then matches every customer of the higher ones.
+    /// Many users list the rungs (customer segments) from the lowest up. The first rung then matches every customer of
+    /// the higher ones.
     @Test func warnsOfUnreachableRungs() throws {
         let ladder = """
             ladders:

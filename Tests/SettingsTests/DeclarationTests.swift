@@ -1,4 +1,6 @@
-// Tests how attributes, dimensions, actions and tags are read and merged, and the errors for mistakes in them.
+// Tests how the configuration's declarations are read and merged with those of a preset, and the errors for mistakes in
+// them. A configuration can declare attributes (facts about a customer), dimensions (facts about an order), actions
+// (what a click was for) and tags (named rules).
 import Codec
 import Foundation
 import Model
@@ -60,7 +62,7 @@ import Testing
         #expect(try version.tags.count == 5 && version.ladders == load("preset: \(name)").version.ladders)
     }
 
-    @Test func personasNeedsNothingThatAFitForAdaptiveLacks() throws {
+    @Test func personasNeedsNoStatisticsBeyondThoseOfAdaptive() throws {
         #expect(try load("preset: [adaptive, personas]").rules.statistics == load("preset: adaptive").rules.statistics)
     }
 
@@ -93,7 +95,7 @@ import Testing
     @Test(arguments: [
         ("attributes", Limits.attributes, "{", "NAME: text", "}"), ("actions", Limits.actions, "[", "NAME", "]"),
         ("tags", Limits.tags, "[", "{ name: NAME, when: recency < 3 }", "]"),
-    ]) func oneNameBeyondALimitIsAnError(key: String, limit: Int, open: String, item: String, close: String) {
+    ]) func exceedingADeclarationLimitIsAnError(key: String, limit: Int, open: String, item: String, close: String) {
         func problems(count: Int) -> [String] {
             let items = (0..<count).map { item.replacing("NAME", with: "n\($0)") }
             return self.problems("\(key): \(open)\(items.joined(separator: ", "))\(close)")

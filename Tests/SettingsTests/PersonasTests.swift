@@ -1,4 +1,4 @@
-// Tests whom the tags of the preset `personas` select, by replaying a small shop.
+// Tests which customers get each tag of the preset `personas`, by replaying the events of a small shop.
 import Foundation
 import TestSupport
 import Testing

@@ -1,4 +1,5 @@
-// Checks where each preset puts typical customers. Most customers are named after the rung that they should be on.
+// Checks on which rung (customer segment) each preset puts typical customers. A preset is a built-in set of rules. Most
+// customers are named after the rung that they should be on.
 import Model
 import Rules
 import Testing
@@ -21,8 +22,8 @@ import Testing
             ? PresetShop(settings, fit: shop.fit(), events.flatMap { $0 }, today: Self.today).rungs : shop.rungs
     }
 
-    /// Expects each customer on the rung that their name gives before any slash.
-    private func expectNamesakes(_ rungs: [String: String], count: Int) {
+    /// Expects each customer to be on the rung that their id names, ignoring a slash and anything after it.
+    private func expectRungsMatchIDs(_ rungs: [String: String], count: Int) {
         #expect(rungs.count == count)
         for (customer, rung) in rungs { #expect(customer.prefix { $0 != "/" } == rung, "\(customer)") }
     }
@@ -31,7 +32,7 @@ import Testing
         ("cn8", "unrated", "unrated"), ("shopify11", "unrated", "prospects"), ("metal", "no_card", "no_card"),
         ("subscription", "first_term", "prospect"), ("adaptive", "ordinary", "ordinary"),
     ])
-    func anAbsentValueMakesNobodyLost(preset: String, buyer: String, visitor: String) throws {
+    func absentValuesDoNotMakeACustomerLost(preset: String, buyer: String, visitor: String) throws {
         let events = [orders("buyer", daysAgo: [80]), clicks("visitor", daysAgo: [80])]
         #expect(try rungs("preset: \(preset)", events) == ["buyer": buyer, "visitor": visitor])
     }
@@ -48,11 +49,12 @@ import Testing
                 }
             }
         }
-        expectNamesakes(try rungs("preset: cn8", isFitted: true, events), count: 25)
+        expectRungsMatchIDs(try rungs("preset: cn8", isFitted: true, events), count: 25)
     }
 
     @Test func shopify11FollowsTheGridOfRAndFM() throws {
-        // The rows are R from 1 to 5, and the columns FM.
+        // The rows are the recency score R from 1 to 5. The columns are FM, the mean of the frequency and monetary
+        // scores, rounded down.
         let grid = [
             ["dormant", "dormant", "at_risk", "at_risk", "previously_loyal"],
             ["dormant", "dormant", "at_risk", "at_risk", "previously_loyal"],
@@ -74,15 +76,15 @@ import Testing
                 }
             }
         }
-        expectNamesakes(try rungs(settings, events), count: 125)
+        expectRungsMatchIDs(try rungs(settings, events), count: 125)
     }
 
     @Test func metalDividesCustomersBySpend() throws {
-        let events = (1...100).map { (place: Int64) in
-            let card = place > 95 ? "gold" : place > 80 ? "silver" : place > 50 ? "regular" : "no_card"
-            return orders("\(card)/\(place)", daysAgo: [1], cents: place * 100)
+        let events = (1...100).map { (rank: Int64) in
+            let card = rank > 95 ? "gold" : rank > 80 ? "silver" : rank > 50 ? "regular" : "no_card"
+            return orders("\(card)/\(rank)", daysAgo: [1], cents: rank * 100)
         }
-        expectNamesakes(try rungs("preset: metal", isFitted: true, events), count: 100)
+        expectRungsMatchIDs(try rungs("preset: metal", isFitted: true, events), count: 100)
     }
 
     @Test func activityCountsClicksAndOrders() throws {
@@ -91,7 +93,7 @@ import Testing
             clicks("medium/clicks", daysAgo: [2, 9]), orders("medium/orders", daysAgo: [20]),
             clicks("low", daysAgo: Array(40...60)),
         ]
-        expectNamesakes(try rungs("preset: activity", events), count: 5)
+        expectRungsMatchIDs(try rungs("preset: activity", events), count: 5)
     }
 
     @Test func educationCountsCoursesAndLessons() throws {
@@ -101,7 +103,7 @@ import Testing
             clicks("promising/lessons", daysAgo: Array(0...14)), clicks("passer_by/new", daysAgo: [0]),
             orders("passer_by/former", daysAgo: [400]),
         ]
-        expectNamesakes(try rungs("preset: education", events), count: 6)
+        expectRungsMatchIDs(try rungs("preset: education", events), count: 6)
     }
 
     @Test func subscriptionFollowsEachCustomersInterval() throws {
@@ -112,10 +114,10 @@ import Testing
                 orders("first_term/once", daysAgo: [60]), orders("first_term/add-on", daysAgo: [20, 20]),
                 clicks("prospect", daysAgo: [500]),
             ] + (1...30).map { orders("loyal/\($0)", daysAgo: [181, 151, 121, 91, 61, 31]) }
-        expectNamesakes(try rungs("preset: subscription", isFitted: true, events), count: 37)
+        expectRungsMatchIDs(try rungs("preset: subscription", isFitted: true, events), count: 37)
     }
 
-    /// The first customer is right at a threshold of `four-tier`, and the second one is silent for 90 days each quarter.
+    /// The first customer is right at a threshold of `four-tier`, and the second one orders only once a quarter.
     @Test func adaptiveKeepsRegularBuyersInTheirTiersWithoutAFit() throws {
         let events =
             orders("often", daysAgo: (0..<10).map { 4 + 19 * $0 }, cents: 12_000)

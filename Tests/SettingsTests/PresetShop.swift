@@ -1,4 +1,4 @@
-// An engine with a preset's rules that has applied a list of orders and clicks.
+// An engine with a preset's rules that has applied a list of orders and clicks. A preset is a built-in set of rules.
 import Analysis
 import Codec
 import Engine
@@ -10,7 +10,7 @@ import Rules
 struct PresetShop {
     struct Event {
         var customer: String
-        /// The day since 1970. The event happens at noon UTC.
+        /// The number of days since 1970. The event happens at noon UTC.
         var day: Int64
         /// The amount of an order, or nil for a click.
         var cents: Int64?
@@ -60,10 +60,11 @@ struct PresetShop {
         try settle(at: (today + 1) * length - 1)
     }
 
-    /// Returns a fit on this shop's customers, for `other`'s rules or else for its own.
+    /// Fits the churn model and statistics to this shop's customers. The fit is for the rules `other`, or for the
+    /// shop's own rules if that is nil.
     func fit(for other: Ruleset? = nil) -> Fit { Fit([engine], rules: other ?? rules, currency: "USD") }
 
-    /// Each customer's rung on the first ladder.
+    /// Each customer's rung (segment) on the first ladder (segmentation) of the rules.
     var rungs: [String: String] {
         let reader = CustomerReader(engine, Query(against: rules), at: engine.clock ?? 0)
         var rungs: [String: String] = [:]

@@ -1,4 +1,6 @@
-// Tests the preset files, how they combine, and the settings for ranks, downgrades, scores and fits.
+// Tests the preset files, how they combine, and the settings for ranks, downgrades, scores and fits. A preset is a
+// built-in set of warnings and ladders (ordered lists of customer segments, called rungs). A fit holds the churn model
+// and the statistics that rfmd has learned from a shop's customers.
 import Codec
 import Foundation
 import Model
@@ -23,9 +25,10 @@ import Testing
         #expect(version.ladders == Presets.fourTierLadders && version.warnings == Presets.fourTierWarnings)
     }
 
-    /// The journals of release 27faa4e refer to its default rules by this digest.
+    /// Release 0.2.0 identifies its default rules by this digest in its journals. Undoing the later corrections to
+    /// those rules must give the same digest.
     @Test(arguments: ["", "preset: four-tier", "preset: [four-tier]"])
-    func withoutItsCorrectionsTheDefaultIsThatOfEarlierReleases(text: String) throws {
+    func defaultPresetWithoutLaterCorrectionsMatchesEarlierReleases(text: String) throws {
         var version = try load(text).version
         version.readsSignsOfLife = false
         for index in 0..<2 { (version.ladders[index].hold, version.warnings[index].hold) = (0, 0) }
@@ -77,7 +80,7 @@ import Testing
         #expect(Array(version.ladders[1...]) == adaptive.ladders && version.warnings == adaptive.warnings)
     }
 
-    @Test func aLadderHasItsGraceMarginAndRanks() throws {
+    @Test func gracePeriodMarginAndRanksOfALadderAreRead() throws {
         let ladder = try load(
             """
             preset: none
@@ -114,7 +117,7 @@ import Testing
         #expect(rules.scores.monetary.cuts == [4_999, 10_000, 25_000, 100_000])
     }
 
-    /// The section says how fits are made, which changes no decision.
+    /// The `fit` section only says how fits are made, so it changes none of the engine's decisions.
     @Test func theFitSectionIsNotPartOfTheRulesVersion() throws {
         let configuration = try load("fit: { horizon: 13w, every: 7d, max_moved: 5 % }")
         let fit = configuration.settings.fit

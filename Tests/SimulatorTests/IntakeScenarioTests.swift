@@ -1,4 +1,5 @@
-// Scripted simulations of intake scenarios that a random seed is unlikely to produce.
+// Scripted simulations of intake scenarios that a random seed is unlikely to produce. The intake is the stage that maps
+// source records to events and repartitions them by customer id.
 import Testing
 import Worker
 

@@ -1,4 +1,7 @@
-// Scripted merges and erasures under the simulator's rules, for the situations that no random seed can reach.
+// Tests scripted merges and erasures of customers with the simulator's rules, in situations that no random seed can
+// reach. In a merge, the old id leaves its shard, and its state joins the survivor (the id that remains). The survivor
+// is suspended meanwhile, so nothing is decided about them. A sweep re-evaluates every customer after the rules have
+// changed.
 import Codec
 import Engine
 import Model
@@ -11,7 +14,7 @@ import Worker
 @Suite struct RemovalTests {
     private static let start: Int64 = 1_772_409_580_000
 
-    /// An engine on the wall clock, with portraits.
+    /// An engine that runs on the wall clock, with rules that use customer attributes and tags.
     private final class TestShard {
         let engine: Engine
         private var applier: RecordApplier
@@ -61,7 +64,7 @@ import Worker
             #expect(disposition == .control)
         }
 
-        /// Removes a customer, and returns the last `join` for their survivor.
+        /// Removes a customer, and returns the final `join` record, which carries their state to the survivor.
         func leave(_ customer: String, into survivor: String) -> ControlRecord {
             var (leave, join) = (ControlRecord(.leave), ControlRecord(.join))
             leave.survivor = Array(survivor.utf8)
@@ -89,7 +92,8 @@ import Worker
         try #require(!shard.engine.isSettled)
         let (digest, header, customers) = (shard.engine.stateDigest(), ByteBuffer(), ByteBuffer())
         shard.engine.beginSnapshot(into: header)
-        // The sweep has passed the first two customers, but not the third or those who take their ordinals.
+        // The sweep has passed the first two customers, but not the third or the customers who take over the removed
+        // ones' positions in the table.
         shard.send(ControlRecord(.erase), for: "c0")
         _ = shard.leave("c1", into: "elsewhere")
         shard.send(ControlRecord(.erase), for: "c\(count - 10)")
@@ -133,7 +137,7 @@ import Worker
 
     @Test func joinBeyondTheEntryLimitKeepsEveryOrder() throws {
         let (shard, orders) = (try TestShard(rules: 2), Limits.entriesPerCustomer / 2 + 10)
-        // Suspended customers are not decided after each order, which keeps this test fast.
+        // Suspended customers are not evaluated after each order, which keeps this test fast.
         for customer in ["old", "survivor"] {
             shard.send(ControlRecord(.suspend), for: customer)
             for order in 0..<orders { shard.buy(customer, order: order) }

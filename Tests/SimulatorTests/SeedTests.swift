@@ -1,5 +1,5 @@
 // Runs the simulator from the test suite. A range of seeds must pass, each seed must be deterministic, and every
-// deliberately injected bug must be detected.
+// mutation (a deliberately injected bug) must be detected.
 //
 // The seeds run in this process, in a debug build, which checks arithmetic, exclusive access and assertions throughout
 // the daemon. `make simulate` runs many more seeds on the release build.
@@ -27,8 +27,9 @@ import Testing
         #expect(outcome.passed, "make simulate SEED=\(seed): \(outcome.violations)")
     }
 
-    /// Seeds that once found bugs in the intake. They involve a machine that starts with its clock days behind, a clock
-    /// that was temporarily ahead, and a hanging transaction on a broker.
+    /// Seeds that once found bugs in the intake (the stage that maps and repartitions records). They involve a machine
+    /// that starts with its clock days behind, a clock that was temporarily ahead, and a hanging transaction on a
+    /// broker.
     @Test(arguments: [1, 141, 725, 2_735, 7_440] as [UInt64]) func intakeRegressionSeedsStillPass(seed: UInt64) {
         let outcome = Simulation.run(seed)
         #expect(outcome.passed && outcome.statistics.intakes > 0, "make simulate SEED=\(seed): \(outcome.violations)")
@@ -85,7 +86,7 @@ import Testing
             "\(mutation.rawValue) was not detected in \(mutation.seedBudget) seeds")
     }
 
-    /// The violation that shows that the intended check has detected a mutation.
+    /// For each mutation of merges and erasures, a part of the violation message that the intended check reports.
     private static let identityViolations: [Mutation: String] = [
         .everyJoinLast: "instead of the join",
         .stateAfterErasure: "the erased id",
@@ -111,7 +112,8 @@ import Testing
         #expect(isDetected, "\(mutation.rawValue) caused no '\(violation)' in \(mutation.seedBudget) seeds")
     }
 
-    /// Each of the two checks of fits detects a bug by itself.
+    /// The simulator has two checks on which fit (churn model and statistics) a shard uses. Each must detect a bug by
+    /// itself.
     @Test(arguments: [
         (Mutation.newestFitOverlooked, "is older than the shard's last one"), (.fitsNotWatched, "ends on"),
     ])
@@ -122,7 +124,8 @@ import Testing
             })
     }
 
-    /// A follower reports the mismatch while the daemon is running, without any recovery taking place.
+    /// A follower, which replays the journal to keep a copy of the state, reports the mismatch while the daemon is
+    /// running, without any recovery taking place.
     @Test func followerDetectsAReplayMismatch() {
         #expect(
             (1...10).contains { seed in

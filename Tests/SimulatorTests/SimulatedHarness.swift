@@ -1,5 +1,5 @@
-// Adapts the simulated brokers and disk to the port contract. Each clause runs as a fiber in a simulation without
-// faults.
+// Adapts the simulated brokers and disk to the contract tests in Tests/PortContract. Each clause (one tested guarantee)
+// runs as a fiber in a simulation without faults.
 import Model
 import PortContract
 import SnapshotStore

@@ -20,7 +20,7 @@ package struct Customer {
     /// The times at which the customer's clicks count.
     package var clicks: [Int64] = []
     package var lastEvent: Int64 = 0
-    /// The name of the customer's rung on the ladder `tier`.
+    /// The name of the customer's tier.
     package var tier = "ordinary"
 
     package init(zone: ZoneTable) { self.zone = zone }

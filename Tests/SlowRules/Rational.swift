@@ -1,5 +1,5 @@
-// Exact numbers for the reference implementation. Numbers of any size use schoolbook decimal arithmetic. Small ones use
-// Int128, which is fast enough to try many cases.
+// Exact numbers for the reference implementation of rules. Numbers of any size use schoolbook decimal arithmetic. Small
+// ones use Int128, which is fast enough to try many cases.
 
 /// A rational number in Int128, reduced after every operation. It throws on overflow.
 package struct Rational: Equatable, Sendable, Number {

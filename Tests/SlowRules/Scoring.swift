@@ -1,8 +1,9 @@
-// A fit for tests, and the evaluation of rules that read one.
+// A fit for tests, and the evaluation of rules that read one. A fit holds the churn model and the statistics that rfmd
+// has learned from a shop's customers.
 import Model
 import Rules
 
-/// The model of the CDNOW data at the end of 1 January 1998.
+/// The churn model of the public CDNOW data set at the end of 1 January 1998.
 package let referenceModel = ChurnModel(
     horizon: 90, r: 0.6054, alpha: 56.41, a: 0.6387, b: 1.176, meanSpend: 36.587, intercept: 0.583,
     weights: [0.622, 0.229, -0.521, -0.257])

@@ -1,5 +1,7 @@
 // Tests snapshots that are written incrementally while the engine keeps applying events. The restored engine must have
-// the state from when the snapshot began, and must make the same decisions as the original from there on.
+// the state from when the snapshot began, and must make the same decisions as the original from there on. A slice is
+// the part of a batch that the engine applies in one step. An effect is a decision of the engine, from which an output
+// event is written.
 import Engine
 import Model
 import Rules

@@ -1,4 +1,5 @@
-// Tests which snapshot a follower starts from while the daemon keeps committing.
+// Tests which snapshot a follower starts from while the daemon keeps committing. A follower is a thread that replays
+// the journal (the topic of committed batches) to keep a copy of the daemon's state.
 import Codec
 import Engine
 import Glibc

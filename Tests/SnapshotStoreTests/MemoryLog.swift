@@ -1,4 +1,5 @@
-// Topics in memory, which recovery can read both as whole logs and as a consumer.
+// In-memory topics for recovery tests. They can be read both as whole logs (`LogReader`) and through a consumer
+// (`RecordSource`).
 import Codec
 import Model
 import Testing

@@ -42,8 +42,9 @@ import Testing
         #expect(chain != .zero && shard.engine.hashKey == shard.genesis.id.low && shard.engine.predatesPurchaseDays)
     }
 
-    /// Each customer has one retained order. Of their rolled-up orders, ann placed 3 on separate days, ben 5 on two
-    /// consecutive days, and cleo 3 on two days that are months apart, which the totals cannot show.
+    /// Each customer has one retained order. Their older orders are rolled up, so only the count, the sum and the date
+    /// range remain. Of those, ann placed 3 on separate days and ben 5 on two consecutive days. cleo placed 3 on two
+    /// days that are months apart, which the totals cannot show.
     @Test func purchaseDaysAreEstimatedFromAReleasedSnapshot() throws {
         let path = Repository.root.appending(path: "Tests/SnapshotStoreTests/Left/engine-8-replay/state.snapshot")
             .path()
@@ -62,7 +63,9 @@ import Testing
         let written = ByteBuffer()
         engine.beginSnapshot(into: ByteBuffer())
         while engine.continueSnapshot(into: written, limit: .max) {}
-        #expect(written.array == Array(chunks.dropFirst().joined()), "an estimate needs no section")
+        #expect(
+            written.array == Array(chunks.dropFirst().joined()),
+            "estimated purchase days must not add a section to the snapshot")
     }
 
     /// Returns a customer's order count, total spend in minor units, and tier.

@@ -1,4 +1,6 @@
-// Tests recovery with unusable snapshots. Each one must be reported, and none may be skipped silently.
+// Tests recovery with unusable snapshots. Each one must be reported, and none may be skipped silently. Recovery loads a
+// snapshot and replays the later batches from the journal, which is the topic that records each committed batch. The
+// journal's first record is called the genesis.
 import Codec
 import Engine
 import Foundation
@@ -71,7 +73,7 @@ import Testing
         }
     }
 
-    /// An older rfmd was stopped with a backlog of due timers. They stay due, so that this one fires them.
+    /// An older rfmd was stopped with a backlog of due timers. They stay due, so that this build fires them.
     @Test(arguments: [true, false], [true, false])
     func dueTimersOfAnOlderEngineAreTakenOver(isSettled: Bool, hasOtherLimits: Bool) throws {
         let folder = try TestFolder()
@@ -103,7 +105,7 @@ import Testing
         #expect(try recovery.recover().shard.engine.isSettled == isSettled)
     }
 
-    /// After a downgrade without a snapshot, only the newer rfmd can replay its batches, and only if this one has not
+    /// After a downgrade without a snapshot, only the newer rfmd can replay its batches, and only if this build has not
     /// committed since. `--rebuild` gets past the refusal in either case.
     @Test(arguments: [false, true]) func batchesOfANewerEngineAreRefused(thisEngineHasCommitted: Bool) throws {
         let folder = try TestFolder()

@@ -1,4 +1,5 @@
-// Tests the takeover of a group from an older engine that crashed: the check before the start, and the replay after it.
+// Tests how this build takes over a consumer group from a crashed build with an older engine revision. It covers the
+// check before the start, and the replay of the older build's batches after it.
 import Codec
 import Engine
 import Glibc
@@ -50,7 +51,8 @@ import Testing
                 version.encoded, key: "\(Version.kind):\(version.digest)", to: TopicPartition(topic: "v", partition: 0))
         }
 
-        /// Commits a batch with a new customer's purchase. If `differently` is true, the batch has no event for it.
+        /// Commits a batch with a new customer's purchase. If `differently` is true, the batch has no output event for
+        /// it, so a replay gives a different result.
         func purchase(_ shard: Shard, differently: Bool = false) {
             let offset = shard.inputs[0].nextOffset
             let json = """
@@ -105,7 +107,7 @@ import Testing
         }
     }
 
-    /// Release 27faa4e has the same engine, but cannot start again once this release has committed.
+    /// Release 0.2.0 has the same engine, but cannot start again once this release has committed.
     @Test func anUpgradeWithTheSameEngineIsCheckedToo() throws {
         var (old, changed) = (RecoveryTests.version(["t"]), RecoveryTests.version(["t"]))
         old.readsSignsOfLife = false
@@ -150,8 +152,9 @@ import Testing
         #expect(again.differingBatches == [2] && again.engine.stateDigest() == shard.engine.stateDigest())
     }
 
-    /// Release 27faa4e committed to shard 1 and then refused shard 0, so neither earlier release can start.
-    @Test func aGroupThatLocksBothEarlierReleasesOutIsFreed() throws {
+    /// Release 0.2.0 committed to shard 1 and then refused shard 0. Neither it nor the release before it can start now,
+    /// so this build must not refuse too.
+    @Test func groupThatNoEarlierReleaseCanRunIsTakenOver() throws {
         let group = try Group()
         group.purchase(group.shards[0], differently: true)
         var released = group.new
@@ -160,7 +163,7 @@ import Testing
         #expect(group.refusal() == nil)
     }
 
-    @Test func differencesInBatchesOfThisEngineAloneRemainABug() throws {
+    @Test func replayMismatchWithoutAnUpgradeIsStillABug() throws {
         let group = try Group()
         try group.install(group.new, on: group.shards[0])
         try group.snapshot(group.shards[0])

@@ -1,4 +1,5 @@
-// Checks with systemd's own tools that the sender's unit is valid and sufficiently hardened.
+// Checks with systemd's own tools that the unit of the sender (`rfmd deliver`, which passes events on to other systems)
+// is valid and sufficiently hardened.
 import Foundation
 import TestSupport
 import Testing

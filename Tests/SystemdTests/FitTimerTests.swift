@@ -1,4 +1,5 @@
-// Checks the units that make scheduled fits with systemd's own tools.
+// Checks with systemd's own tools the units that run `rfmd fit` on a schedule. That command fits the churn model and
+// statistics to a shop's customers.
 import Foundation
 import TestSupport
 import Testing

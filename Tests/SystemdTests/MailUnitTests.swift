@@ -19,7 +19,8 @@ import Testing
         return value * (line.hasSuffix("h") ? 3_600 : line.hasSuffix("min") ? 60 : 1)
     }
 
-    /// According to systemd.exec(5), each of these makes setuid and setgid programs run without their privileges.
+    /// According to systemd.exec(5), each of the forbidden settings makes setuid and setgid programs run without their
+    /// privileges.
     @Test(arguments: units) func sendmailKeepsItsPrivileges(unit: String) throws {
         let forbidden = [
             "NoNewPrivileges", "DynamicUser", "LockPersonality", "MemoryDenyWriteExecute", "PrivateDevices",

@@ -1,4 +1,4 @@
-// Checks on the Debian package that do not require building it. `make deb-test` tests the installation.
+// Checks what can be checked about the Debian package without building it. `make deb-test` tests the installation.
 import TestSupport
 import Testing
 

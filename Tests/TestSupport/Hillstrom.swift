@@ -5,7 +5,7 @@ package struct HillstromCustomer: Sendable {
     /// One of "No E-Mail", "Mens E-Mail" and "Womens E-Mail".
     package var group: String
     package var hasVisited: Bool
-    /// What they spent in the two weeks after the mail.
+    /// The amount that the customer spent in the two weeks after the email, in cents.
     package var cents: Int64
 
     package static func all() throws -> [HillstromCustomer] {

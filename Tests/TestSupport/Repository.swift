@@ -17,7 +17,7 @@ package enum Repository {
         return found.filter { path in suffixes.contains { path.hasSuffix($0) } }.map { "\(folder)/\($0)" }.sorted()
     }
 
-    /// Returns the Swift files of a target, whichever layer holds it.
+    /// Returns the Swift files of a target, whichever subfolder of Sources holds it.
     package static func sources(of target: String) throws -> [String] {
         try files("Sources", suffixes: [".swift"]).filter { $0.split(separator: "/").dropFirst(2).first == target[...] }
     }

@@ -4,7 +4,7 @@ import Model
 
 package struct SampleOrder: Sendable {
     package var customer: String
-    /// The day since 1970. The order is placed at noon UTC.
+    /// The number of days since 1970. The order is placed at noon UTC.
     package var day: Int64
     package var cents: Int64
 
@@ -17,7 +17,8 @@ package struct SampleOrder: Sendable {
     /// 2024-01-01, the first day of a generated shop.
     package static let start = CivilTime.day(year: 2024, month: 1, day: 1)
 
-    /// Returns the orders of the days `start` to `start + days`, oldest first. The first customer orders on `start`.
+    /// Returns a generated shop's orders for the days `start` to `start + days`, oldest first. The first customer
+    /// orders on `start`.
     package static func shop(customers: Int, days: Int64) -> [SampleOrder] {
         var random = RandomSource(seed: 1)
         var orders: [SampleOrder] = []
@@ -34,7 +35,7 @@ package struct SampleOrder: Sendable {
 
     package static let dataFolder = ProcessInfo.processInfo.environment["RFMD_TEST_DATA"]
 
-    /// Reads CDNOW's "master" or "sample", oldest first.
+    /// Returns the orders of the public CDNOW data set named "master" or "sample", oldest first.
     package static func cdnow(_ name: String) throws -> [SampleOrder] {
         let file = try Command.run("xz", ["-dc", "\(dataFolder ?? ".")/cdnow/CDNOW_\(name).txt.xz"])
         guard file.status == 0 else { throw Command.Failure(description: file.errorText) }

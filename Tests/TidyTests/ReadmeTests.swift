@@ -14,8 +14,8 @@ import Testing
             .replacing("--state state.ndjson", with: "--state \(folder.url("state.ndjson").path)")
         let result = try Command.run("bash", ["-c", "cd \(Repository.root.path) && \(command)"])
         #expect(result.status == 0, "\(result.errorText)")
-        // The page describes this run: twelve events of three customers cause nineteen events, and time alone
-        // causes eleven of them.
+        // The page describes this run: twelve input events of three customers cause nineteen output events, and time
+        // alone causes eleven of them.
         #expect(
             result.errorText.contains("{\"consumed\":12,\"accepted\":9,\"duplicates\":1,\"rejected\":1,\"skipped\":1,"))
         #expect(result.errorText.contains("\"reason\":\"unknown_currency\""))
@@ -33,7 +33,7 @@ import Testing
 
     /// TutorialTests runs the tutorial's commands, so this keeps the README's commands working too.
     @Test(arguments: ["README.md", "README.zh-CN.md"])
-    func fourCommandsOfTheTutorialLeadToADaemon(_ readme: String) throws {
+    func readmeCommandsMatchTheTutorial(_ readme: String) throws {
         let commands = try Repository.text(readme).matches(of: #/(?m)^\.build/debug/(rfmd [^#\n]*[^#\s])/#)
         let tutorial = try Repository.text("docs/tutorial.md")
         let steps = tutorial.matches(of: #/(?m)^rfmd (?:init|run|import|cockpit) .*/#)

@@ -1,4 +1,5 @@
-// Tests how the intake reports source records that produce no events.
+// Tests how the intake reports source records that produce no events. The intake is the stage that maps source records
+// to events and repartitions them by customer id.
 import Codec
 import Testing
 

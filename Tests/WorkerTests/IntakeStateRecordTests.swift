@@ -1,5 +1,5 @@
 // Tests that the intake's state records survive encoding and decoding, whatever bytes the source names and order ids
-// contain.
+// contain. The intake is the stage that maps source records to events and repartitions them by customer id.
 import Testing
 
 @testable import Worker

@@ -1,4 +1,6 @@
-// Tests the records of published fits, and which of them is in force for given rules.
+// Tests the records of published fits, and which of them is in force for given rules. A fit holds the churn model and
+// the statistics that rfmd has learned from a shop's customers. A fit that is held back is published but not used,
+// because it would move too many customers to other segments.
 import Codec
 import Model
 import Rules
@@ -17,7 +19,8 @@ import Testing
         let fit = Fit(
             asOf: 1_796_000_000_000, customers: number, historyDays: 1, currency: currency, model: nil,
             statistics: statistics)
-        // The later a fit is made, the earlier its machine's clock says that it was published.
+        // Later fits get earlier publication times, so that the tests fail if fits are ordered by time instead of by
+        // offset.
         return FitRecord(fit, publishedAt: fit.asOf - number, heldBackShare: heldBack ? 3_000 : nil)
     }
 

@@ -71,7 +71,7 @@ import Testing
             }
             #expect(text.contains("'gone'"))
         }
-        // A missing input that is still configured is not a loss. The next session waits for it.
+        // A missing input that is still configured is not a loss. The worker waits for it after it restarts.
         do throws(RecoveryError) {
             _ = try context.range(of: TopicPartition(topic: MemoryCluster.input, partition: 0))
         } catch { if case .lost = error { Issue.record("\(error)") } }

@@ -1,4 +1,5 @@
-// Tests to which topics the events of a playbook go, also when it is removed, and how they are counted.
+// Tests which topics a playbook's events go to, including when the playbook is removed, and how they are counted. A
+// playbook is a configured campaign that acts on a warning, a tier change or a tag.
 import Codec
 import Engine
 import Model

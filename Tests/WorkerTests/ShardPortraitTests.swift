@@ -1,4 +1,5 @@
-// Tests what a shard counts about portraits, and where the events of a removed tag go.
+// Tests a shard's counters for portrait data (customer attributes and tags), and which topic the events of a removed
+// tag go to.
 import Codec
 import Engine
 import Model

@@ -1,4 +1,5 @@
-// Tests how a shard cuts a slice: how many records it takes, at which offsets it ends, and which inputs it waits for.
+// Tests how a shard cuts a slice: how many records it takes, at which offsets it ends, and which inputs it waits for. A
+// slice is a part of a batch whose boundaries are fixed before its first record is applied.
 import Codec
 import Engine
 import Model
@@ -83,7 +84,7 @@ import Testing
         #expect(shard.seal().offsets.map(\.0.topic) == ["c"], "the group needs an offset to fence a zombie")
     }
 
-    /// The unreadable input may hold a purchase. Applying the other input's records would advance the clock and make
+    /// The unresponsive input may hold a purchase. Applying the other input's records would advance the clock and make
     /// that customer look inactive.
     @Test func recordsWaitForAnUnresponsiveInput() throws {
         let shard = try SliceCuttingTests.shard(["a", "b"])
