@@ -5,8 +5,9 @@ import TestSupport
 import Testing
 import Worker
 
-/// A Shopify shop with one shard, whose daemon and cockpit the commands talk to.
-private final class CommandShop {
+/// A test installation with one Shopify input and one shard. The commands under test talk to its daemon and its cockpit
+/// (the process that serves the web UI and queries).
+private final class ShopFixture {
     let fixture: DaemonFixture
     let files: TemporaryFolder
     private let producer: TestProducer
@@ -59,17 +60,19 @@ private final class CommandShop {
 
 extension BrokerTests {
     @Suite struct IdentityCommands {
+        /// A distinctive customer id that can be searched for in raw files and logs.
         private let marker = "marker-5f0c7d1e9ab3"
         private let yesterday = Date().addingTimeInterval(-86_400)
 
+        /// The output of `rfmd erase --verify --json`.
         private struct Report: Decodable {
-            struct Place: Decodable {
+            struct StorageLocation: Decodable {
                 var kind: String
                 var name: String
                 var copies: Int
             }
 
-            var places: [Place]
+            var places: [StorageLocation]
         }
 
         /// Starts a broker that deletes and compacts segments at once, and returns it with its data folder.
@@ -90,7 +93,7 @@ extension BrokerTests {
             return (cluster, data)
         }
 
-        @Test func anErasedIDLeavesEveryStore() throws {
+        @Test func anErasedIDIsRemovedFromEveryStore() throws {
             let (cluster, data) = try eagerBroker()
             let (ports, folder) = (try TestCluster.freePorts(2), try TemporaryFolder())
             let url = try folder.write("http://127.0.0.1:\(ports[0])/hook", to: "url")
@@ -101,7 +104,7 @@ extension BrokerTests {
                 deliver: { folder: "\(folder.url("queues").path)", listen: "127.0.0.1:\(ports[1])" }
                 destinations: [{ name: dead, kind: webhook, url: { file: "\(url)" }, secrets: [{ file: "\(secret)" }] }]
                 """
-            let shop = try CommandShop("marker", features, cluster: cluster)
+            let shop = try ShopFixture("marker", features, cluster: cluster)
             let processes = try ["run", "cockpit", "deliver"].map { try shop.start($0) }
             try shop.order(1, of: marker, at: yesterday)
             try shop.order(2, of: "bystander", at: yesterday)
@@ -128,7 +131,8 @@ extension BrokerTests {
             }
             let erase = try shop.rfmd("erase", marker, "--yes")
             #expect(erase.status == 0 && erase.outputText.contains("erased: \(marker)"), "\(erase.errorText)")
-            // Nothing is sent from here on, so the shard is quiet until the deadline.
+            // Wait for the erasure deadline of one minute. Nothing more is sent, so the cleanup must work on an idle
+            // shard.
             sleep(60)
             try wait(for: "the marker to be gone", seconds: 20, context: output) {
                 let run = try shop.rfmd("erase", "--verify", marker, "--log-dir", data)
@@ -140,7 +144,7 @@ extension BrokerTests {
         }
 
         @Test func onlyANewOrderBringsAnErasedIDBack() throws {
-            let shop = try CommandShop("erased", "erasure: { within: 30d }")
+            let shop = try ShopFixture("erased", "erasure: { within: 30d }")
             var daemon = try shop.start()
             var cockpit = try shop.start("cockpit")
             try shop.order(1, of: marker, at: yesterday, currency: "CHF")
@@ -192,8 +196,8 @@ extension BrokerTests {
             for process in [cockpit, daemon] { try process.stop() }
         }
 
-        @Test func anAddressIsErasedInAnyCaseAndEvenIfItIsIgnored() throws {
-            let shop = try CommandShop("spelling", "erasure: { within: 30d }\nidentity: { ignore: [\"till@*\"] }")
+        @Test func anEmailAddressIsErasedRegardlessOfLetterCaseAndEvenIfIgnored() throws {
+            let shop = try ShopFixture("spelling", "erasure: { within: 30d }\nidentity: { ignore: [\"till@*\"] }")
             let (daemon, cockpit) = (try shop.start(), try shop.start("cockpit"))
             try shop.order(1, of: "ann@example.org", at: yesterday)
             try shop.awaitCustomer("ann@example.org", orders: 1)
@@ -205,7 +209,7 @@ extension BrokerTests {
         }
 
         @Test func customersAreMergedButNotErasedWithIdentityAlone() throws {
-            let shop = try CommandShop("merged", "identity: { max_ids: 2 }")
+            let shop = try ShopFixture("merged", "identity: { max_ids: 2 }")
             let (daemon, cockpit) = (try shop.start(), try shop.start("cockpit"))
             try shop.order(1, of: "old", at: yesterday)
             try shop.order(2, of: "new", at: yesterday)

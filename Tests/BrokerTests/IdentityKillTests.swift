@@ -1,4 +1,6 @@
-// Kills two daemons that merge and erase customers, and compares the result with `rfmd replay` and the oracle.
+// Tests customer merges and erasures with real daemons that are killed, restarted or reconfigured. One test compares
+// the result with `rfmd replay` and with the oracle, an independent Python implementation. The survivor of a merge is
+// the id that remains, and a merge is open until the old id's state has been forwarded to the survivor's shard.
 import Codec
 import Engine
 import Foundation
@@ -40,7 +42,7 @@ extension BrokerTests {
             try fixture.awaitDrained(daemon, inputs: [fixture.outputs.events])
         }
 
-        /// Returns the rungs, orders and spend of every customer.
+        /// Returns the rungs (segments), order count and spend of every customer.
         private func states(_ audit: Audit) -> [String] {
             audit.engines.values.flatMap { engine -> [String] in
                 let reader = CustomerReader(engine)
@@ -142,7 +144,8 @@ extension BrokerTests {
             let names = (0..<24).map { "c\($0)" }
             try send(names.map { purchase($0, "first-\($0)", "20.00", "2025-01-01T00:00:00Z") })
             try awaitSettled(fixture, daemons[0])
-            // The range assignor gives the intake and shard 0 to the first instance.
+            // The range assignor gives shard 0 and the intake (the stage that routes records to shards) to the first
+            // instance, so killing the second one stops only shard 1.
             let mapped = try fixture.read(fixture.outputs.events)
             func customers(on shard: Int32) -> [String] {
                 mapped.filter { $0.partition.partition == shard }.map { String(decoding: $0.key ?? [], as: UTF8.self) }
@@ -168,7 +171,8 @@ extension BrokerTests {
             for daemon in daemons { try daemon.stop() }
         }
 
-        /// The former owner's shard has the later clock. Its removal of the order must not count as the newer update.
+        /// An order moves from one customer to another, and the two are then merged. The former owner's shard has the
+        /// later clock, but the removal of the order there must not count as the newer update.
         @Test func aMovedOrderWithoutAnUpdateTimeSurvivesAMerge() throws {
             let fixture = try DaemonFixture("merge-undated")
             fixture.hasIdentity = true
@@ -249,7 +253,8 @@ extension BrokerTests {
             }
             try run([], purchase("c7", "o1", "20.00", "2025-01-01T00:00:00Z"))
             fixture.hasErasure = true
-            // The test broker keeps records for ever, so the topics must first be changed as the refusal says.
+            // The test broker keeps records for ever, so the daemon refuses to start with `erasure`. Run the commands
+            // that its error message suggests to change the topics' retention.
             let early = try DaemonProcess(yaml(fixture, "a", [Self.erasure]))
             #expect(try early.waitForExit() != 0)
             let commands = try #require(early.log.firstMatch(of: /kafka-configs\.sh [^'"\n]*\d/)?.0)

@@ -1,4 +1,5 @@
-// Checks that merged and erased ids leave the cockpit's files, and that the counts still add up.
+// Checks that erased customer ids are removed from the databases of the cockpit (the web UI). It also checks that the
+// counts of customers on each rung (segment) still add up after an erasure or a merge.
 import Foundation
 import History
 import TestSupport
@@ -6,6 +7,7 @@ import Testing
 
 @Suite struct StoreErasureTests {
     private let folder: TemporaryFolder
+    /// The id of the erased customer. It is distinctive, so that it can be searched for in the raw files.
     private static let marker = Array("marker-4711".utf8)
     private static let erased: ErasureLookup = {
         $0 == StoreErasureTests.marker ? CustomerErasure(at: 900, day: 1) : nil
@@ -36,7 +38,7 @@ import Testing
         try store.write(batch)
     }
 
-    @Test func anErasedIDLeavesTheHistoryAndDepartsFromItsLastRung() throws {
+    @Test func anErasedIDIsRemovedFromTheHistoryAndCountedAsLeavingItsLastRung() throws {
         let store = try history()
         try write(store, StoreErasureTests.marker, nil, "good", at: 100)
         try Data(StoreErasureTests.marker).write(to: folder.url("history.db.damaged"))
@@ -74,7 +76,7 @@ import Testing
         #expect(try store.changes(.init(), of: [[1], [2]], limit: 10).map(\.at) == [200, 100])
     }
 
-    @Test func marksAndNotesAreDeleted() throws {
+    @Test func followUpMarksAndNotesAreDeleted() throws {
         let store = try FollowUpStore(folder.url("ticks.db").path)
         let mark = FollowUpMark(reason: "overdue", episode: 1, by: nil, at: 100, note: "called")
         for id in [StoreErasureTests.marker, [2]] { try store.add(mark, of: id) }

@@ -1,4 +1,5 @@
-// Tests what `identity` and `erasure` change in a configuration: its inputs, its topics and its ACLs.
+// Tests what `identity` (customer merging) and `erasure` change in a configuration: its inputs, its topics and its
+// ACLs. With either setting, every input goes through the intake, the stage that maps and repartitions records.
 import Codec
 import Intake
 import KafkaTransport
@@ -14,7 +15,8 @@ import Worker
         return try Configuration.load(text: Array(whole.utf8), file: "rfmd.yaml", isForKafka: false)
     }
 
-    @Test(arguments: ["identity:", "identity: {}", "erasure:"]) func eitherKeyRoutesEveryInput(key: String) throws {
+    @Test(arguments: ["identity:", "identity: {}", "erasure:"])
+    func identityOrErasureRoutesEveryInputThroughTheIntake(key: String) throws {
         let configuration = try load(key, input: ", click_dedup: 1m")
         #expect(configuration.directInputs.isEmpty && configuration.inputTopics == ["t"])
         #expect(configuration.sources.map(\.topic) == ["t", "rfm.requests"])
@@ -36,13 +38,13 @@ import Worker
         #expect(error?.problems.contains { $0.message.contains(message) } == true)
     }
 
-    @Test func withoutTheKeysTheirNamesAreFree() throws {
+    @Test func topicNamesAreNotReservedWithoutIdentityOrErasure() throws {
         let plain = try load("ladders: [{ name: relay, rungs: [{ name: a }] }]\noutputs: { topics: { relay: r } }")
         #expect(plain.outputs.topic(ofLadder: "relay") == "r" && plain.directNativeInput == "t")
         #expect(!KafkaRequirements(plain).text.contains("rfm.requests"))
     }
 
-    @Test(arguments: ["30d", "30m"]) func createdTopicsMeetTheDeadline(within: String) throws {
+    @Test(arguments: ["30d", "30m"]) func createdTopicsMeetTheErasureDeadline(within: String) throws {
         let configuration = try load("identity:\nerasure: { within: \(within) }")
         let retention = try #require(ErasureRetention(configuration))
         let topics = OwnTopics(

@@ -1,4 +1,5 @@
-// Runs the links, merges, moved orders and erase requests of the built-in formats through `rfmd replay`.
+// Uses `rfmd replay` to test how the built-in input formats merge and erase customers, and move orders between them. A
+// link is a merge that rfmd infers because an event lists further ids of its customer, for example in `also`.
 import Foundation
 import TestSupport
 import Testing
@@ -48,7 +49,7 @@ import Testing
         #expect(try buyers(own, "identity:", orders[0], orders[1]) == ["41 1 5.00", "ida@example.org 1 5.00"])
     }
 
-    @Test func anOrderFollowsItsOwner() throws {
+    @Test func anOrderMovesToTheCustomerOfItsLatestUpdate() throws {
         #expect(try buyers("format: shopify", "identity:", shopify(1, 7), shopify(1, 8, day: 2)) == ["8 1 5.00"])
         let rows = [7, 8].map {
             #"{"op":"u","after":{"id":1,"customer_id":\#($0),"total":"5","status":"paid","created_at":"\#(Self.time)","updated_at":"2025-03-0\#($0)T10:00:00Z"}}"#
@@ -64,27 +65,29 @@ import Testing
         #expect(found == (erases ? [] : ["7 1 5.00"]))
     }
 
-    @Test(arguments: ["completed", "failed"]) func onlyACompletedShopifyMergeJoins(status: String) throws {
+    @Test(arguments: ["completed", "failed"]) func onlyACompletedShopifyMergeIsApplied(status: String) throws {
         let merge =
             #"{"admin_graphql_api_customer_kept_id":"gid://shopify/Customer/8","admin_graphql_api_customer_deleted_id":"gid://shopify/Customer/7","status":"\#(status)"}"#
         let found = try buyers("format: shopify", "identity:", shopify(1, 7), shopify(2, 8), merge)
         #expect(found == (status == "completed" ? ["8 2 10.00"] : ["7 1 5.00", "8 1 5.00"]))
     }
 
-    @Test(arguments: [#""g""#, #"["g"]"#]) func alsoLinksUnlessItIsADimension(also: String) throws {
+    @Test(arguments: [#""g""#, #"["g"]"#])
+    func theAlsoFieldLinksIDsUnlessItIsDeclaredAsADimension(also: String) throws {
         let (guest, member) = (purchase("a", "g"), purchase("b", "c", ",\"also\":\(also)"))
         #expect(try buyers("format: native", "identity:", guest, member) == ["c 2 10.00"])
         #expect(try buyers("format: native", "identity:\ndimensions: [also]", guest, member).count == 2)
     }
 
-    @Test func aSegmentAliasLinks() throws {
+    @Test func aSegmentAliasCallLinksTwoIDs() throws {
         let order =
             #"{"event":"Order Completed","messageId":"m","anonymousId":"g","properties":{"total":5},"timestamp":"\#(Self.time)"}"#
         let alias = #"{"type":"alias","userId":"c","previousId":"g","timestamp":"\#(Self.time)"}"#
         #expect(try buyers("format: segment", "identity:", order, alias) == ["c 1 5.00"])
     }
 
-    @Test(arguments: ["", "identity:", "erasure:"]) func overridesKeepTheirMeaning(settings: String) throws {
+    @Test(arguments: ["", "identity:", "erasure:"])
+    func inputOverridesWorkTheSameWithIdentityOrErasure(settings: String) throws {
         let lines = ["a", "b"].map { purchase($0, "c", #","order_id":"o","cents":250"#) }
         let input = "format: debezium, same_order: add, fields: { amount: { at: /after/cents, unit: minor } }"
         let rows = lines.map { #"{"op":"c","after":\#($0)}"# }

@@ -1,4 +1,5 @@
-// Runs links, merges, moved orders and erasures through `rfmd replay`, `rfmd explore` and `rfmd import`.
+// Runs customer merges, erasures and orders that move between customers through `rfmd replay`, `rfmd explore` and `rfmd
+// import`. A link is a merge that rfmd infers because two ids of one person appear together.
 import Foundation
 import TestSupport
 import Testing
@@ -54,7 +55,7 @@ import Testing
         return (try orderCounts(try explorer.text("/v1/customers.ndjson")), explorer.log)
     }
 
-    @Test func replayUnitesAndErasesPeople() throws {
+    @Test func replayMergesAndErasesCustomers() throws {
         let run = try rfmd("replay --config shop.yaml events.ndjson --state state.ndjson")
         #expect(run.status == 0, "\(run.errorText)")
         let state = try String(contentsOf: folder.url("state.ndjson"), encoding: .utf8)
@@ -63,7 +64,7 @@ import Testing
         #expect(run.outputText.contains("rfm.customer.merged.v1") && run.outputText.contains("rfm.customer.erased.v1"))
     }
 
-    @Test func exploreShowsTheSamePeople() throws {
+    @Test func exploreShowsTheSameCustomersAsReplay() throws {
         #expect(try explore("--config shop.yaml events.ndjson").counts == expected)
     }
 
@@ -74,7 +75,7 @@ import Testing
         #expect(events.counts["ann"] == 2 && events.log.contains("as with 'identity'"))
     }
 
-    @Test func importLinksOnlyIfItIsToldTo() throws {
+    @Test func importLinksIDsOnlyWithTheLinkFlagOrIdentity() throws {
         #expect(try rfmd("import orders.csv").outputText.contains("3 orders of 3 customers"))
         for option in ["--link", "--config shop.yaml"] {
             #expect(try rfmd("import orders.csv \(option)").outputText.contains("3 orders of 2 customers"))

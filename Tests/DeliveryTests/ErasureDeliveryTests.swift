@@ -1,4 +1,5 @@
-// Tests what the sender sends and keeps about customers who are erased or merged.
+// Tests what the sender (`rfmd deliver`, which passes events on to other systems) sends and stores about customers who
+// are erased or merged. `marker` is the id of the erased customer, chosen so that it can be searched for in files.
 import Foundation
 import HTTPClient
 import HTTPServer
@@ -12,16 +13,16 @@ import Testing
 
 private let (marker, day): (String, Int64) = ("marker-7f3a", 86_400_000)
 
-private final class ErasureScene {
+private final class ErasureFixture {
     let simulation: SenderSimulation
     var known = KnownErasures(ErasurePolicy(within: 30 * day))
-    /// The list is current unless this is set.
-    var frozenAt: Int64?
+    /// The time at which the sender last read the list of erased ids. If it is nil, the list is always up to date.
+    var listReadAt: Int64?
 
     init(_ kind: KindName = .webhook) throws {
         simulation = try SenderSimulation(kind: kind)
         simulation.erasures = { [unowned self] in
-            known.readAt = frozenAt ?? simulation.now
+            known.readAt = listReadAt ?? simulation.now
             return known
         }
         try simulation.restart()
@@ -60,7 +61,8 @@ private final class ErasureScene {
         }
     }
 
-    /// The counts that are not zero, apart from `read`, which must be their sum.
+    /// Returns the number of queued messages in each state, leaving out zeros. It also checks that they add up to the
+    /// number of messages read.
     func states() throws -> [String: Int64] {
         let counts = try simulation.queue.counts()
         let states = QueueCounts.all.dropFirst().map { ($0.name, counts[keyPath: $0.count]) }.filter { $0.1 != 0 }
@@ -70,117 +72,118 @@ private final class ErasureScene {
 }
 
 @Suite struct ErasureDeliveryTests {
-    @Test func aPausedDestinationLosesEveryTraceOfTheCustomer() throws {
-        let scene = try ErasureScene()
-        scene.answer { $0 == 1 ? 422 : 410 }
-        for id in 1...3 { try scene.add(id, marker) }
-        try scene.simulation.run(for: 2_000)
-        try scene.add(4, "other")
-        #expect(try scene.states() == ["refused": 1, "waiting": 3])
-        #expect(scene.filesHaveMarker)
-        scene.erase()
-        scene.simulation.now += day
-        try scene.simulation.run(for: 2_000)
-        #expect(try scene.states() == ["discarded": 3, "waiting": 1])
-        #expect(!scene.filesHaveMarker)
+    @Test func anErasedCustomerIsRemovedFromTheQueueOfAPausedDestination() throws {
+        let fixture = try ErasureFixture()
+        fixture.answer { $0 == 1 ? 422 : 410 }
+        for id in 1...3 { try fixture.add(id, marker) }
+        try fixture.simulation.run(for: 2_000)
+        try fixture.add(4, "other")
+        #expect(try fixture.states() == ["refused": 1, "waiting": 3])
+        #expect(fixture.filesHaveMarker)
+        fixture.erase()
+        fixture.simulation.now += day
+        try fixture.simulation.run(for: 2_000)
+        #expect(try fixture.states() == ["discarded": 3, "waiting": 1])
+        #expect(!fixture.filesHaveMarker)
     }
 
     @Test func onlyTheErasedEventIsSentAfterAnErasure() throws {
-        let scene = try ErasureScene()
-        scene.erase()
-        try scene.simulation.run(for: 2_000)
-        try scene.add(1, marker)
-        try scene.add(2, marker, type: OutputEvent.erasedType)
-        try scene.add(3, "other")
-        try scene.simulation.run(for: 2_000)
-        #expect(scene.sent == [3, 2])
-        #expect(try scene.states() == ["discarded": 1, "done": 2])
+        let fixture = try ErasureFixture()
+        fixture.erase()
+        try fixture.simulation.run(for: 2_000)
+        try fixture.add(1, marker)
+        try fixture.add(2, marker, type: OutputEvent.erasedType)
+        try fixture.add(3, "other")
+        try fixture.simulation.run(for: 2_000)
+        #expect(fixture.sent == [3, 2])
+        #expect(try fixture.states() == ["discarded": 1, "done": 2])
     }
 
-    @Test func anEventWaitsForAListThatMayHaveTheCustomersReturn() throws {
-        let scene = try ErasureScene()
-        let erasedAt = scene.simulation.now
-        try scene.add(1, marker)
-        scene.erase()
-        scene.simulation.now += 1_000
-        scene.frozenAt = scene.simulation.now - 1
-        try scene.add(2, marker)
-        try scene.simulation.run(for: 3_000)
-        #expect(scene.sent.isEmpty)
-        scene.erase(at: erasedAt, returnedAt: erasedAt + 1_000)
-        scene.frozenAt = nil
-        try scene.simulation.run(for: 2_000)
-        #expect(scene.sent == [2])
-        #expect(try scene.states() == ["discarded": 1, "done": 1])
+    @Test func anEventWaitsUntilTheErasedListCanShowWhetherTheCustomerReturned() throws {
+        let fixture = try ErasureFixture()
+        let erasedAt = fixture.simulation.now
+        try fixture.add(1, marker)
+        fixture.erase()
+        fixture.simulation.now += 1_000
+        fixture.listReadAt = fixture.simulation.now - 1
+        try fixture.add(2, marker)
+        try fixture.simulation.run(for: 3_000)
+        #expect(fixture.sent.isEmpty)
+        fixture.erase(at: erasedAt, returnedAt: erasedAt + 1_000)
+        fixture.listReadAt = nil
+        try fixture.simulation.run(for: 2_000)
+        #expect(fixture.sent == [2])
+        #expect(try fixture.states() == ["discarded": 1, "done": 1])
     }
 
-    @Test func nothingIsSentWithAnOldList() throws {
-        let scene = try ErasureScene()
-        scene.frozenAt = scene.simulation.now - day
-        try scene.add(1, "other")
-        try scene.simulation.run(for: 2_000)
-        #expect(scene.sent.isEmpty)
-        scene.frozenAt = nil
-        try scene.simulation.run(for: 2_000)
-        #expect(scene.sent == [1])
+    @Test func nothingIsSentWhileTheErasedListIsStale() throws {
+        let fixture = try ErasureFixture()
+        fixture.listReadAt = fixture.simulation.now - day
+        try fixture.add(1, "other")
+        try fixture.simulation.run(for: 2_000)
+        #expect(fixture.sent.isEmpty)
+        fixture.listReadAt = nil
+        try fixture.simulation.run(for: 2_000)
+        #expect(fixture.sent == [1])
     }
 
     @Test func anUndeliveredErasedEventExpiresInTime() throws {
-        let scene = try ErasureScene()
-        scene.answer { _ in 422 }
-        scene.erase()
-        try scene.add(1, marker, type: OutputEvent.erasedType)
-        try scene.simulation.run(for: 2_000)
-        scene.simulation.now += 26 * day
-        try scene.simulation.run(for: 2_000)
+        let fixture = try ErasureFixture()
+        fixture.answer { _ in 422 }
+        fixture.erase()
+        try fixture.add(1, marker, type: OutputEvent.erasedType)
+        try fixture.simulation.run(for: 2_000)
+        fixture.simulation.now += 26 * day
+        try fixture.simulation.run(for: 2_000)
         var reasons: [String] = []
-        try scene.simulation.queue.forEachMessage(includesOpen: false) {
+        try fixture.simulation.queue.forEachMessage(includesOpen: false) {
             reasons.append($0.reason)
             return true
         }
         #expect(reasons.count == 1 && !reasons.joined().contains(marker))
-        scene.simulation.now += day
-        try scene.simulation.run(for: 2_000)
-        #expect(try scene.states() == ["expired": 1])
-        #expect(!scene.filesHaveMarker)
+        fixture.simulation.now += day
+        try fixture.simulation.run(for: 2_000)
+        #expect(try fixture.states() == ["expired": 1])
+        #expect(!fixture.filesHaveMarker)
     }
 
     @Test func aDigestLeavesOutAnErasedCustomer() throws {
-        let scene = try ErasureScene(.slack)
-        scene.simulation.respond = { _ in (.response(WebPool.Response(status: 200, body: Array("ok".utf8))), 10) }
-        scene.erase()
-        try scene.simulation.run(for: 2_000)
+        let fixture = try ErasureFixture(.slack)
+        fixture.simulation.respond = { _ in (.response(WebPool.Response(status: 200, body: Array("ok".utf8))), 10) }
+        fixture.erase()
+        try fixture.simulation.run(for: 2_000)
         for (id, customer) in [marker, "other"].enumerated() {
-            try scene.add(id, customer, type: "rfm.churn.warning.raised.v1", #","warning":"overdue""#)
+            try fixture.add(id, customer, type: "rfm.churn.warning.raised.v1", #","warning":"overdue""#)
         }
-        try scene.simulation.run(for: 40_000)
-        let text = scene.simulation.bodies.joined()
+        try fixture.simulation.run(for: 40_000)
+        let text = fixture.simulation.bodies.joined()
         #expect(text.contains("other") && !text.contains("7f3a"))
-        #expect(try scene.states() == ["discarded": 1, "done": 1])
+        #expect(try fixture.states() == ["discarded": 1, "done": 1])
     }
 
-    @Test(arguments: [KindName.webhook, .segment]) func aFormerIDNeedsNoContact(kind: KindName) throws {
-        let scene = try ErasureScene(kind)
+    @Test(arguments: [KindName.webhook, .segment])
+    func anEventAboutAMergedIDDoesNotWaitForContactDetails(kind: KindName) throws {
+        let fixture = try ErasureFixture(kind)
         let (type, cause) = ("rfm.churn.warning.resolved.v1", #","cause":{"kind":"merge"}"#)
-        let closing = try scene.event(1, "old", type: type, cause).0
-        #expect(scene.simulation.destination.withholds(closing) == (kind == .segment))
-        scene.simulation.destination.contact = .init("email", socket: "")
-        #expect(!scene.simulation.destination.withholds(closing))
+        let closing = try fixture.event(1, "old", type: type, cause).0
+        #expect(fixture.simulation.destination.withholds(closing) == (kind == .segment))
+        fixture.simulation.destination.contact = .init("email", socket: "")
+        #expect(!fixture.simulation.destination.withholds(closing))
         let answer = #"{"customers":[],"unknown":["old"],"behind_ms":0,"shards":{"answering":1,"all":1}}"#
-        scene.simulation.lookup = ContactLookup(attribute: "email") { _ in (200, Array(answer.utf8)) }
-        try scene.simulation.restart()
-        try scene.add(1, "old", type: type, cause)
-        if kind == .webhook { try scene.add(2, "old", type: "rfm.customer.merged.v1") }
-        try scene.simulation.run(for: 2_000)
-        #expect(try scene.states() == (kind == .webhook ? ["done": 2] : ["skipped": 1]))
+        fixture.simulation.lookup = ContactLookup(attribute: "email") { _ in (200, Array(answer.utf8)) }
+        try fixture.simulation.restart()
+        try fixture.add(1, "old", type: type, cause)
+        if kind == .webhook { try fixture.add(2, "old", type: "rfm.customer.merged.v1") }
+        try fixture.simulation.run(for: 2_000)
+        #expect(try fixture.states() == (kind == .webhook ? ["done": 2] : ["skipped": 1]))
     }
 
     @Test(arguments: ["merged", "erased"]) func aWithdrawalIsPassedOnUnlessTheCustomerIsErased(reason: String) throws {
-        let scene = try ErasureScene()
+        let fixture = try ErasureFixture()
         let rest = #","playbook":"p","arm":"a","trial":"t","reason":"\#(reason)","cause":{"kind":"merge"}"#
-        let (event, body) = try scene.event(1, marker, type: "rfm.action.withdrawn.v1", rest)
+        let (event, body) = try fixture.event(1, marker, type: "rfm.action.withdrawn.v1", rest)
         let entry = DeliveryQueue.Entry(
-            event, try #require(event.action), body: body, for: scene.simulation.destination)
+            event, try #require(event.action), body: body, for: fixture.simulation.destination)
         #expect(entry?.message.sendsEvent == (reason == "merged"))
     }
 

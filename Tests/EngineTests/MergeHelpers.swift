@@ -1,4 +1,6 @@
-// The rules, events and steps that the tests of merging and removal share.
+// The rules, events and helper methods that the tests of merging and erasing customers share. A merge has three steps:
+// `leave` removes the old id and returns its state, `suspend` stops the evaluation of rules for the surviving id, and
+// `join` adds the state to the surviving id.
 import Model
 import Rules
 
@@ -33,7 +35,7 @@ enum Merging {
         return engine
     }
 
-    /// With a rate, `amount` is in the foreign currency.
+    /// Returns an input event. If `rate` is given, `amount` is in that foreign currency.
     static func event(
         _ kind: EngineInput.Kind, _ customer: String, _ order: String, _ amount: Int64?, on day: Int64 = 0,
         id: String? = nil, rate: ExchangeRate? = nil
@@ -83,7 +85,7 @@ extension Engine {
         }
     }
 
-    /// Merges the customer a of another engine into b.
+    /// Merges the customer "a" of another engine into this engine's customer "b".
     func absorb(_ other: Engine, on day: Int64? = nil) {
         suspend("b", on: day)
         join("b", other.leave("a"))

@@ -1,4 +1,6 @@
-// Tests merges between two engines: the union of the states, and the suspension of the survivor.
+// Tests merging a customer of one engine into a customer of another, the survivor. `leave` removes the old id and
+// returns its state, `suspend` stops the evaluation of rules for the survivor, and `join` adds the state to the
+// survivor. In most tests, "a" is the old id and "b" is the survivor.
 import Model
 import Rules
 import TestSupport
@@ -25,6 +27,7 @@ private func update(_ customer: String, _ amount: Int64, at day: Int64, isGone: 
 }
 
 @Suite struct MergeTests {
+    /// Applies the events to two engines, merges "a" into "b", and returns the survivor's order count and spend.
     private func union(_ old: [Event], _ survivor: [Event]) throws -> [Int64] {
         let engine = try Merging.engine(survivor)
         engine.absorb(try Merging.engine(old))
@@ -70,7 +73,7 @@ private func update(_ customer: String, _ amount: Int64, at day: Int64, isGone: 
         #expect(new.totals() == [2, 340])
     }
 
-    @Test func aDeadlineInsideTheSuspensionRaisesNoWarning() throws {
+    @Test func aTimerThatIsDueDuringTheSuspensionRaisesNoWarning() throws {
         let (old, new) = (try Merging.engine([buy("a", "o", on: 8)]), try Merging.engine([buy("b", "p")]))
         new.suspend("b", on: 9)
         #expect(try new.summaries(upTo: 12) == [])
@@ -87,7 +90,7 @@ private func update(_ customer: String, _ amount: Int64, at day: Int64, isGone: 
         #expect(copy.stateDigest() == new.stateDigest())
     }
 
-    @Test func aChainIsDecidedOnceAfterItsLastState() throws {
+    @Test func aChainOfMergesIsEvaluatedOnceAfterTheLastJoin() throws {
         let (old, new) = (try Merging.engine([buy("a", "o"), buy("b", "p")]), try Merging.engine())
         let first = old.leave("a")
         old.suspend("b")
@@ -130,7 +133,7 @@ private func update(_ customer: String, _ amount: Int64, at day: Int64, isGone: 
         #expect(try new.stateDigest() == before && new.summaries() == [] && old.summaries() == [])
     }
 
-    @Test func newRulesDecideASuspendedCustomerOnlyAtTheJoin() throws {
+    @Test func newRulesApplyToASuspendedCustomerOnlyAtTheJoin() throws {
         let new = try Merging.engine([buy("b", "p")])
         new.suspend("b")
         new.install(try Merging.rules(lowest: "seldom"), limits: StateLimits())
@@ -186,7 +189,7 @@ private func update(_ customer: String, _ amount: Int64, at day: Int64, isGone: 
     }
 
     /// Each order has fixed lines, refunds and updates, so its result does not depend on the order of its events.
-    @Test(arguments: 0..<200 as Range<UInt64>) func aDelayedJoinEqualsOneCustomer(seed: UInt64) throws {
+    @Test(arguments: 0..<200 as Range<UInt64>) func aDelayedJoinGivesTheSameTotalsAsASingleID(seed: UInt64) throws {
         var random = RandomSource(seed: seed)
         let events = (0..<30).map { _ -> Event in
             let (number, part) = (random.int(0...5), random.int64(1...3))

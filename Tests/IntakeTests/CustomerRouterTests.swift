@@ -1,4 +1,6 @@
-// Tests how the intake decides on links, merges and erasures, and the records in which it stores them.
+// Tests how `CustomerRouter` merges and erases customer ids, and the records in which its state is stored. A merge
+// sends `leave` to the old id's shard and `suspend` to the surviving id's shard. When the old id's state comes back on
+// the relay topic, the router forwards it in a `join`. A link is a merge that is inferred from an event's `also` ids.
 import Codec
 import Model
 import Testing
@@ -24,7 +26,7 @@ extension CustomerRouter {
         }
     }
 
-    /// Returns the outputs, followed by the reason of a rejection.
+    /// Routes one event. Returns descriptions of the outputs, followed by the rejection's reason if there is one.
     @discardableResult
     fileprivate func send(
         _ kind: SourceMapping.Kind, _ id: String, also: [String] = [], into: String = "", at time: Int64 = 10,
@@ -41,6 +43,7 @@ extension CustomerRouter {
         return outputs + (rejection.map { [$0.reason.name] } ?? [])
     }
 
+    /// Simulates a shard's reply with the state of `id` for the merge `number`. Returns descriptions of the outputs.
     fileprivate func relay(_ id: String, _ number: Int64?) -> [String] {
         var (state, outputs) = (ControlRecord(.state), [String]())
         state.merge = number ?? 0
@@ -50,7 +53,7 @@ extension CustomerRouter {
 }
 
 @Suite struct CustomerRouterTests {
-    @Test func aSharedDeviceJoinsNoAccounts() {
+    @Test func aSharedDeviceDoesNotMergeTwoAccounts() {
         let router = CustomerRouter(maxIDs: 9)
         #expect(router.send(.click, "a", also: ["k"]) == ["leave k", "suspend a", "event a"])
         #expect(router.send(.click, "b", also: ["k"]) == ["event b"])
@@ -61,7 +64,7 @@ extension CustomerRouter {
         #expect(router.counts.links == 1 && router.counts.refusedLinks == 2)
     }
 
-    @Test func theStatesOfAChainGoToItsEndOnce() {
+    @Test func eachStateInAChainOfMergesReachesTheFinalSurvivorOnce() {
         let router = CustomerRouter(maxIDs: 3)
         router.send(.merge, "a", into: "b")
         #expect(router.send(.merge, "a", into: "c") == ["leave b", "suspend c"])

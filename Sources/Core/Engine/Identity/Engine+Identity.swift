@@ -1,13 +1,17 @@
-// Erases customers, and carries out the three steps of a merge (docs/development/decisions/0051): the old id leaves its
-// shard, the survivor is suspended, and the old id's state joins the survivor. None of them is ever refused for a limit.
+// Erases customers, and merges an old customer id into the id that remains, the survivor. The two may be in different
+// shards, so a merge has three steps (docs/development/decisions/0051). `leave` removes the old id from its shard,
+// `suspend` stops the evaluation of rules for the survivor, and `join` adds the old id's state to the survivor. No
+// limit on the state's size ever causes one of these operations to be refused.
 //
-// Each takes effect at max(clock, `time`). Without a time it leaves the clock as it is.
+// An operation takes effect at the later of the engine's clock and its `time`. If `time` is nil, the clock does not
+// change. To "decide" a customer means to evaluate the rules for them and emit the changes as effects.
 import Model
 import Rules
 
 extension Engine {
-    /// Removes a customer. It emits the erasure if there was one, or if `announcedAt` gives a time for a shard that has no
-    /// clock yet. Only a rebuild mutes it.
+    /// Removes a customer, and emits an effect for the erasure. For an unknown id, the effect is emitted only if
+    /// `announcedAt` is given, which also serves as its time if the shard has no clock yet. Only a rebuild mutes this
+    /// effect, and backfill does not.
     package func erase(_ id: UnsafeRawBufferPointer, at time: Int64?, announcedAt: Int64?, mute: Mute) {
         let ordinal = catchUp(id, to: time)
         suspensions[Array(id)] = nil
@@ -32,7 +36,8 @@ extension Engine {
         let rungs = ByteBuffer()
         if let ordinal {
             state = MovedCustomer(ordinal, of: self)
-            // In a chain of merges, the open warnings of the earlier ids travel on with this state.
+            // In a chain of merges, this id may itself be a survivor. Pass on the warnings that were open for the ids
+            // that were merged into it.
             state.markOpen(warnings: suspension?.openWarnings ?? [])
             withDecision(ordinal, mute: mute) { features, decision in
                 if mute == .none { emitEnds(decision) }
@@ -49,7 +54,7 @@ extension Engine {
         return state.encoded(dropped: &droppedPortraitValues)
     }
 
-    /// Stops all decisions about a customer, who need not exist yet, until the last `join`.
+    /// Stops the evaluation of rules and timers for a customer until the last `join`. The customer need not exist yet.
     package func suspend(_ id: UnsafeRawBufferPointer, at time: Int64?, mute: Mute) {
         if let ordinal = catchUp(id, to: time) {
             let row = table.row(ordinal)
@@ -63,8 +68,9 @@ extension Engine {
         suspensions[Array(id)] = suspension
     }
 
-    /// Adds a state that `leave` returned to a customer. If it is the last one that they wait for, it decides them once.
-    /// With `followsSender`, the clock first advances to that of the shard that the state comes from.
+    /// Adds a state that `leave` returned to the survivor `id`. `isLast` means that the survivor waits for no other
+    /// state, so the suspension ends and the rules are evaluated once. With `followsSender`, the clock first advances
+    /// to that of the shard that the state comes from.
     ///
     /// Returns false if the state is damaged. The suspension ends nevertheless.
     package func join(
@@ -72,15 +78,16 @@ extension Engine {
         wasSentBefore: Bool
     ) -> Bool {
         let state = bytes.isEmpty ? nil : try? MovedCustomer(encoded: bytes)
-        // A rebuild can begin after the record that suspended the customer.
+        // The customer may not be suspended yet, because a rebuild can start reading after the `suspend` record.
         if suspensions[Array(id)] == nil { suspend(id, at: nil, mute: .none) }
         var ordinal = catchUp(id, to: followsSender || clock == nil ? state?.body?.clock : nil)
         guard var suspension = suspensions[Array(id)] else { preconditionFailure("the customer is not suspended") }
         if let state, let body = state.body {
             let survivor = ordinal ?? addCustomer(id, hash: table.hash(id), seenAt: body.firstSeen)
             unite(body, with: survivor, isNew: ordinal == nil, &suspension)
-            // An id without orders, such as a cookie, corrects no purchase history. The event that links it remains the
-            // cause, so that a first order still triggers its playbooks.
+            // Merging an id without orders, such as a cookie, does not change the purchase history. The event that
+            // linked the id then remains the cause of the changes, so that a first order still triggers playbooks
+            // (configured follow-up actions). Changes that are caused by a merge trigger none.
             if body.hasOrders || suspension.cause != .event { suspension.note(.merge) }
             archive?.endMove(to: survivor)
             ordinal = survivor
@@ -95,7 +102,8 @@ extension Engine {
         return bytes.isEmpty || state != nil
     }
 
-    /// Returns true if the customer is suspended, and then notes why they would have been decided.
+    /// Returns true if the customer is suspended, so that the rules must not be evaluated now. In that case, it stores
+    /// the cause for the evaluation at the end of the suspension.
     @inline(never)
     func defersDecision(_ ordinal: Int, cause: Cause, mute: Mute, event: UnsafeRawBufferPointer?) -> Bool {
         let id = table.withID(ordinal) { Array($0) }
@@ -104,7 +112,8 @@ extension Engine {
         if mute != .backfill { suspension.isLive = true }
         if isApplyingFirstFit { suspension.isFirstFit = true }
         suspensions[id] = suspension
-        // The names of removed rungs are known only until the sweep ends.
+        // Take the customer off any rung (segment) that the current rules no longer have. The names of such rungs are
+        // kept only until the sweep, which re-evaluates all customers under new rules, has ended.
         let row = table.row(ordinal)
         for ladder in 0..<Limits.ladders where Int(row.pointee.rung(ladder)) >= Engine.firstRemovedRung {
             row.pointee.setRung(ladder, CustomerRow.noRung)
@@ -114,7 +123,8 @@ extension Engine {
 
     // MARK: Steps
 
-    /// Advances the clock. If the customer exists, it brings them up to it, and returns their ordinal.
+    /// Advances the clock. If the customer exists, this applies the current rules version to them, fires their due
+    /// timers, and returns their ordinal (their index in the customer table).
     private func catchUp(_ id: UnsafeRawBufferPointer, to time: Int64?) -> Int? {
         if let time { clock = max(clock ?? .min, time) }
         guard let now = clock, let ordinal = table.find(id, hash: table.hash(id)) else { return nil }
@@ -126,6 +136,7 @@ extension Engine {
         return ordinal
     }
 
+    /// Evaluates the rules for a customer whose suspension has ended.
     private func resume(_ ordinal: Int, after suspension: Suspension, mute: Mute) {
         let (row, now) = (table.row(ordinal), clock ?? 0)
         let savedBlock = store.open(row)
@@ -141,8 +152,9 @@ extension Engine {
         wheel.update(ordinal, table.rows)
     }
 
-    /// Opens the warnings of a merged id that still hold for the survivor, but that their cooldown keeps from being
-    /// raised again. Subscribers have had them once, so they get no event. Returns true if there were any.
+    /// Reopens the warnings that were open for a merged id and whose rules still hold for the survivor, but that cannot
+    /// be raised again because of their cooldown. No event is emitted, because subscribers have already received these
+    /// warnings. Returns true if any warning was reopened.
     private func reopen(_ keys: [UInt64], _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at now: Int64)
         -> Bool
     {
@@ -159,7 +171,8 @@ extension Engine {
 
     // MARK: Effects
 
-    /// Calls `body` with the customer's entries open, and with what effects about their departure need.
+    /// Opens the customer's stored entries, and calls `body` with the features and the `Decision` that are needed to
+    /// emit effects about the customer's removal.
     private func withDecision(_ ordinal: Int, mute: Mute, _ body: (Features, Decision) -> Void) {
         let (row, now) = (table.row(ordinal), clock ?? 0)
         let savedBlock = store.open(row)
@@ -172,7 +185,7 @@ extension Engine {
         store.close(row, savedBlock)
     }
 
-    /// Ends the pending downgrades, the open warnings and the tags of an id that leaves.
+    /// Emits the effects that end the pending downgrades, the open warnings and the tags of an id that is merged away.
     private func emitEnds(_ decision: Decision) {
         let row = table.row(decision.ordinal)
         for (index, ladder) in rules.decisions.ladders.enumerated() {
@@ -192,6 +205,8 @@ extension Engine {
         for tag in rules.tags.indices where tags >> tag & 1 == 1 { emitTag(.tagLeft, name: names.tags[tag], decision) }
     }
 
+    /// Emits the effect that reports an id as erased or merged. `rungs` holds the names of the ladders (segmentations)
+    /// and rungs that the id was on.
     private func emitDeparture(
         _ kind: EffectKind, of id: UnsafeRawBufferPointer, into survivor: UnsafeRawBufferPointer? = nil,
         rungs: [UInt8] = [], at now: Int64

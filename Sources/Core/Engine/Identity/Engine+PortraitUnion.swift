@@ -1,9 +1,11 @@
-// Adds the portrait of a merged id to that of the surviving customer.
+// Adds the portrait of a merged id to that of the surviving customer. A portrait holds a customer's attributes, their
+// click counts, and the dimension values of their orders, such as product categories.
 import Model
 import Rules
 
 extension Engine {
-    /// `orders` has the orders that both ids know. `mergedAt` is the time of the merge, in ms.
+    /// Adds the items in `moved` to the portrait of the customer at `ordinal`. For each order that both ids know,
+    /// `orders` says whose dimension values are kept. `mergedAt` is the time of the merge, in ms.
     func unitePortrait(
         _ moved: [MovedCustomer.NamedItem], _ ordinal: Int, orders: [UInt64: OrderSource], mergedAt: Int64, now: Int64
     ) {
@@ -12,7 +14,8 @@ extension Engine {
         let fields: [PortraitItem.Kind: [String]] = [
             .attribute: schema.names(of: .attribute), .clicks: schema.actions, .orderValue: schema.dimensions,
         ]
-        // The order and dimension of the previous value, and whether the survivor takes its values.
+        // The values of one order and dimension are consecutive. `group` identifies the current run of values, and
+        // `isTaken` says whether they are copied to the survivor.
         var (group, isTaken) = (nil as (order: UInt64, dimension: Int)?, false)
         for named in moved {
             guard let field = fields[named.item.kind]?.firstIndex(of: named.name) else { continue }
@@ -35,6 +38,7 @@ extension Engine {
         }
     }
 
+    /// Stores an attribute of the merged id if it is newer than the survivor's. Consents have their own precedence.
     private func uniteAttribute(_ moved: PortraitItem, text: [UInt8], _ ordinal: Int, mergedAt: Int64) {
         let type = rules.schema.attributes[Int(moved.field)].type
         var item = type == .consent ? Engine.redated(moved, to: mergedAt) : moved
@@ -58,7 +62,8 @@ extension Engine {
         }
     }
 
-    /// A refusal counts as repeated at the merge, so that only a grant after the merge overturns it.
+    /// Returns a refused consent with its time moved forward to that of the merge, so that only a grant after the merge
+    /// overturns it. Any other consent is returned unchanged.
     private static func redated(_ consent: PortraitItem, to time: Int64) -> PortraitItem {
         guard consent.value == 0, time > consent.time else { return consent }
         return PortraitItem(.attribute, field: Int(consent.field), time: min(time, Limits.latestTime))

@@ -1,9 +1,13 @@
-// Adds the state of a merged id to the surviving customer. docs/identity.md states which value wins.
+// Adds the state of a merged id to the surviving customer (the survivor). docs/identity.md states which value wins.
+//
+// Most of a customer's state is a list of entries: orders, refunds, clicks, warnings and pending downgrades. Old orders
+// are "rolled up", which means that only their count, sum and date range are kept.
 import Model
 import Rules
 
 extension Engine {
-    /// `isNew` is true if the survivor's row has just been added for this state.
+    /// Adds `moved` to the customer at `ordinal`. `isNew` is true if the survivor's row has just been created for this
+    /// state.
     func unite(_ moved: MovedCustomer.Body, with ordinal: Int, isNew: Bool, _ suspension: inout Suspension) {
         let (row, now) = (table.row(ordinal), clock ?? moved.clock)
         let savedBlock = store.open(row)
@@ -23,11 +27,14 @@ extension Engine {
         playbookStates[ordinal] = state
     }
 
-    /// Profiles and waiting refunds are no signs of life, so their times count only if the other id has no better ones.
+    /// Combines the first-seen and last-event times of the two ids. Profile updates and refunds that wait for their
+    /// order do not show that a customer is active, so their times count only if the other id has nothing better.
     private func uniteEventTimes(
         _ moved: MovedCustomer.Body, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, isNew: Bool
     ) {
         let isActive = moved.hasOrders || moved.activity != nil
+        // Rank each id by what is known of it: 2 for orders or clicks, 1 for refunds only, 0 for profile updates only,
+        // and -1 for nothing. The higher rank supplies the last-event time.
         let theirs = moved.portrait.first?.item.kind == .onlyProfiles ? 0 : isActive ? 2 : 1
         let own = isNew ? -1 : hasOnlyProfiles(ordinal, row) ? 0 : hasOnlyRefunds(row) ? 1 : 2
         row.pointee.firstSeen = min(row.pointee.firstSeen, moved.firstSeen)
@@ -38,7 +45,7 @@ extension Engine {
     }
 
     private func add(_ moved: Activity, to ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at now: Int64) {
-        // The other shard's clock may be ahead.
+        // Cap the time at `now`, because the other shard's clock may be ahead.
         var sum = Activity(sum0: moved.sum0, sum1: moved.sum1, at: min(moved.at, now))
         if row.pointee.contents.contains(.activity) {
             let time = max(sum.at, table.activity(ordinal).pointee.at)
@@ -67,10 +74,11 @@ extension Engine {
 
     // MARK: Entries
 
-    /// Whose dimension values an order that both ids know keeps.
+    /// For an order that both ids know, the id whose dimension values (such as product categories) are kept.
     enum OrderSource { case survivor, mergedID, both }
 
-    /// Returns the source of each order that both ids know, by its key.
+    /// Replaces the survivor's entries with the union of both ids' entries. Returns the `OrderSource` of each order
+    /// that both ids know, by its key.
     private func uniteEntries(
         _ moved: MovedCustomer.Body, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>,
         _ suspension: inout Suspension
@@ -112,7 +120,7 @@ extension Engine {
         return sources
     }
 
-    /// Splits off the oldest orders that do not fit into one customer.
+    /// Splits off the oldest orders until the rest fit within the limit on entries per customer.
     private static func withinLimit(_ orders: [OrderRecords]) -> (kept: [OrderRecords], surplus: [OrderRecords]) {
         var excess = orders.reduce(maxEntriesPerEvent) { $0 + $1.entryCount } - Limits.entriesPerCustomer
         if excess <= 0 { return (orders, []) }
@@ -125,7 +133,8 @@ extension Engine {
         return (Array(rest), surplus)
     }
 
-    /// Keeps the later cooldown of a warning and the later unpaid order. The survivor's own grace periods stay.
+    /// Copies a warning's cooldown or an unpaid order from the merged id, unless the survivor has a later one. The
+    /// merged id's pending downgrades are not copied, so the survivor's own grace periods stay.
     private func carry(_ moved: Entry, _ row: UnsafeMutablePointer<CustomerRow>, _ suspension: inout Suspension) {
         var entry = moved
         if moved.kind == .warning {

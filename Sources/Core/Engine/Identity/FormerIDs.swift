@@ -4,7 +4,7 @@ import Model
 struct FormerIDs {
     private var byOrdinal: [Int: [[UInt8]]] = [:]
     private var ordinals: [[UInt8]: Int] = [:]
-    /// The size according to `StateSize`.
+    /// The number of bytes that the ids add to the shard's state, as `StateSize` counts them.
     private(set) var size = 0
 
     @inline(__always)
@@ -12,7 +12,7 @@ struct FormerIDs {
 
     func ordinal(of id: UnsafeRawBufferPointer) -> Int? { size > 0 ? ordinals[Array(id)] : nil }
 
-    /// A customer's former ids, in byte order.
+    /// The former ids of the customer with this ordinal (their index in the customer table), in byte order.
     subscript(ordinal: Int) -> [[UInt8]] {
         get { byOrdinal[ordinal] ?? [] }
         set {
@@ -32,7 +32,7 @@ struct FormerIDs {
 
     static func append(_ ids: [[UInt8]], to buffer: ByteBuffer) { for id in ids { buffer.appendShortText(id) } }
 
-    /// Throws unless `append` could have written these bytes for sorted ids.
+    /// Decodes the ids that `append` wrote. Throws if they are malformed, too many, repeated or not sorted.
     static func decode(_ bytes: UnsafeRawBufferPointer) throws(ByteReader.CorruptDataError) -> [[UInt8]] {
         var (reader, ids) = (ByteReader(bytes), [[UInt8]]())
         while reader.remaining > 0 { ids.append(try reader.readShortText()) }
@@ -42,7 +42,7 @@ struct FormerIDs {
 }
 
 extension ByteBuffer {
-    /// Appends 1 to 255 bytes after their length.
+    /// Appends a length byte and then the text, which must have 1 to 255 bytes.
     func appendShortText(_ text: [UInt8]) {
         append(UInt8(text.count))
         append(contentsOf: text)
@@ -63,8 +63,8 @@ extension CustomerReader {
 
     package func formerIDs(of ordinal: Int) -> [[UInt8]] { engine.formerIDs[ordinal] }
 
-    /// Returns true while a merge into this customer is under way. Their rungs and warnings are then those from before
-    /// it, and a new customer has no rung yet.
+    /// Returns true while a merge into this customer is under way. Their rungs (segments) and warnings are then those
+    /// from before the merge, and a new customer has no rung yet.
     package func isBeingMerged(_ ordinal: Int) -> Bool {
         !engine.suspensions.isEmpty && withID(ordinal) { engine.suspensions[Array($0)] != nil }
     }

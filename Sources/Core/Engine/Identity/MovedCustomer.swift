@@ -1,10 +1,12 @@
-// A customer's state on its way to another shard (docs/development/formats/intake.md). It has exchange rates and names
-// instead of indexes, because the two shards have different tables and may run different rules versions.
+// The state of a merged id, as it is sent to the shard of the surviving customer (docs/development/formats/intake.md).
+// It contains exchange rates and field names instead of indexes, because the two shards have different lookup tables
+// and may run different rules versions.
 import Model
 import Rules
 
 struct MovedCustomer {
-    /// A portrait item with its field's name and its text. An attribute's name is followed by its type.
+    /// One item of the customer's portrait (an attribute, a click count or a dimension value of an order), with its
+    /// field's name and its text. An attribute's name is followed by its type.
     struct NamedItem {
         var item: PortraitItem
         var name: String
@@ -26,9 +28,9 @@ struct MovedCustomer {
         var hasOrders: Bool { rolledUp != nil || entries.contains { $0.kind == .order } }
     }
 
-    /// The id that leaves, and its former ids.
+    /// The id that is merged away, and the ids that were merged into it earlier.
     var ids: [[UInt8]]
-    /// It is nil if the id was never a customer.
+    /// The customer's data, or nil if the id was never a customer.
     var body: Body?
 
     private static let format: UInt8 = 1
@@ -67,7 +69,8 @@ struct MovedCustomer {
 
     // MARK: Encoding
 
-    /// Leaves out the values of orders that would make the result longer than `Limits.movedCustomerBytes`, and counts them.
+    /// Encodes the state. Once the result exceeds `Limits.movedCustomerBytes`, further dimension values of orders are
+    /// left out and counted in `dropped`.
     func encoded(dropped: inout UInt64) -> [UInt8] {
         let (buffer, list) = (ByteBuffer(), ByteBuffer())
         buffer.append(MovedCustomer.format)
@@ -92,7 +95,8 @@ struct MovedCustomer {
             }
             buffer.append(named.item.kind.rawValue)
             buffer.appendLengthPrefixed(named.name)
-            // Codes are not part of the state, so they must not reach these bytes.
+            // A text attribute's `value` is a code in this shard's table of texts. Write 0 instead, because codes are
+            // not part of the state and must not affect the encoding.
             buffer.append(named.item.kind == .attribute && !named.text.isEmpty ? 0 : named.item.value)
             buffer.append(named.item.kind == .orderValue ? 0 : named.item.time)
             named.text.withUnsafeBytes(buffer.appendLengthPrefixed)
@@ -100,7 +104,7 @@ struct MovedCustomer {
         return buffer.array
     }
 
-    /// Checks the state as strictly as a snapshot, because it comes from a topic.
+    /// Decodes a state. It is validated as strictly as a snapshot, because it comes from a topic.
     init(encoded bytes: UnsafeRawBufferPointer) throws(ByteReader.CorruptDataError) {
         var reader = ByteReader(bytes)
         guard try reader.read(UInt8.self) == MovedCustomer.format else { throw .init(offset: 0) }
@@ -161,7 +165,8 @@ extension Entry {
 
     fileprivate func with(rateIndex index: Int) -> Entry {
         if kind == .paid { return Entry(paid: value, rateIndex: index, order: key) }
-        // The refund's `appliedEvent` entry still has the old `pendingID`, which `OrderRecords` allows for.
+        // Changing the rate index changes the pending refund's `pendingID`, while its `appliedEvent` entry keeps the
+        // old one. `OrderRecords` pairs the two entries nevertheless.
         var entry = self
         entry.value =
             PendingAmount(PendingAmount(value: value, rates: Limits.paidRates)?.units ?? 0, .rate(index)).value

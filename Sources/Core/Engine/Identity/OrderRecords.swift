@@ -1,10 +1,11 @@
-// Everything that one customer's entries say about one order, in a form that depends on no shard. A merge unites the
-// records of an order that both ids know, as if the old id's events had been read first.
+// Collects what a customer's stored entries say about one order: its amount, lines, refunds and updates. The form is
+// independent of any shard. When two customer ids are merged and both know an order, their `OrderRecords` are combined
+// as if the old id's events had been read before those of the surviving id (the survivor).
 import Model
 import Rules
 
 struct OrderRecords {
-    /// An applied or a pending refund.
+    /// A refund that has been applied to its order, or that is pending because the order is not known yet.
     private struct Refund {
         var applied: Entry
         /// The `pendingRefund` entry while the order is unknown, with its rate if it has one.
@@ -14,14 +15,17 @@ struct OrderRecords {
     private(set) var order: Entry?
     /// The rate and the remaining amount of an order in a foreign currency.
     private var paid: (rate: ExchangeRate, units: Int64)?
+    /// The time of the newest order update, in ms.
     private var latest: Int64?
+    /// The refunded total from the newest order update that has one, and the time of that update.
     private var returned: (until: Int64, units: Int64)?
     private(set) var lines: [Entry] = []
     private var refunds: [Refund] = []
     /// The number of decimal places of the base currency.
     private let places: Int
 
-    /// Groups the entries that belong to orders, in the order in which the orders first appear.
+    /// Groups the entries by the order that they belong to, in the sequence in which the orders first appear. `tag`
+    /// identifies an order within one customer.
     static func all(in entries: [Entry], rates: [ExchangeRate], places: Int) -> [(tag: UInt64, records: OrderRecords)] {
         var (tags, groups) = ([UInt64](), [UInt64: [Entry]]())
         for entry in entries where entry.isOrderOrPendingRefund || entry.isAttachedToOrder {
@@ -47,7 +51,9 @@ struct OrderRecords {
         }
         guard order == nil else { return }
         (paid, latest, returned, lines) = (nil, nil, nil, [])
-        // A pending id covers the index of a rate, which a move changes. Such refunds are paired in their order.
+        // Pair each `pendingRefund` entry with its `appliedEvent` entry by `pendingID`. That hash includes the index of
+        // the exchange rate, which changes when the state moves to another shard. Entries that no longer match are
+        // therefore paired in sequence.
         for entry in entries where entry.kind == .pendingRefund {
             let free = refunds.indices.filter { refunds[$0].pending == nil }
             guard let index = free.first(where: { refunds[$0].applied.payload == entry.pendingID }) ?? free.first
@@ -64,7 +70,8 @@ struct OrderRecords {
 
     // MARK: Union
 
-    /// Returns the union with the survivor's records of the same order, and whether the survivor's order prevails.
+    /// Combines the old id's records (`self`) with the survivor's records of the same order (`later`). `keepsLater` is
+    /// true if the survivor's version of the order wins.
     func united(with later: OrderRecords) -> (records: OrderRecords, keepsLater: Bool) {
         var earlier = self
         let isReopened = isReopened(by: later)
@@ -73,7 +80,8 @@ struct OrderRecords {
         var (kept, other) = keepsLater ? (later, earlier) : (earlier, later)
         if let time = other.order.map({ $0.readDay * CivilTime.millisecondsPerDay }) { kept.order?.markRead(at: time) }
         let addsLines = !isReopened && kept.latest == nil
-        // Until its first refund, the sum of a foreign order is that of its lines, each converted by itself.
+        // Until its first refund, the total of an order in a foreign currency is the sum of its lines, each converted
+        // to the base currency separately.
         if addsLines && kept.paid != nil && kept.order?.flags.contains(.refunded) == false {
             let sum = other.baseAmount(of: other.lines(notIn: kept))
             kept.order?.sum += sum
@@ -83,7 +91,8 @@ struct OrderRecords {
         return (kept, keepsLater)
     }
 
-    /// A purchase after all refunds of a fully refunded order pays it again.
+    /// Returns true if this order is fully refunded and `later` has a purchase that follows all the refunds. Such a
+    /// purchase pays for the order again.
     private func isReopened(by later: OrderRecords) -> Bool {
         guard let order, let purchase = later.order, latest == nil, later.latest == nil else { return false }
         return order.isFullyRefunded && (later.lines.isEmpty || order.flags.contains(.voided))
@@ -91,14 +100,17 @@ struct OrderRecords {
             && refunds.allSatisfy { $0.applied.time < purchase.time }
     }
 
-    /// The later update wins, and in a tie the one that counts: a moved order is gone for one id as it counts for the other.
+    /// Returns true if the version of the order in `later` wins over this one. The newer update wins, and in a tie the
+    /// one that is not voided. Ties occur when an order moves between customers: the same update voids it for one id
+    /// and counts it for the other.
     private func yields(to later: OrderRecords) -> Bool {
         guard let order, let other = later.order else { return later.order != nil }
         if latest != nil || later.latest != nil {
             return (later.latest ?? .min, other.flags.contains(.voided) ? 0 : 1)
                 >= (latest ?? .min, order.flags.contains(.voided) ? 0 : 1)
         }
-        // A sum that includes all of the other's lines is right even if their amounts are unknown.
+        // Without updates, `later` wins if it has all of these lines and more. Its sum is then correct even if the
+        // amounts of the individual lines are unknown.
         return !lines.isEmpty && later.lines.count > lines.count && lines(notIn: later).isEmpty
     }
 
@@ -107,8 +119,8 @@ struct OrderRecords {
         return lines.filter { !known.contains($0.eventTag) }
     }
 
-    /// Returns amounts that add up to these lines, in the order's currency. Only a line that was read while merging was
-    /// configured has an amount of its own.
+    /// Returns amounts that add up to the total of the given lines, in the order's currency. A line stores its own
+    /// amount only if it was read while `identity` was configured, so for all lines together the order's total is used.
     private func amounts(of some: [Entry]) -> [Int64] {
         if !some.isEmpty && some.count == lines.count { return [gross] }
         return some.filter { $0.flags.contains(.hasAmount) }.map(\.payload)
@@ -150,7 +162,7 @@ struct OrderRecords {
         order = united
     }
 
-    /// Turns a pending refund into one of this order.
+    /// Applies a pending refund to this order. A refund that is not pending is returned unchanged.
     private func matched(_ refund: Refund) -> Refund {
         guard let (entry, rate) = refund.pending else { return refund }
         var applied = refund.applied
@@ -187,7 +199,8 @@ struct OrderRecords {
 
     // MARK: Entries
 
-    /// Returns the entries for this engine, and adds their rates to its table. If that is full, it uses the base currency.
+    /// Converts the records back to entries for `engine`, and adds their exchange rates to its table of rates. If that
+    /// table is full, the amounts are converted to the base currency.
     func entries(for engine: Engine) -> [Entry] {
         var (records, entries) = (self, [Entry]())
         if let order {
@@ -221,7 +234,8 @@ struct OrderRecords {
 }
 
 extension Entry {
-    /// Like `move`, but the caller must update the local day.
+    /// Changes the time at which an order was placed. Unlike `move(to:zone:)`, it leaves the local day for the caller
+    /// to update.
     fileprivate mutating func backdate(to time: Int64) {
         let read = readDay
         timeAndFlags = time << 16 | timeAndFlags & 0xFFFF

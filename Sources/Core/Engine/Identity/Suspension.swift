@@ -1,24 +1,29 @@
 // While the state of a merged id is on its way to the surviving customer, that customer is suspended: their events are
-// applied, but nothing is decided. This file has what the one decision at the end must know.
+// applied, but the rules are not evaluated for them. A `Suspension` stores what is needed for the single evaluation
+// that follows when the suspension ends.
 import Model
 
 struct Suspension: Equatable {
     /// The shard's clock at the latest merge, in ms, or .min if it had none.
     var since: Int64
-    /// False if the merges and all events since were backfill.
+    /// False if the merges and all events since then were backfill. The final evaluation then emits no events.
     var isLive: Bool
-    /// The strongest cause so far, and for an event its id.
+    /// The cause that the final evaluation reports: of all causes so far, the one that comes first in `precedence`.
     private(set) var cause = Cause.deadline
+    /// The id of the latest event if `cause` is `.event`, and otherwise empty.
     private(set) var event: [UInt8] = []
+    /// True if the customer's first evaluation with a fit (the model learned from the shop's customers) was deferred.
     var isFirstFit = false
     /// The keys of the warnings that were open for the merged ids.
     var openWarnings: [UInt64] = []
 
     init(since: Int64, isLive: Bool) { (self.since, self.isLive) = (since, isLive) }
 
-    /// New rules come first, so that their changes trigger no playbook here either.
+    /// The causes, from the highest precedence to the lowest. A new rules version comes first, so that the changes that
+    /// it causes trigger no playbook (a configured follow-up action), just as for customers who are not suspended.
     private static let precedence: [Cause] = [.version, .merge, .event, .deadline]
 
+    /// Records the cause of a deferred evaluation, unless an earlier cause takes precedence.
     mutating func note(_ cause: Cause, event: UnsafeRawBufferPointer? = nil) {
         self.cause = Suspension.precedence.first { $0 == cause || $0 == self.cause } ?? cause
         if self.cause != .event { self.event = [] } else if let event { self.event = Array(event) }
@@ -39,7 +44,7 @@ extension [[UInt8]: Suspension] {
         }
     }
 
-    /// Throws unless an engine could have written these bytes.
+    /// Decodes the suspensions. Throws unless the bytes are exactly what `append(to:)` would write for them.
     init(encoded bytes: UnsafeRawBufferPointer) throws(ByteReader.CorruptDataError) {
         self = [:]
         var reader = ByteReader(bytes)

@@ -1,4 +1,5 @@
-// Knows which ids have been merged, and into whom. An id that was merged is an alias, and the id that remains is its survivor.
+// Records which customer ids have been merged, and into whom. An id that was merged is an alias, and the id that
+// remains is its survivor. A merge is "open" until the alias's state has been passed on to the survivor's shard.
 import Model
 
 package struct AliasTable: Sendable {
@@ -6,9 +7,9 @@ package struct AliasTable: Sendable {
         package var id: [UInt8]
         /// The survivor at the time of the merge. It may have become an alias since.
         package var into: [UInt8]
-        /// False for a link, which rfmd inferred.
+        /// True for a requested merge. False for a link, a merge that rfmd inferred because an event listed both ids.
         package var isExplicit: Bool
-        /// The number of the merge while the state of `id` has not reached the survivor.
+        /// The number that identifies the merge while it is open, and nil afterwards.
         package var openMerge: Int64?
 
         package init(id: [UInt8], into: [UInt8], isExplicit: Bool, openMerge: Int64?) {
@@ -35,10 +36,10 @@ package struct AliasTable: Sendable {
 
     package subscript(id: [UInt8]) -> Alias? { aliases[id] }
 
-    /// Returns the id itself unless it is an alias.
+    /// Follows the chain of merges from `id` to its current survivor. Returns `id` itself if it is not an alias.
     package func survivor(of id: [UInt8]) -> [UInt8] {
         var current = id
-        // The bound only matters if someone else has written a cycle to the intake's topic.
+        // The loop is bounded in case another program has written a cycle of aliases to the topic that stores them.
         for _ in 0..<Limits.idsPerCustomer {
             guard let next = aliases[current]?.into else { break }
             current = next
@@ -48,7 +49,7 @@ package struct AliasTable: Sendable {
 
     package func aliases(of survivor: [UInt8]) -> [[UInt8]] { members[survivor] ?? [] }
 
-    /// Both ids of `alias` must be survivors.
+    /// Adds an alias. Neither `alias.id` nor `alias.into` may already be an alias.
     mutating func add(_ alias: Alias) {
         (aliases[alias.id], openMerges[alias.id]) = (alias, alias.openMerge)
         let moved = (members.removeValue(forKey: alias.id) ?? []) + [alias.id]

@@ -1,9 +1,10 @@
-// Lets an import apply the router's rules for links to ids that come from a table and not from a record.
+// Lets an import link customer ids that come from a table instead of a record, under the router's usual rules. A link
+// is a merge that rfmd infers because two ids, such as an account and a guest's email address, appear together.
 import Codec
 
 extension CustomerRouter {
-    /// Routes an event of `account` that lists `id` in `also`, and ends the merge at once. Returns true if this has made
-    /// `id` an alias.
+    /// Tries to link `id` to `account`, by routing an order of `account` that lists `id` as a further id. The merge
+    /// completes immediately. Returns true if `id` was merged.
     package func link(_ id: [UInt8], to account: [UInt8], at time: Int64) -> Bool {
         var state: ControlRecord?
         account.withUnsafeBytes { account in
@@ -22,6 +23,6 @@ extension CustomerRouter {
 }
 
 extension IdentityPolicy {
-    /// Returns true if the id names nobody.
+    /// Returns true if the id matches `identity.ignore`, which lists placeholders that identify no customer.
     package func ignores(_ id: [UInt8]) -> Bool { id.withUnsafeBytes { id in ignored.contains { $0.matches(id) } } }
 }

@@ -1,18 +1,24 @@
-// Decides whose event each mapped event is, and turns links, merges and erase requests into control records for the shards
-// (docs/development/decisions/0051). It sees all records in one order, so it alone decides who is merged or erased.
+// Determines which customer each mapped event belongs to, and turns merges and erase requests into control records for
+// the shards (docs/development/decisions/0051). The router sees all records in a single order, so it alone decides who
+// is merged or erased.
+//
+// An id that was merged is an alias, and the id that remains is its survivor. A merge is either requested explicitly,
+// or is a link, which is inferred when an event lists further ids of its customer. The router sends `leave` to the
+// alias's shard and `suspend` to the survivor's. The first shard replies with the alias's state on the relay topic, and
+// the router forwards that state in a `join`. Until then, the merge is open.
 import Codec
 import Model
 
 package final class CustomerRouter {
     package enum Output {
-        /// An event for `survivor`, or for the customer that it names if that is nil.
+        /// An event for `survivor`. If `survivor` is nil, the event is for the customer that it names.
         case event(RecordMapper.Event, survivor: [UInt8]?)
         case control(ControlRecord, customer: [UInt8], isBackfill: Bool)
     }
 
-    /// What has to be stored in the same transaction as the outputs.
+    /// The changes to the router's state. They must be stored in the same transaction as the outputs.
     package struct Changes {
-        /// A nil alias is one that was removed.
+        /// The aliases that have changed. `alias` is nil for one that was removed.
         package var aliases: [(id: [UInt8], alias: AliasTable.Alias?)] = []
         package var erasedRecords: [ErasedList.Record] = []
         package var erasedIDs: [[UInt8]] = []
@@ -37,6 +43,7 @@ package final class CustomerRouter {
     package private(set) var erased: ErasedList
     package var counts = Counts()
     private var changes = Changes()
+    /// The number of the latest merge. Numbers increase, and are at least 1,000 times the merge's start time in ms.
     private var lastMerge: Int64
     /// When the erasures of the last hour were carried out, in ms.
     private var recentErasures: ArraySlice<Int64> = []
@@ -55,8 +62,8 @@ package final class CustomerRouter {
     /// Returns when a merge with this number began, in ms.
     package static func start(ofMerge number: Int64) -> Int64 { number / 1_000 }
 
-    /// Routes the events of one record. `receivedAt` is its Kafka timestamp. If it returns a rejection, the record's other
-    /// events have been routed nevertheless.
+    /// Routes the events of one record. `receivedAt` is the record's Kafka timestamp. If an event is rejected, the
+    /// other events are still routed, and the first rejection is returned.
     package func route(_ events: [RecordMapper.Event], receivedAt: Int64, now: Int64, _ emit: (Output) -> Void)
         -> Rejection?
     {
@@ -94,12 +101,13 @@ package final class CustomerRouter {
                 removal.withUnsafeBytes { emit(.event(event.replacingJSON($0), survivor: former)) }
             }
         }
-        // Without a declared attribute, a profile is read only for its links.
+        // If no attribute is declared, a profile update is read only to link its ids, and is not passed on.
         if event.isOnlyLink { return }
         emit(.event(event, survivor: survivor == named ? nil : survivor))
     }
 
-    /// Returns false for an event of an erased person. An order after the erasure begins a new customer.
+    /// Returns false if an event must be dropped because its id was erased. An order after the erasure is admitted, and
+    /// is recorded as the start of a new customer with that id.
     private func admits(_ id: UnsafeRawBufferPointer, at time: Int64, isOrder: Bool) -> Bool {
         guard var erasure = erased[id] else { return true }
         if erasure.drops(at: time, isOrder: isOrder) { return false }
@@ -112,8 +120,9 @@ package final class CustomerRouter {
 
     // MARK: Links and merges
 
-    /// Only an id that belongs to nobody else is linked, so a shared device or address never joins two accounts. For
-    /// the same reason, neither is an id into which an account may have been merged.
+    /// Links `id` to the event's customer `named`, if that is safe. An id that is already someone else's alias is not
+    /// linked, so that a shared device or address never joins two accounts. For the same reason, the survivor of an
+    /// explicit merge is not linked, because an account may have been merged into it.
     private func link(
         _ id: [UInt8], to named: [UInt8], _ event: RecordMapper.Event, at time: Int64, now: Int64,
         _ emit: (Output) -> Void
@@ -145,7 +154,8 @@ package final class CustomerRouter {
                 counts.droppedEvents += 1
                 return
             }
-            // The two were one person before the erasure. An alias may be a shared device, and its survivor someone else.
+            // The merge predates the erasure of its target, so the two ids were one person and this id is erased too.
+            // An alias is rejected instead, because it may be a shared device whose survivor is someone else.
             if aliases[named] != nil { throw Rejection(.erasesAlias) }
             try countErasure(at: now)
             return erase([old], cutoff: earlier.cutoff, time: event.time, now: now, emit)
@@ -156,6 +166,7 @@ package final class CustomerRouter {
         beginMerge(of: old, into: survivor, event, now: now, emit)
     }
 
+    /// Returns true if the two survivors and all their aliases together stay within `identity.max_ids`.
     private func hasRoom(_ one: [UInt8], _ other: [UInt8]) -> Bool {
         aliases.aliases(of: one).count + aliases.aliases(of: other).count + 2 <= identity?.maxIDs ?? 0
     }
@@ -163,7 +174,7 @@ package final class CustomerRouter {
     private func beginMerge(
         of id: [UInt8], into survivor: [UInt8], _ event: RecordMapper.Event, now: Int64, _ emit: (Output) -> Void
     ) {
-        // The clock keeps a number from being used again after a takeover.
+        // The number is based on the clock, so that a process that takes over the routing does not reuse one.
         lastMerge = max(lastMerge + 1, now * 1_000)
         let alias = AliasTable.Alias(id: id, into: survivor, isExplicit: event.kind == .merge, openMerge: lastMerge)
         aliases.add(alias)
@@ -174,8 +185,8 @@ package final class CustomerRouter {
         emit(.control(ControlRecord(.suspend, time: event.time), customer: survivor, isBackfill: event.isBackfill))
     }
 
-    /// Passes a state from the relay topic on to the person's present survivor. It drops the state of a merge that an
-    /// erasure has closed.
+    /// Forwards the state of a merged id from the relay topic to its current survivor, and closes the merge. The state
+    /// is dropped if the merge is no longer open, for example because the person has been erased.
     package func receive(_ state: ControlRecord, of id: [UInt8], _ emit: (Output) -> Void) {
         guard state.kind == .state, aliases.openMerges[id] == state.merge else { return }
         aliases.closeMerge(of: id)
@@ -187,7 +198,8 @@ package final class CustomerRouter {
         emit(.control(join, customer: survivor, isBackfill: false))
     }
 
-    /// Asks again for the state of every open merge. If the first reply was lost, the second is empty and ends the merge.
+    /// Sends `leave` again for every open merge. If a shard's first reply was lost, its second reply has an empty
+    /// state, which still completes the merge.
     package func repeatOpenMerges(_ emit: (Output) -> Void) {
         for (id, number) in aliases.openMerges.sorted(by: { $0.value < $1.value }) {
             var leave = ControlRecord(.leave)
@@ -205,7 +217,8 @@ package final class CustomerRouter {
         let named = Array(event.customer)
         if aliases[named] != nil && !event.isWholePerson { throw Rejection(.erasesAlias) }
         let survivor = aliases.survivor(of: named)
-        // A further id is either one of the person's aliases, someone else's alias, or a customer of its own.
+        // Of the request's further ids, erase those that are not aliases. The person's own aliases are erased with the
+        // survivor anyway, and someone else's aliases must stay.
         let survivors = [survivor] + event.also.filter { aliases[$0] == nil && $0 != survivor }
         let cutoff = max(event.time ?? .min, receivedAt)
         let isRepeated = survivors.allSatisfy { id in
@@ -215,6 +228,7 @@ package final class CustomerRouter {
         erase(survivors, cutoff: cutoff, time: event.time, now: now, emit)
     }
 
+    /// Counts an erasure towards `erasure.max_per_hour`, and throws if that limit has been reached.
     private func countErasure(at now: Int64) throws(Rejection) {
         recentErasures = recentErasures.drop { now - $0 >= 3_600_000 }
         guard recentErasures.count < erasure?.maxPerHour ?? 0 else { throw Rejection(.limitErasures) }
@@ -239,7 +253,8 @@ package final class CustomerRouter {
                 }
                 isNew = isNew || record.announcesUnknown
                 changes.erasedIDs.append(id)
-                // A repeated request reaches the shard too, whose state may have been restored from a backup.
+                // Send the record even for a repeated request, because the shard's state may have been restored from a
+                // backup.
                 emit(.control(record, customer: id, isBackfill: false))
             }
         }

@@ -1,14 +1,15 @@
-// The ids that have been erased, as salted digests (docs/development/formats/intake.md). The list keeps old records from
-// bringing a person back, and tells the cockpit and the sender what to delete.
+// The customer ids that have been erased, stored as salted digests (docs/development/formats/intake.md). The list keeps
+// old records from bringing a person back. The cockpit (the web UI) and the sender (`rfmd deliver`) also read it to
+// find out what they must delete.
 internal import CSodium
 import Model
 
 package struct ErasedList: Sendable {
-    /// All times are in ms.
+    /// The erasure of one id. All times are in ms.
     package struct Erasure: Equatable, Sendable {
         /// Records that are dated up to this time belong to the erased person.
         package var cutoff: Int64
-        /// When the intake carried out the erasure, by its own clock.
+        /// The wall-clock time at which rfmd carried out the erasure.
         package var erasedAt: Int64
         /// When the first order after the cutoff was placed. It began a new customer with the same id.
         package var returnedAt: Int64?
@@ -18,8 +19,9 @@ package struct ErasedList: Sendable {
             time <= cutoff || !isOrder && time < returnedAt ?? .max
         }
 
-        /// Whatever was stored or decided up to this time must be deleted. The erasure may have been carried out long
-        /// after its cutoff.
+        /// The time up to which all stored data and output events about the id must be deleted. It is unlimited unless
+        /// the customer has returned. It can be later than `cutoff`, because the erasure may have been carried out long
+        /// after that.
         package var coveredUntil: Int64 { returnedAt.map { max(cutoff, min($0, erasedAt) - 1) } ?? .max }
 
         package func covers(_ time: Int64) -> Bool { time <= coveredUntil }
@@ -42,7 +44,8 @@ package struct ErasedList: Sendable {
     package subscript(id: UnsafeRawBufferPointer) -> Erasure? { isEmpty ? nil : erasures[digest(id)] }
     package subscript(id: [UInt8]) -> Erasure? { id.withUnsafeBytes { self[$0] } }
 
-    /// Adds a record of the topic. It ignores other records, such as the one that an aborted transaction writes.
+    /// Loads one record of the topic `rfm.erased`. Records in any other format are ignored, such as the placeholder
+    /// that an aborted transaction writes.
     package mutating func load(key: UnsafeRawBufferPointer?, value: UnsafeRawBufferPointer?) {
         guard let key, let value else { return }
         if key.elementsEqual(ErasedList.saltKey) {

@@ -2,16 +2,16 @@
 import Model
 
 package struct IdentityPolicy: Equatable, Sendable {
-    /// The most ids that one person can have, including the survivor.
+    /// The maximum number of ids that can be merged into one customer, including the id that remains.
     package var maxIDs = 500
-    /// The patterns of ids that name nobody.
+    /// The patterns of placeholder ids that identify no customer, such as `noemail@*`.
     package var ignored: [TextPattern] = []
 
     package init() {}
 }
 
 package struct ErasurePolicy: Equatable, Sendable {
-    /// The time within which an erased id leaves everything that rfmd owns, in ms.
+    /// The time within which an erased id must be removed from all of rfmd's topics and files, in ms.
     package var within: Int64
     package var maxPerHour = 1_000
 

@@ -1,16 +1,19 @@
-// Maps erase and merge requests, and finds an event's further ids and the customer who loses a moved order.
+// Maps requests to erase or merge customers. It also handles moved orders: with `identity`, an order moves to another
+// customer if a newer update of the order names them, and must then be removed from its former owner.
 import Codec
 import Model
 
 extension RecordMapper {
-    /// Neither request needs more than its ids, so that no other field can cause it to be lost.
+    /// Maps an erase or merge request. Only the customer ids are required, so that a problem in another field cannot
+    /// cause the request to be lost.
     func readRequest(_ rule: MappingRule, _ index: Int) throws(Rejection) -> SkipReason? {
         if rule.kind == .erase && !mapping.erases { throw Rejection(.erasureOff) }
         if rule.kind == .merge && mapping.identity == nil { return .skipRule }
         guard let customer = try fields.identifier(rule, .customerID) else { throw fields.missing(rule, .customerID) }
         if customer.count > Limits.customerIDBytes { throw Rejection(.customerIDLength, field: Field.customerID.name) }
         var event = Event(rule.kind, index: index, isBackfill: isBackfill)
-        // A time in the future would keep the person from ever becoming a customer again.
+        // Cap the time at the record's timestamp. An erasure that is dated in the future would drop the person's new
+        // orders too, and keep them from becoming a customer again.
         event.time = (try? fields.time(rule, .occurredAt)).map { min($0, view.record.timestamp) }
         event.also = fields.customerIDs(rule.also, rule)
         event.isWholePerson = fields.text(of: rule.person)?.text == "true"
@@ -30,8 +33,8 @@ extension RecordMapper {
         return nil
     }
 
-    /// Returns the customer of an event about an order that follows its latest owner, and the customer who loses it.
-    /// Returns nil if the usual rules apply.
+    /// For an event about an order that can move, returns the customer whom the event belongs to. `former` is the
+    /// previous owner if this event moves the order. Returns nil if `customer(_:_:)` must find the customer instead.
     func latestOwner(_ rule: MappingRule, _ order: Range<Int>?, _ status: String?) throws(Rejection) -> (
         customer: Range<Int>, former: Range<Int>?
     )? {
@@ -58,7 +61,8 @@ extension RecordMapper {
     {
         guard mapping.movesOrders, rule.kind == .order, status != "pending", let order else { return stated }
         if let stated {
-            // The shards would reject this update after the order has changed its owner here.
+            // Reject the update now. Otherwise the order would change its owner here, and the shards would then reject
+            // the update.
             if stated > view.record.latestUpdateTime { throw .updatedInFuture }
             return stated
         }
@@ -67,8 +71,8 @@ extension RecordMapper {
         return min(max(time, occurredAt, earlier.map { $0 + 1 } ?? .min), Limits.latestTime)
     }
 
-    /// Returns the event that takes an order away from its former customer. It keeps the currency, because
-    /// converting the order's refunds to the base currency and back would round them.
+    /// Returns the JSON of the event that removes a moved order from its former owner. The event keeps the order's
+    /// currency, because converting the order's refunds to the base currency and back would round them.
     func removal(
         of order: Range<Int>, from customer: Range<Int>, currency: String?, occurredAt: Int64, updatedAt: Int64?
     ) -> [UInt8] {
@@ -93,7 +97,8 @@ extension RecordMapper {
         return json.array
     }
 
-    /// Returns true if a record that is being rejected names an erased customer. A dead letter would store the id again.
+    /// Returns true if a record that is about to be rejected names an erased customer. Such a record must be skipped,
+    /// because its dead letter would store the id again.
     func namesErasedCustomer(_ rule: MappingRule) -> Bool {
         guard let erased = router?.erased, !erased.isEmpty, let customer = try? fields.identifier(rule, .customerID),
             let erasure = erased[fields.bytes(customer)]
@@ -103,7 +108,8 @@ extension RecordMapper {
 }
 
 extension RecordMapper.Event {
-    /// The further ids that are weaker than the customer's own. `also` lists them from the strongest to the weakest.
+    /// The ids to merge into the event's customer. `also` lists ids from the strongest (such as an account) to the
+    /// weakest (such as a cookie). If it contains the customer's own id, only the ids after that one are merged.
     var weakerIDs: ArraySlice<[UInt8]> { also[(also.firstIndex { $0.elementsEqual(customer) }.map { $0 + 1 } ?? 0)...] }
 
     func replacingJSON(_ json: UnsafeRawBufferPointer) -> Self {
@@ -114,7 +120,7 @@ extension RecordMapper.Event {
 
     /// Appends the event's JSON with another customer id.
     package func appendJSON(for customer: [UInt8], to buffer: ByteBuffer) {
-        // Quotes inside strings are escaped, so the first match is the member itself.
+        // Quotes inside strings are escaped, so the first match is the JSON key and not part of a value.
         let key = ",\"customer_id\":".utf8
         guard let start = json.indices.first(where: { json[$0...].starts(with: key) }).map({ $0 + key.count }) else {
             preconditionFailure("an event has no customer")

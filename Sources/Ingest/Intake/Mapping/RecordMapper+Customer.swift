@@ -1,4 +1,5 @@
-// Determines an event's customer, either from the record itself or from the order that it refers to.
+// Determines an event's customer, either from the record itself or from the order that it refers to. The customer who
+// placed an order is its owner. An order "counts" once it is paid, and until then its owner is only provisional.
 import Codec
 import Model
 
@@ -19,12 +20,13 @@ extension RecordMapper {
         var customer: Range<Int>
         /// True if the order is unpaid or cancelled. Nothing has been counted for it, so it can still go to another customer.
         var isProvisional: Bool
-        /// If orders can move, the time of the update that names this owner. It is 0 if the update has none.
+        /// The time of the order update that names this owner, or 0 if the update has none. It is set only if orders
+        /// can move between customers (`SourceMapping.movesOrders`).
         var updatedAt: Int64?
     }
 
-    /// Notes the customer of an order. A refund names no owner, but it confirms a provisional one, so that the payment
-    /// goes to the same customer.
+    /// Adds the owner of an order to `newOwners`. A refund does not set an owner, but it confirms a provisional one, so
+    /// that the later payment goes to the same customer as the refund.
     func addOwner(
         _ customer: Range<Int>, of order: Range<Int>, _ rule: MappingRule, _ status: String?, updatedAt: Int64? = nil
     ) {
@@ -57,8 +59,8 @@ extension RecordMapper {
         }
     }
 
-    /// Returns the first customer for whom an order was counted or, if `isProvisional`, the latest one who was named
-    /// before that. Returns nil if there is none, or if the order has expired.
+    /// Returns the customer for whom an order was counted. With `isProvisional`, it returns the latest customer who was
+    /// named while the order did not count yet. Returns nil if there is none, or if the order has expired.
     func owner(of order: Range<Int>, isProvisional: Bool) -> Range<Int>? {
         let known = newOwners.last {
             $0.isProvisional == isProvisional && fields.bytes($0.order).hasSameBytes(as: fields.bytes(order))
@@ -80,7 +82,8 @@ extension RecordMapper {
             ?? owners.updateTime(of: fields.bytes(order), source: isProvisional ? pendingShop : mapping.shop)
     }
 
-    /// Returns false if it is certain that no earlier record of the order was passed on.
+    /// Returns true if the order may already count for a customer. Returns false only if it is certain that no earlier
+    /// record has made it count.
     func mayHaveCounted(_ order: Range<Int>?) -> Bool {
         guard tracksOwners else { return true }
         guard let order, let owner = owner(of: order, isProvisional: false) else { return false }

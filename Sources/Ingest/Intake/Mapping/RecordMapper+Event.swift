@@ -1,7 +1,7 @@
 // One result of mapping a source record: a native event, or a request to erase or merge.
 
 extension RecordMapper {
-    /// Its buffers are valid until the next call to `read`.
+    /// A mapped event or request. Its buffers are valid until the next call to `read`.
     package struct Event {
         package var kind: SourceMapping.Kind
         /// The customer id, which becomes the key of the output record.
@@ -14,24 +14,27 @@ extension RecordMapper {
         package var addsToOrder = false
         /// True for an order update whose `updated_at` comes from the mapper, because the record has none.
         package var isUndated = false
-        /// The event time, in ms since 1970. It is nil for a request without one, and for an unsubscribe, which must not be
-        /// rejected for its time.
+        /// The event time, in ms since 1970. It is nil for a request that has no time. It is also nil for an
+        /// unsubscribe event, so that such an event is never rejected because of its time.
         package var time: Int64?
         /// The zero-based index of the event within its record.
         package var index: Int
-        /// It is set only with `recordsExplanations`.
+        /// The paths from which attributes, order dimensions and the click action were read. They are set only if
+        /// `recordsExplanations` is true.
         package var portraitPaths: PortraitPaths?
-        /// True for a purchase and for an order that counts.
+        /// True for a purchase, and for an order update with the status `counts`, which adds to the customer's totals.
         package var isOrder = false
-        /// The customer's further ids, from the strongest to the weakest.
+        /// Other ids of the same customer, from the strongest (such as an account) to the weakest (such as a cookie).
         package var also: [[UInt8]] = []
-        /// True for a profile while no attribute is declared.
+        /// True for a profile update if the configuration declares no attributes. The event then serves only to merge
+        /// the ids in `also` into the customer.
         package var isOnlyLink = false
         /// For a merge, the id that survives.
         package var into: [UInt8] = []
-        /// For an erase request, whether it may name an alias.
+        /// For an erase request, true if it applies to the whole person even if its id was merged into another one.
         package var isWholePerson = false
-        /// For a moved order, the customer who had it, and the JSON of the event that takes it away.
+        /// If this update moves an order to another customer, the previous customer and the JSON of the event that
+        /// removes the order from them.
         package var formerOwner: (customer: [UInt8], removal: [UInt8])?
 
         init(_ kind: SourceMapping.Kind, index: Int, isBackfill: Bool) {

@@ -176,7 +176,7 @@ extension RecordMapper {
     }
 }
 
-/// Finds which of several JSON pointers has a value, in a record that is read without the intake.
+/// Finds which of several JSON pointers has a value, in a record that is decoded directly, without a `RecordMapper`.
 package final class PointerFinder {
     private let view = RecordView(matchesNamesLoosely: false)
 
@@ -197,7 +197,8 @@ package final class PointerFinder {
         return found.first
     }
 
-    /// Returns the pointer that supplies each name. If none has a value, it is one that states a null.
+    /// Returns the JSON pointer from which each attribute, each order dimension and the click action is read. If none
+    /// of a field's pointers has a value, the result is one that points to an explicit null.
     package func paths(of mapping: PortraitMapping, in value: UnsafeRawBufferPointer) -> PortraitPaths {
         var paths = PortraitPaths()
         let record = SourceRecord(topic: "", partition: 0, offset: 0, timestamp: 0, key: nil, value: value)

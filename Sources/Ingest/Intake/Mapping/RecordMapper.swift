@@ -1,4 +1,6 @@
-// Maps one source record to native events, or reports why it was rejected or skipped.
+// Maps one source record to native events (rfmd's own JSON format), or reports why it was rejected or skipped. An
+// order's "owner" is the customer who placed it. "Portrait data" means a customer's attributes, an order's dimensions
+// (such as product categories) and a click's action.
 import Codec
 import Model
 
@@ -41,7 +43,8 @@ package final class RecordMapper {
     /// The events of the most recently read record.
     package private(set) var events: [Event] = []
 
-    /// An event whose buffers may still move.
+    /// An event of the record that is being read. It holds ranges instead of pointers, because the buffers may still be
+    /// reallocated.
     struct PendingEvent {
         var event: Event
         var customer: Range<Int>
@@ -59,16 +62,18 @@ package final class RecordMapper {
     private let keyDecoder: WireFormatDecoder?
     let view: RecordView
     let fields: FieldReader
-    /// Nil if the schema declares nothing.
+    /// The writer of portrait data, or nil if the configuration declares none.
     private let portraits: PortraitWriter?
+    /// True if the customer of each order is stored, so that it can be looked up by order id.
     let tracksOwners: Bool
     /// The name under which `owners` keeps the customers of this shop's orders that have not counted yet.
     let pendingShop: String
-    /// Set this before `read` if `explanations` will be used.
+    /// Whether `read` keeps the details that `explanations` needs. It must be set before the call to `read`.
     package var recordsExplanations = false
     /// The indexes of the events whose customer came from the order and differs from the one in the record.
     var overriddenCustomers: Set<Int> = []
-    /// If set, the records of its erased customers are skipped. They then leave no owner and no dead letter.
+    /// The router, which knows the erased customers. Their records are skipped, so that their ids are stored neither as
+    /// the owner of an order nor in a dead letter.
     package var router: CustomerRouter?
     let json = ByteBuffer(capacity: 1_024)
     /// The events of `json` with their portrait data.
@@ -142,9 +147,10 @@ package final class RecordMapper {
                         "at most \(Limits.documentsPerRecord) strings to parse as embedded documents along the mapping's paths"
                 )
             }
-            // An update that is rejected sends no removal, so it must not move its order.
-            let isTooLate = pendingEvents.contains { $0.event.occurredAt > record.latestEventTime }
-            if !(mapping.movesOrders && isTooLate) { storeNewOwners() }
+            // The caller rejects a record that is dated too far in the future, and then does not remove the order from
+            // its former owner. Such a record must therefore not change the stored owner.
+            let isTooFarInFuture = pendingEvents.contains { $0.event.occurredAt > record.latestEventTime }
+            if !(mapping.movesOrders && isTooFarInFuture) { storeNewOwners() }
             if pendingEvents.isEmpty { return .skipped(reason ?? .noMatchingRule) }
         } catch {
             return .rejected(error)
@@ -266,7 +272,8 @@ package final class RecordMapper {
             overriddenCustomers.insert(index)
         }
         guard var occurredAt = try fields.time(rule, .occurredAt) else { throw fields.missing(rule, .occurredAt) }
-        // A change precedes its record. A later time would be rejected, or would outrank the changes that follow.
+        // Cap the time of a profile update at the record's timestamp, since the change happened before the record was
+        // written. A later time would be rejected, or would override the changes that follow.
         if rule.isOptional && view.record.timestamp > CivilTime.millisecondsPerDay {
             occurredAt = min(occurredAt, view.record.timestamp)
         }
@@ -280,8 +287,9 @@ package final class RecordMapper {
         var status = status
         let amounts = rule.concernsOrder ? try fields.amounts(rule) : nil
         if let amounts, let reason = reasonForNoSale(rule, amounts), status != "gone" {
-            // An order that may have counted must be removed. One that is wholly excluded is still placed by its
-            // customer, so it is passed on, too.
+            // The order is free or wholly excluded, so it is not a sale. It is still passed on if it may have counted
+            // earlier, so that it gets removed. A wholly excluded order is always passed on, because it shows that its
+            // customer is active.
             let isPassedOn = rule.kind == .order && (reason == .excluded || mayHaveCounted(order))
             guard isPassedOn else {
                 // An unpaid order may still get an amount and a customer.
@@ -318,10 +326,11 @@ package final class RecordMapper {
         (event.time, event.isOrder, event.isUndated) = (occurredAt, isOrder, updatedAt != statedUpdateTime)
         event.isOnlyLink = rule.kind == .profile && mapping.schema.attributes.isEmpty
         event.addsToOrder = rule.addsToOrder || rule.kind == .purchase && hasHeader("rfm-adds-to-order")
-        // If the order's owner overrules the record, its further ids and attributes may be someone else's.
+        // If the order's stored owner is used instead of the customer in the record, the record's further ids and
+        // attributes are ignored, because they may be someone else's.
         let named = mapping.identity == nil ? nil : try? fields.identifier(rule, .customerID)
         let isOverruled = named.map { !fields.bytes($0).hasSameBytes(as: fields.bytes(customer)) } ?? false
-        // The customer of an unpaid order may still be corrected.
+        // An unpaid order links no ids, because its customer may still be corrected.
         if named != nil && !isOverruled && status != "pending" { event.also = fields.customerIDs(rule.also, rule) }
         if let order, let former = latest?.former {
             let removal = removal(
@@ -336,8 +345,8 @@ package final class RecordMapper {
         return nil
     }
 
-    /// An unsubscribe needs only its customer. Its event id is derived if it is unusable, and its time is then left to
-    /// the shard.
+    /// Writes a feedback event, such as a reaction to a message. An unsubscribe needs only its customer: an unusable
+    /// event id is replaced by a derived one, and an unusable time is left out for the shard to fill in.
     private func writeFeedback(_ rule: MappingRule, _ index: Int, of count: Int) throws(Rejection) -> SkipReason? {
         guard let customer = try customer(rule, nil) else { return .anonymousCustomer }
         let feedback = try fields.feedback(rule)

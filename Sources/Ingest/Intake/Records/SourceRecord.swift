@@ -13,9 +13,9 @@ package struct SourceRecord {
     /// Nil for a tombstone.
     package var value: UnsafeRawBufferPointer?
     package var headers: [Header]
-    /// The caller rejects the record if one of its events is later than this, in ms.
+    /// The latest acceptable event time, in ms. The caller must reject the record if it has a later event.
     package var latestEventTime = Int64.max
-    /// An order update with a later `updated_at` than this is rejected, in ms.
+    /// The latest acceptable `updated_at` of an order update, in ms.
     package var latestUpdateTime = Int64.max
     /// The time for an order update that has no `updated_at`, in ms. If it is nil, the engine dates such an update.
     package var defaultUpdateTime: Int64?
@@ -36,8 +36,8 @@ package struct SourceRecord {
     /// The header in which a replayed dead letter carries the offset of the record that was rejected first.
     package static let originalOffsetHeader = "rfmd-original-offset"
 
-    /// The offset from which event ids are derived. A replayed dead letter shares it with its original, so that a
-    /// recount, which reads both, recognises the duplicate.
+    /// The offset from which event ids are derived. A replayed dead letter uses the offset of its original record, so
+    /// that `rfmd recount`, which reads both records again, recognises the duplicate.
     var originalOffset: Int64 {
         let header = headers.last { $0.name.elementsEqual(SourceRecord.originalOffsetHeader.utf8) }
         return header?.value.flatMap { Int64(String(decoding: $0, as: UTF8.self)) } ?? offset

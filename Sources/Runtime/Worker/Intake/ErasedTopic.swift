@@ -1,4 +1,5 @@
-// Reads the topic of erased ids, for the intake and for every other process that must not keep or send such an id.
+// Reads the topic that lists erased customer ids (`rfm.erased`), for every part of rfmd that must not store or send
+// such an id.
 import Intake
 
 package struct ErasedTopic: Sendable {

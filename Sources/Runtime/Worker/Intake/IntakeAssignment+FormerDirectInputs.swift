@@ -6,7 +6,8 @@ import Intake
 import Model
 
 extension IntakeAssignment {
-    /// Returns the sources that shards have read directly. Their producers have decided which shard holds a customer.
+    /// Returns the source topics that shards used to read directly. The partitioner of those topics' producers has
+    /// already determined which shard holds each customer, so the intake must use the same one.
     static func formerDirectInputs(
         _ options: IntakeOptions, _ ports: IntakePorts, _ member: GroupMember, _ reader: any LogReader
     ) throws(WorkerFailure) -> [String] {

@@ -15,6 +15,7 @@ final class IntakeAssignment {
     private let committer: Committer<IntakeWriter>
     private let state: IntakeState
     private let partitioner: KeyPartitioner
+    /// The part that merges and erases customers. It is nil unless `identity` or `erasure` is configured.
     private let identity: IntakeIdentity?
     private var mapper: IntakeMapper
     private var records = SourceRecords([])
@@ -84,12 +85,12 @@ final class IntakeAssignment {
                 erased: erased.list,
                 progress: member.pollWhileBusy, pause: pause)
             try IntakeAssignment.check(state, options, reader, pause)
-            var placed = options.directInputs
+            var partitionedInputs = options.directInputs
             if state.partitioner == nil && (options.identity != nil || options.erasure != nil) {
-                placed += try IntakeAssignment.formerDirectInputs(options, ports, member, reader)
+                partitionedInputs += try IntakeAssignment.formerDirectInputs(options, ports, member, reader)
             }
             let detected = try PartitionerDetector(reader, progress: member.pollWhileBusy, pause: pause).partitioner(
-                in: placed, partitions: options.partitions, stored: state.partitioner)
+                in: partitionedInputs, partitions: options.partitions, stored: state.partitioner)
             identity = try IntakeIdentity(
                 options, state, erased.list, isRebuild: options.allowsRebuild && !control.hasRecovered)
             state.aliases = [:]
@@ -360,7 +361,9 @@ final class IntakeAssignment {
         return batch
     }
 
-    /// Adds the states that shards have relayed, and the periodic work for erasure. Returns the inputs that it has read.
+    /// Adds the work for merges and erasures to the batch. That is the periodic cleanup for erasure, and the states of
+    /// merged customers, which shards write to the relay topic for the intake to forward to the surviving customer's
+    /// shard. Returns the indexes of the relay partitions from which it has processed records.
     private func addIdentityWork(_ identity: IntakeIdentity, at now: Int64, to batch: inout IntakeBatch)
         throws(TransportFailure) -> Set<Int>
     {

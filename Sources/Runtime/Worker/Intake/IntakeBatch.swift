@@ -25,6 +25,7 @@ struct IntakeBatch: @unchecked Sendable {
     let bytes = ByteBuffer(capacity: 1 << 16)
     var events: [Event] = []
     var stateRecords: [IntakeStateRecord] = []
+    /// The records for the topic that lists erased customer ids.
     var erasedRecords: [ErasedList.Record] = []
     var deadLetters: [DeadLetter] = []
     var deadLetterBytes = 0
@@ -52,7 +53,8 @@ final class IntakeWriter: TransactionWriter {
     private static let addsToOrder = RecordHeader(name: "rfm-adds-to-order", value: Array("true".utf8))
     private static let reimported = RecordHeader(name: "rfm-backfill", value: Array("told".utf8))
     private static let undated = RecordHeader(name: RecordContext.undatedHeader, value: Array("true".utf8))
-    /// These header lists have the indexes 1 to 8 in `messageWriter`.
+    /// The possible combinations of headers. `write` selects one by its index in `messageWriter`, from 1 to 8. Index 0
+    /// means no headers.
     private static let headers = [
         [backfill], [reimported], [addsToOrder], [backfill, addsToOrder], [reimported, addsToOrder], [undated],
         [backfill, undated], [reimported, undated],

@@ -1,5 +1,9 @@
-// The part of the intake that exists only with `identity` or `erasure`. It connects the `CustomerRouter` to the topics, and
-// does the periodic work that removes erased ids from them.
+// The part of the intake (the stage that maps source records and repartitions them by customer) that merges and erases
+// customers. It exists only if `identity` or `erasure` is configured. It connects the `CustomerRouter` to the topics,
+// and does the periodic work that removes erased ids from them.
+//
+// In a merge, the old id's shard writes that id's state to the relay topic, and the intake forwards it to the shard of
+// the surviving customer. Until then, the merge is open.
 import Codec
 import Intake
 import Model
@@ -8,8 +12,11 @@ final class IntakeIdentity {
     let router: CustomerRouter
     private let topics: OutputTopics
     private let owners: OrderOwnerIndex
+    /// True until the state topic is marked as format 2, which merges and erasures need.
     private var needsFormat: Bool
+    /// True once the state topic records that at least one id has been erased.
     private var hasStoredErasure: Bool
+    /// True if the next batch must request the state of every open merge again.
     private var repeatsOpenMerges: Bool
     /// Whether the state topic may still name an erased id as the owner of an order.
     private var hasErasedOwners = false
@@ -41,7 +48,8 @@ final class IntakeIdentity {
         (needsFormat, hasStoredErasure, repeatsOpenMerges) = (state.format < 2, state.hasErased, isRebuild)
     }
 
-    /// Whether the sources must wait until some merges have ended. This bounds what the shards keep for them.
+    /// Whether the intake must stop reading its sources until some merges have completed. This limits the memory that
+    /// shards use for open merges.
     var hasTooManyOpenMerges: Bool { router.aliases.openMerges.count >= Limits.openMerges }
 
     /// When the oldest open merge began, in ms.
@@ -52,13 +60,14 @@ final class IntakeIdentity {
         (status.openMerges, status.oldestOpenMerge) = (router.aliases.openMerges.count, oldestOpenMerge)
     }
 
+    /// Returns a log event if a merge has been open for too long and a reminder is due.
     func stalledEvent(now: Int64, elapsed: Int64) -> WorkerEvent? {
         guard let since = oldestOpenMerge, now - since > IntakeIdentity.stalledMilliseconds else {
             _ = stalledReminder.end()
             return nil
         }
         guard stalledReminder.isDue(at: elapsed) else { return nil }
-        // A shard that was rebuilt may have lost the request.
+        // Request the states again, because a shard that was rebuilt may have lost the first request.
         repeatsOpenMerges = true
         return .mergesStalled(count: router.aliases.openMerges.count, milliseconds: now - since)
     }
@@ -72,12 +81,14 @@ final class IntakeIdentity {
         }
     }
 
+    /// Adds the records that are due at the start of a batch: the format version and any repeated merge requests.
     func begin(_ batch: inout IntakeBatch, _ add: (CustomerRouter.Output, inout IntakeBatch) -> Void) {
         if exchange(&needsFormat, with: false) { batch.stateRecords.append(.format(2)) }
         if exchange(&repeatsOpenMerges, with: false) { router.repeatOpenMerges { add($0, &batch) } }
     }
 
-    /// Adds what the router has changed. Call it after every record, so that the next one finds no erased owner.
+    /// Adds the router's changes to the batch, and removes erased ids from the index of order owners. It must be called
+    /// after every record, so that the next record cannot find an erased id as the owner of an order.
     func addChanges(to batch: inout IntakeBatch) {
         let changes = router.takeChanges()
         batch.stateRecords += changes.aliases.map { .alias(key: Digest(of: $0.id), $0.alias) }
@@ -88,15 +99,17 @@ final class IntakeIdentity {
         }
     }
 
-    /// Once per period, it writes a filler to every shard and overwrites the owners that are erased ids. No batch may be
-    /// in flight.
+    /// Does the cleanup for erasure, once per `ErasurePolicy.period`. It overwrites the state topic's records that name
+    /// an erased id as the owner of an order. It also writes a filler record to every shard, which makes an idle shard
+    /// write a snapshot and the broker close a log segment. No batch may be in flight during the call.
     func doPeriodicWork(
         _ batch: inout IntakeBatch, partitions: Int32, _ clock: TrustedClock, _ reader: any LogReader,
         progress: () throws(TransportFailure) -> Void
     ) throws(TransportFailure) {
         guard let erasure = router.erasure, clock.elapsed() >= nextPeriodAt else { return }
         if hasErasedOwners {
-            // The index has only hashes of the order ids, which the keys need.
+            // Read the state topic to find the order ids. The record keys need them, but the index has only their
+            // hashes.
             let partition = TopicPartition(topic: topics.intake, partition: 0)
             guard let range = try? reader.range(of: partition) else { return }
             try reader.read(partition, from: range.first, end: range.end, progress: progress) { record in

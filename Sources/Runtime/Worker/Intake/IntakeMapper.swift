@@ -130,10 +130,13 @@ final class IntakeMapper {
         }
     }
 
+    /// Returns true for the header with which an import marks an order that rfmd may have received before.
     private static func marksReimport(_ header: RecordHeader) -> Bool {
         header.name == "rfm-backfill" && header.value?.elementsEqual("told".utf8) == true
     }
 
+    /// Adds a record's events to the batch. If merging or erasure is configured, they pass through the
+    /// `CustomerRouter`, which may reject the record.
     private func route(
         _ events: [RecordMapper.Event], _ timestamp: Int64, _ wallTime: Int64, isReimported: Bool,
         _ batch: inout IntakeBatch

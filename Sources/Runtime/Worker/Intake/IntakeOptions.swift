@@ -19,7 +19,8 @@ package struct IntakeOptions: Sendable {
     package var partitions: Int32
     /// Whether to continue when source records have been lost (`--rebuild`).
     package var allowsRebuild: Bool
-    /// With either of these, `sources` must include the requests topic, and there are no direct inputs.
+    /// The settings for merging and for erasing customers. If either is set, `sources` must include the topic to which
+    /// commands write their requests (`rfm.requests`), and there are no direct inputs.
     package var identity: IdentityPolicy?
     package var erasure: ErasurePolicy?
     /// The time limit for committing a transaction, in ms.
@@ -94,12 +95,14 @@ package struct IntakeStatus: Sendable, Equatable {
     package var rejected: UInt64 { unused.total.rejected }
     /// The number of events that those records produced.
     package var events: UInt64 = 0
-    /// What `identity` and `erasure` have done since the process started. It is nil if neither is configured.
+    /// The counts of merges and erasures since the process started, or nil if neither feature is configured.
     package var identity: CustomerRouter.Counts?
+    /// The number of customer ids that have been merged into another.
     package var aliases = 0
     package var erasedIDs = 0
-    /// The merges that are under way, and when the oldest began, in ms.
+    /// The number of merges that are under way.
     package var openMerges = 0
+    /// When the oldest of those merges began, in ms.
     package var oldestOpenMerge: Int64?
     /// Why the next record is blocked, for example because the schema registry does not respond.
     package var problem: String?

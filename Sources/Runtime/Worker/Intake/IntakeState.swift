@@ -16,12 +16,14 @@ enum IntakeStateRecord: Equatable {
     case readUntil(Int64)
     /// The next offset to read in each partition of a source, in partition order.
     case positions(source: String, [Int64])
-    /// The customer who placed an order. A nil customer is written as a tombstone. With `identity`, it has the time
-    /// of the update that named them.
+    /// The customer who placed an order. A nil customer is written as a tombstone. If `identity` is configured,
+    /// `updatedAt` is the time of the order update that named the customer.
     case owner(source: String, order: [UInt8], customer: [UInt8]?, updatedAt: Int64? = nil)
-    /// A merged id. The key is its digest, because a tombstone keeps its key.
+    /// A customer id that was merged into another. The key is the id's digest, because a tombstone keeps its key and
+    /// must not reveal an erased id.
     case alias(key: Digest, AliasTable.Alias?)
-    /// The topic of erased ids has records.
+    /// A marker that at least one customer has been erased. It lets the intake detect that the topic of erased ids has
+    /// lost its records.
     case hasErased
 
     /// The newest format that this build can read. It writes format 1 unless `identity` or `erasure` is configured.
@@ -137,8 +139,8 @@ struct IntakeState {
     /// True if the topic has no state records.
     private(set) var isNew = true
 
-    /// Reads all committed records. `now`, in ms, determines which orders have expired. Owners who are in `erased` are
-    /// replaced by nobody.
+    /// Reads all committed records. `now`, in ms, determines which orders have expired. The orders of customers who are
+    /// in `erased` are made anonymous.
     static func read(
         _ partition: TopicPartition, _ reader: any LogReader, now: Int64, erased: ErasedList = ErasedList(),
         progress: () throws(TransportFailure) -> Void, pause: () throws(TransportFailure) -> Void

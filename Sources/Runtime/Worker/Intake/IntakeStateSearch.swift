@@ -1,4 +1,5 @@
-// Looks for customer ids in the intake's state topic, for the commands that erase customers or delete that topic.
+// Looks for customer ids in `rfm.intake`, the state topic of the intake (the stage that maps and repartitions source
+// records). The commands that erase customers or delete that topic use it.
 import Intake
 import Model
 
@@ -13,7 +14,7 @@ package enum IntakeStateSearch {
         }
     }
 
-    /// Returns every current alias, in the byte order of their ids.
+    /// Returns every current alias (an id that was merged into another), in the byte order of the ids.
     package static func aliases(in topic: String, _ reader: any LogReader) throws(TransportFailure) -> [AliasTable
         .Alias]
     {

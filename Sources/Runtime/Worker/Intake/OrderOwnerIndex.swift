@@ -12,7 +12,8 @@ final class OrderOwnerIndex: OrderOwners {
 
     /// Maps an order's hash to an index into `customers`.
     private var owners: [UInt64: UInt32] = [:]
-    /// For orders that follow their latest owner, the time of the latest update in ms.
+    /// The time of each order's latest update, in ms. It is stored only for orders that a newer update can move to
+    /// another customer.
     private var updateTimes: [UInt64: Int64] = [:]
     private var customerIndexes: [[UInt8]: UInt32] = [:]
     private var customers: [[UInt8]] = []
@@ -47,7 +48,8 @@ final class OrderOwnerIndex: OrderOwners {
     func replace(owner: UnsafeRawBufferPointer?, of order: UnsafeRawBufferPointer, source: String) {
         let customer = owner.map { Array($0) }
         if customer == self.owner(of: order, source: source) { return }
-        // The record has no time, so a later session would not know one either.
+        // Clear the update time. The record written here has none, so the index would not have one after a restart
+        // either.
         let hash = OrderOwnerIndex.hash(order, source)
         (owners[hash], updateTimes[hash]) = (customer.map(intern), nil)
         pendingRecords.append(.owner(source: source, order: Array(order), customer: customer))
@@ -64,8 +66,8 @@ final class OrderOwnerIndex: OrderOwners {
         updateTimes[OrderOwnerIndex.hash(order, source)]
     }
 
-    /// Makes all orders of an erased customer anonymous, apart from the records that are already written.
-    /// Returns false if they had none.
+    /// Makes all orders of an erased customer anonymous, in memory and in the pending records. Records that are already
+    /// in the state topic are left to `rewriteIfForgotten`. Returns false if the customer had no orders.
     func forget(_ customer: [UInt8]) -> Bool {
         guard let index = customerIndexes.removeValue(forKey: customer) else { return false }
         customers[Int(index)] = OrderOwnerIndex.nobody
@@ -75,7 +77,7 @@ final class OrderOwnerIndex: OrderOwners {
         return true
     }
 
-    /// Stores what `forget` did to an order.
+    /// Queues a record that overwrites the order's owner in the state topic, if `forget` has made the order anonymous.
     func rewriteIfForgotten(_ order: [UInt8], source: String) {
         let owner = order.withUnsafeBytes { self.owner(of: $0, source: source) }
         if owner == OrderOwnerIndex.nobody { anonymise(order, source: source) }

@@ -33,7 +33,7 @@ struct PartitionerDetector {
             guard stored == nil, let other = matching.first else {
                 throw .refused(
                     "the producers of '\(input)' use a different partitioner than the intake\(stored.map { " (\($0.rawValue))" } ?? ""), which would split "
-                        + "customers across shards. Route that input through the intake too: set intake: true. If it already is, run 'rfmd recount'"
+                        + "customers across shards. Route that input through the intake too: set intake: true. If that is already set, run 'rfmd recount'"
                 )
             }
             return try partitioner(in: inputs, partitions: partitions, stored: other)

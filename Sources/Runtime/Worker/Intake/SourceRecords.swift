@@ -7,8 +7,10 @@ struct SourceRecords {
     private static let maxBufferedBytes = 1 << 20
 
     private(set) var inputs: [InputBuffer]
-    /// The number of sources' partitions. Those of the relay topic follow. They take no part in the merge or the
-    /// watermark, so that a merge ends soon during a backlog, and one shard's open transaction holds up no other.
+    /// The number of source partitions, which come first in `inputs`. The rest belong to the relay topic, which carries
+    /// the state of merged customers between shards. Relay partitions are excluded from the ordering by timestamp and
+    /// from `caughtUpAt`. This lets a customer merge complete quickly during a backlog, and keeps one shard's open
+    /// transaction from holding up the other shards.
     private let sourceCount: Int
 
     /// `positions` contains the next offset to read in each partition.

@@ -1,17 +1,19 @@
-// Applies the intake's control records, which erase and merge customers. They need no rules version, because a shard may
-// read one before it has installed the version that turned the feature on.
+// Applies control records, with which the intake (the stage that maps and repartitions source records) instructs a
+// shard to erase or merge customers. They do not depend on the rules version, because a shard may read one before it
+// has installed the version that turned the feature on.
 import Codec
 import Engine
 import Model
 
-/// The state of a customer who has left a shard. It goes to the relay topic.
+/// The state of a customer who was merged away and removed from this shard. It is written to the relay topic, from
+/// which the intake forwards it to the shard of the surviving customer.
 package struct Handover: Equatable, Sendable {
     package var customer: [UInt8]
     package var record: ControlRecord
 }
 
 extension RecordApplier {
-    /// Applies a record that is not an event, if it is a control record. Otherwise it returns the rejection.
+    /// Applies a record that the event decoder has rejected, if it is a control record. Otherwise returns `rejection`.
     @inline(never)
     func applyControl(_ value: UnsafeRawBufferPointer?, _ context: RecordContext, else rejection: Rejection)
         -> Disposition
@@ -22,7 +24,8 @@ extension RecordApplier {
         return apply(record, context, mute: isBackfill ? .backfill : context.wasSentBefore ? .rebuild : .none)
     }
 
-    /// The customer is the key in `context`. After a `leave`, their state is in `handovers`.
+    /// Applies a control record to the customer whose id is `context.key`. A `leave` record removes the customer and
+    /// appends their state to `handovers`.
     package func apply(_ record: ControlRecord, _ context: RecordContext, mute: Mute) -> Disposition {
         if record.kind == .filler { return .control }
         guard let customer = context.key, (1...Limits.customerIDBytes).contains(customer.count) else {
@@ -40,7 +43,7 @@ extension RecordApplier {
             reply.state = record.survivor.withUnsafeBytes {
                 engine.leave(customer, into: $0, at: time, announcedAt: announcedAt, mute: mute)
             }
-            // The state before a rebuild has already sent it.
+            // If a rebuild is reading this record again, the reply was already sent the first time.
             if !context.wasSentBefore { handovers.append(Handover(customer: Array(customer), record: reply)) }
         case .suspend: engine.suspend(customer, at: time, mute: mute)
         case .join:

@@ -28,7 +28,8 @@ package struct RecordContext {
     /// The CloudEvents attributes from the record's headers, if it has any and its input is configured to read them.
     package var attributes: CloudEventAttributes?
 
-    /// Marks an order update whose `updated_at` comes from the intake, and not from the shop.
+    /// The header that marks an order update whose `updated_at` was not in the source record, but was added by the
+    /// intake (the stage that maps and repartitions source records).
     package static let undatedHeader = "rfm-undated"
 
     package init(input: Int, key: UnsafeRawBufferPointer?, timestamp: Int64?, wallTime: Int64) {
@@ -64,10 +65,11 @@ package final class RecordApplier {
     package let version: Version
     /// One decoder per input.
     package let decoders: [RecordDecoder]
-    /// The intake's events topic, and its index among the inputs. No other input has control records.
+    /// The intake's events topic, and its index among the inputs. It is the only input that has control records, which
+    /// erase and merge customers.
     let controlTopic: String?
     let controlInput: Int?
-    /// The states of the customers who have left since the caller last emptied this array.
+    /// The states of the customers who were merged away since the caller last emptied this array.
     package var handovers: [Handover] = []
     private let usesWallClock: Bool
     private let maxFuture: Int64
@@ -88,8 +90,8 @@ package final class RecordApplier {
         maxFuture = version.maxFuture
     }
 
-    /// The portrait values that the decoders could not use or the engine could not store. The decoders' part starts at
-    /// zero in each new applier.
+    /// The number of attribute and dimension values that the decoders could not use or the engine could not store. The
+    /// decoders' part starts at zero in each new applier.
     package var droppedPortraitValues: UInt64 {
         decoders.reduce(engine.droppedPortraitValues) { $0 + $1.droppedPortraitValues }
     }
@@ -107,7 +109,7 @@ package final class RecordApplier {
         case .rejected(let rejection): return applyControl(value, context, else: rejection)
         case .event: return applyDecoded(decoder, isPending: false, context)
         case .pendingOrder:
-            // A pending order is no sale, so it counts as skipped even if it is a sign of life.
+            // An unpaid order is not a sale, so it counts as skipped even if it is applied as customer activity.
             if version.readsSignsOfLife { _ = applyDecoded(decoder, isPending: true, context) }
             return .skipped
         }
@@ -158,7 +160,8 @@ package final class RecordApplier {
             guard context.input == controlInput, let record = ControlRecord(value) else { return .rejected(rejection) }
             if record.kind != .erase, let cutoff, record.time ?? .min > cutoff { return .skipped }
             if let key = context.key { collector?.receiveControl(record, key) }
-            // The topic also holds the `join` that each state led to.
+            // Discard the state that a `leave` record returns. The topic already holds the `join` record that carries
+            // it.
             defer { handovers = [] }
             return self.apply(record, context, mute: mutesBackfill && context.isBackfill ? .backfill : .none)
         case .event: return apply(isPending: false)
@@ -169,7 +172,8 @@ package final class RecordApplier {
 
         func apply(isPending: Bool) -> Disposition {
             let event = decoder.event
-            // A view of the past must not take the time at which old data was loaded for the time of the update.
+            // When reconstructing the past, ignore an update time that the intake added. It only shows when old data
+            // was loaded, and not when the order changed.
             if context.isUndated && (collector != nil || cutoff != nil) { decoder.removeUpdateTime() }
             if collector?.backdatesImportedOrders == true || cutoff.map({ isUpdated(decoder, after: $0) }) == true {
                 decoder.backdateImportedOrder()

@@ -1,5 +1,9 @@
-// Compares a run with `identity` and `erasure` with `IdentityModel`: the records that the intake wrote, the list of erased
-// ids, and the customers that the shards end with.
+// Checks a simulation run that merges and erases customers against the reference model, `IdentityModel`. It compares
+// the records that the intake (the mapping and repartition stage) wrote, the list of erased ids, and the customers that
+// the shards end with.
+//
+// In a merge, a `leave` record asks the old id's shard for that id's state. The shard replies on the relay topic, and
+// the intake forwards the state to the surviving customer's shard in a `join` record.
 import Codec
 import Engine
 import Intake
@@ -10,7 +14,8 @@ struct IdentityAudit {
     let world: World
     let model: IdentityModel
 
-    /// Reports the first violation of each check, so that a test can tell which of them detect a mutation.
+    /// Reports the first violation of each check, so that a test can see which checks detect a mutation (a bug that is
+    /// injected on purpose).
     func run(_ shards: [ShardAudit], _ expected: Expected, isComplete: Bool) {
         var violations = shards.compactMap(\.suspensions.violation)
         violations += [checkRelay(), checkReads(isComplete: isComplete), checkSteps(), checkErasedList()]
@@ -24,7 +29,8 @@ struct IdentityAudit {
 
     // MARK: Topics
 
-    /// Checks that no `leave` is answered twice. A shard that has lost its journal cannot know what it has answered.
+    /// Checks that no shard replies twice to the same `leave`. A shard that has lost its journal is exempt, because it
+    /// cannot know which replies it has sent.
     private func checkRelay() -> String? {
         for (partition, events) in zip(world.relayPartitions, world.eventLogs) {
             let journal = TopicPartition(topic: World.outputs.journal, partition: partition.partition)
@@ -45,6 +51,7 @@ struct IdentityAudit {
         return nil
     }
 
+    /// Checks that the intake processed no source record twice and, in a complete run, missed none that was not lost.
     private func checkReads(isComplete: Bool) -> String? {
         for partition in world.sourcePartitions {
             for (offset, entry) in world.cluster.log(partition).committed() {
@@ -64,7 +71,7 @@ struct IdentityAudit {
             var steps = model.steps.filter { world.shard(of: $0.customer) == log.partition.partition }[...]
             for (offset, entry) in log.committed() {
                 let record = ControlRecord(entry.value)
-                // A leave without a time repeats an earlier one.
+                // The model has no steps for filler records or for a repeated `leave`, which is the one without a time.
                 if record?.kind == .filler || record?.kind == .leave && record?.time == nil { continue }
                 let actual = IdentityModel.Step(
                     kind: record?.kind, customer: entry.keyText,
@@ -135,7 +142,8 @@ struct IdentityAudit {
         return "shard \(shard.last.shard) ends with a suspended customer"
     }
 
-    /// Checks that every order counts once, for its survivor, unless a fault or a limit has cost the shards some records.
+    /// Checks that every order counts once, for the customer who remains after all merges. The check is skipped if a
+    /// fault or a limit may have caused the shards to lose records.
     private func checkOrders(_ shards: [ShardAudit], _ expected: Expected) -> String? {
         let limitsBytes = world.options.rules.contains { world.options.limits[$0].bytes != nil }
         guard !limitsBytes, expected.deadLetters.isEmpty, shards.allSatisfy(\.suspensions.hasAllRecords),

@@ -1,5 +1,9 @@
-// A model of merges and erasures that shares no code with the intake's router or the engine. It merges at once, and
-// works out what the intake must write and which orders each person must end with.
+// A reference model of customer merges and erasures that shares no code with the production router or engine. It merges
+// states immediately, and works out what the intake (the mapping and repartition stage) must write and which orders
+// each person must end with.
+//
+// An id that was merged is an alias, and the id that remains is its survivor. A link is a merge that is inferred from
+// an event's further ids. A merge is open until the intake has forwarded the alias's state in a `join` record.
 import Codec
 import Intake
 import Model
@@ -8,7 +12,7 @@ import Worker
 final class IdentityModel {
     /// A record that the intake must write to the events topic.
     struct Step: Equatable {
-        /// It is nil for an event.
+        /// The kind of control record, or nil for an event.
         var kind: ControlRecord.Kind?
         var customer: String
         /// The Kafka timestamp of the source record. A join has none.
@@ -43,7 +47,7 @@ final class IdentityModel {
     private(set) var openMerges: [String: Int64] = [:]
     private var explicitAliases: Set<String> = []
     private var persons: [String: Person] = [:]
-    /// The orders that follow their latest owner, by their id.
+    /// The orders that move to whichever customer their latest update names, by order id.
     private var movable: [String: (owner: String, order: CustomerAction.Order)] = [:]
     /// The number that the intake gave each merge, by its alias and the timestamp of its record.
     private var mergeNumbers: [String: [Int64: Int64]] = [:]
@@ -222,7 +226,7 @@ final class IdentityModel {
     }
 }
 
-/// The situations that runs with `identity` and `erasure` must reach. `Statistics` counts them.
+/// The situations that simulation runs with `identity` and `erasure` must cover. `Statistics` counts them.
 enum IdentitySituation: Int, CaseIterable {
     case link, sharedDevice, mergeInOneShard, mergeAcrossShards, repeatedMerge, mergeOfUnknownID
     case chainOfOpenMerges, joinBeforeTheLast, eventDuringMerge, refundDuringMerge, eventOfAlias, movedOrder

@@ -1,12 +1,14 @@
-// Generates the input of a run with `identity` and `erasure`: orders, links, merges, erase requests and re-syncs.
+// Generates the input of a simulation run that merges and erases customers: orders, events that link several ids of one
+// person, merge and erase requests, and records that are sent again.
 import Intake
 import Model
 
-/// What a source record of such a run says. `IdentityModel` reads this instead of the record's JSON.
+/// The content of one generated source record. The reference model, `IdentityModel`, reads this instead of the record's
+/// JSON.
 struct CustomerAction {
     enum Kind: String { case purchase, refund, order, click, merge, erase }
 
-    /// An order's amount is a whole number of units of its currency, so that no conversion rounds.
+    /// An order. Its amount is a whole number of units of its currency, so that no conversion rounds.
     struct Order {
         var id: String
         var placedAt: Int64
@@ -30,7 +32,7 @@ struct CustomerAction {
 
     static let alsoFields = ["also_1", "also_2"]
 
-    /// A refund is always one unit.
+    /// The record's JSON. A refund's amount is always one unit of the currency.
     var json: String {
         var fields = [("type", kind.rawValue), ("event_id", eventID), ("customer_id", customer)]
         if let order {
@@ -56,18 +58,19 @@ extension Options {
         return policy
     }
 
-    /// With the shorter time, the intake's periodic work falls due every five seconds.
+    /// The erasure settings of this seed. With the shorter deadline, the periodic cleanup runs every five seconds.
     var erasurePolicy: ErasurePolicy {
         ErasurePolicy(within: SeededRandom(seed, 647).pick([150_000, 30 * CivilTime.millisecondsPerDay]))
     }
 }
 
-/// The ids of accounts start with a, those of guests with g, and those of devices with d.
+/// Generates random actions. The ids of accounts start with "a", those of guests with "g", and those of devices with
+/// "d".
 final class IdentityWorkload {
     private let random: SeededRandom
     private var count = 0
     private var purchases: [CustomerAction] = []
-    /// The latest update of each order that can move.
+    /// The latest update of each order that can move to another customer.
     private var updates: [CustomerAction] = []
     private var requests: [CustomerAction] = []
 
@@ -77,7 +80,8 @@ final class IdentityWorkload {
 
     init(seed: UInt64) { random = SeededRandom(seed, 648) }
 
-    /// Returns the next actions. They are sent together, so that one meets the merge that another has just opened.
+    /// Returns the next actions. They are sent together, so that a later one can arrive while the merge that an earlier
+    /// one started is still under way.
     func next(at now: Int64) -> [CustomerAction] {
         switch random.int(0...99) {
         case 0..<26: return [purchase(by: anyID(), at: now)]
@@ -98,7 +102,8 @@ final class IdentityWorkload {
         }
     }
 
-    /// New ids keep appearing, because merges and erasures use up the old ones.
+    /// Returns a random id with this prefix. The range of ids advances over time, because merges and erasures use up
+    /// the old ones.
     private func id(_ prefix: String) -> String { "\(prefix)\(count / 20 + random.int(1...3))" }
 
     private func anyID() -> String { id(random.pick(["a", "a", "g", "d"])) }
@@ -122,7 +127,8 @@ final class IdentityWorkload {
         return action
     }
 
-    /// Such an order was placed before every erasure, so its updates never begin a new customer.
+    /// Returns an order update for a random customer. The order was placed before every erasure, so its updates never
+    /// bring an erased id back as a new customer.
     private func update(at now: Int64) -> CustomerAction {
         var action = make(.order, anyID(), at: now)
         if updates.isEmpty || random.one(in: 3) {

@@ -1,5 +1,7 @@
-// Records the order in which the intake processes the records of all its partitions, because `IdentityModel` must see
-// them in the same order. Each transaction gets a note in the intake's state topic, which the intake itself ignores.
+// Records the sequence in which the intake (the mapping and repartition stage) processes the records of all its
+// partitions, because the reference model, `IdentityModel`, must see them in the same sequence. The simulator adds a
+// note that lists the processed records to each of the intake's transactions. The note is written to the intake's state
+// topic, where the intake itself ignores it.
 import Worker
 
 final class ReadOrder {
@@ -12,7 +14,8 @@ final class ReadOrder {
 
     /// Returns the note for a transaction that commits these offsets, or nil if it has processed no record.
     func note(for inputs: InputOffsets, _ world: World) -> LogEntry? {
-        // The intake also releases records that it discards. It processes those later or not at all.
+        // Keep only the records that these offsets cover, and only the last release of each. The intake also releases
+        // records that it discards, and processes those later or not at all.
         var seen: Set<Int> = []
         var handles: [Int] = []
         for record in released.reversed() {

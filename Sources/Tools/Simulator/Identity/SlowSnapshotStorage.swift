@@ -1,4 +1,5 @@
-// Delays the encoding of some snapshots, as a busy writer thread does, so that customers are removed while they run.
+// Delays the encoding of some snapshots, as a busy writer thread would, so that simulation runs cover customers who are
+// erased or merged away while a snapshot is being written.
 import Codec
 import Model
 import Worker
@@ -43,7 +44,7 @@ private final class SlowSnapshotSink: SnapshotSink, @unchecked Sendable {
     private let world: World
     private unowned let process: SimulatedProcess
     private let busyUntil: Int64
-    /// The shard's count of removals at the previous chunk.
+    /// The number of customer removals that the shard had applied when the previous chunk was written.
     private var removals: Int
 
     init(_ real: any SnapshotSink, shard: Int32, _ world: World, _ process: SimulatedProcess) {
@@ -55,7 +56,8 @@ private final class SlowSnapshotSink: SnapshotSink, @unchecked Sendable {
         removals = process.removals[shard] ?? 0
     }
 
-    /// A half-full buffer stops the encoding, but not the records.
+    /// The number of queued bytes. During the delay, it reports a half-full buffer, which makes the worker pause the
+    /// snapshot's encoding but keep processing records.
     var pending: Int {
         max(real.pending, world.scheduler.now < busyUntil ? world.options.bounds.snapshotBufferBytes / 2 : 0)
     }
@@ -65,7 +67,8 @@ private final class SlowSnapshotSink: SnapshotSink, @unchecked Sendable {
         if latest > removals {
             removals = latest
             world.statistics[.removalDuringSnapshot] += 1
-            // This chunk holds the copies of the customers who have changed.
+            // This chunk holds the saved copies of the customers who changed after the snapshot began. The mutation (a
+            // bug that is injected on purpose) drops it.
             if world.mutation == .removalNotPreserved { return }
         }
         real.write(chunk)

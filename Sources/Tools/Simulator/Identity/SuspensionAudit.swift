@@ -1,5 +1,6 @@
-// Checks, while a shard's journal is replayed, that nothing is decided about a customer who waits for a merged id's
-// state, and that the last `join` decides them once.
+// Checks the suspension of customers during merges, while a shard's journal is replayed. The surviving customer of a
+// merge is suspended from the `suspend` record until the last `join` record, which delivers a merged id's state. The
+// rules must not be evaluated for the customer in between, and must be evaluated once at that `join`.
 import Codec
 import Engine
 import Model
@@ -9,7 +10,7 @@ struct SuspensionAudit {
     private let world: World
     private let model: IdentityModel?
     private let shard: Int32
-    /// False if a rebuild began after the first record of the intake's events.
+    /// False if the shard was rebuilt from a later offset than the start of the events topic.
     let hasAllRecords: Bool
     private var suspended: Set<String> = []
     /// The first violation.
@@ -25,7 +26,8 @@ struct SuspensionAudit {
         guard let model else { return }
         let (record, customer) = (ControlRecord(entry.value), entry.keyText)
         if record != nil && disposition != .control { fail("a control record for \(customer) was refused") }
-        // The model, and not only the record, says that a linking event meets a suspended customer.
+        // The customer must already be suspended when an event that links another id to them is applied. Take that from
+        // the model, so that the check also detects a missing or late `suspend` record.
         if record == nil && hasAllRecords && model.linkingRecords[entry.timestamp] == customer {
             suspended.insert(customer)
         }
@@ -41,7 +43,8 @@ struct SuspensionAudit {
         var changedLadders: Set<[UInt8]> = []
         while reader.remaining > 0, let effect = try? reader.readEffect() {
             let customer = String(decoding: effect.customer, as: UTF8.self)
-            // A new version ends the warnings and tags that it no longer has, which is no decision.
+            // A new rules version ends the warnings and tags that it no longer defines. That is allowed during a
+            // suspension, because no rule is evaluated.
             let isRemoval = effect.cause == .version && (effect.kind == .warningResolved || effect.kind == .tagLeft)
             if suspended.contains(customer) && !isRemoval {
                 fail("\(customer) was decided while suspended: \(effect.kind), with the cause \(effect.cause)")
@@ -49,7 +52,7 @@ struct SuspensionAudit {
             guard effect.kind == .rungChanged, effect.cause == .merge else { continue }
             world.statistics[.decisionAfterMerge] += 1
             if customer != survivor || !changedLadders.insert(Array(effect.name)).inserted {
-                fail("a merge changed a rung of \(customer) other than once at the last join")
+                fail("a merge changed a rung of \(customer) twice, or outside their last join")
             }
         }
     }

@@ -1,16 +1,17 @@
-// The topics and the progress of a run with `identity` and `erasure`.
+// Gives access to the topics and the merge progress of a simulation run that merges and erases customers.
 import Codec
 import Model
 import Worker
 
 extension World {
+    /// The partitions of the relay topic, to which shards write the state of customers who are merged away.
     var relayPartitions: [TopicPartition] {
         (0..<(options.hasIdentity ? options.shards : 0)).map {
             TopicPartition(topic: World.outputs.relay, partition: $0)
         }
     }
 
-    /// The partitions of the topic that the intake writes.
+    /// The partitions of the events topic, which the intake (the mapping and repartition stage) writes.
     var eventLogs: [PartitionLog] {
         (0..<options.shards).map { cluster.log(TopicPartition(topic: World.outputs.events, partition: $0)) }
     }
@@ -19,13 +20,13 @@ extension World {
         Array(customer.utf8).withUnsafeBytes { KeyPartitioner.murmur2.partition(of: $0, among: options.shards) }
     }
 
-    /// The number of merges that are open according to the intake's state topic.
+    /// The number of merges that are still under way, according to the intake's state topic.
     var openMergeCount: Int {
         guard options.hasIdentity else { return 0 }
         var isOpen: [String: Bool] = [:]
         for entry in cluster.log(World.intakeStatePartition).entries
         where entry.isVisible && entry.key?.starts(with: "alias/".utf8) == true {
-            // The fourth part of an alias is the number of its open merge.
+            // The record of a merged id has a fourth part, the merge's number, only while the merge is under way.
             isOpen[entry.keyText] = entry.value?.split(separator: 0xFF).count == 4
         }
         return isOpen.values.filter { $0 }.count
@@ -33,7 +34,8 @@ extension World {
 }
 
 extension SimulatedProcess {
-    /// Notes the records that one of the process's consumers has finished with.
+    /// Tracks the records that one of the process's consumers has finished with. For the intake it records their
+    /// sequence, and for a worker it counts those that remove a customer.
     func noteReleased(_ records: ArraySlice<RawRecord>, byIntake: Bool) {
         if byIntake {
             readOrder?.add(records)

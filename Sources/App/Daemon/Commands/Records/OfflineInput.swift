@@ -15,7 +15,7 @@ final class OfflineInput {
     /// The index of the input's mapping in the rules version. If `source` is set, this is the mapping of the intake's
     /// events topic.
     let mappingIndex: Int
-    /// The mapper for `source`. The code that reads records sets it.
+    /// The mapper for `source`. It is nil until the command that reads the records creates it.
     var mapper: OfflineMapper?
 
     init(topic: String, source: SourceMapping?, mappingIndex: Int) {
@@ -38,9 +38,9 @@ extension Configuration {
 /// Converts the records of one source to native events, as the intake does.
 final class OfflineMapper {
     let mapper: RecordMapper
-    /// The caller rejects events that are later than this, in ms.
+    /// The latest acceptable event time, in ms. The caller must reject records with later events.
     var latestEventTime = Int64.max
-    /// The time for order updates that have none, in ms. If it is nil, they stay without one.
+    /// The `updated_at` to give to order updates that have none, in ms. If this is nil, they stay without one.
     var defaultUpdateTime: Int64?
     private let bytes = ByteBuffer(capacity: 1_024)
     /// How long to wait for a schema registry, in milliseconds.

@@ -21,7 +21,8 @@ struct AtomicFile {
         if let temporary { unlink(temporary) }
     }
 
-    /// Works like `init(_:)`, but refuses to replace one of the command's inputs. `option` names the file.
+    /// Works like `init(_:)`, but refuses to replace one of the command's input files. `option` is the command-line
+    /// option that gave `path`, for the error message.
     init(_ path: String, option: String, inputs: [String]) throws(CommandFailure) {
         if inputs.contains(where: { $0 != "-" && AtomicFile.isSame(path, $0) }) {
             throw CommandFailure(message: "\(option) '\(path)' is also an input file, and would be overwritten")

@@ -9,7 +9,8 @@ struct DefaultCurrencyCheck {
     /// The value of --config.
     private let path: String?
 
-    /// Returns nil unless the configuration is one for files alone, and leaves `money` at its default.
+    /// Returns nil unless the configuration is meant only for reading files (it names no brokers and sets up no input
+    /// mapping), and leaves `money` at its default.
     init?(_ configuration: Configuration, path: String?) {
         let money = configuration.settings.money
         guard configuration.settings.kafka.bootstrap.isEmpty,
@@ -19,7 +20,7 @@ struct DefaultCurrencyCheck {
         (currency, self.path) = (money.currency.value, path)
     }
 
-    /// Returns the same records. Reading them throws if the first amounts are all in other currencies.
+    /// Returns a wrapper around `records` that throws while reading if the first amounts are all in other currencies.
     func watching(_ records: any OfflineRecords) -> any OfflineRecords { WatchedRecords(records, self) }
 
     private func failure(found: String) -> CommandFailure {
@@ -37,7 +38,7 @@ struct DefaultCurrencyCheck {
         /// How many more records to examine. The number is limited, because each is parsed a second time.
         private var remainingRecords = 10_000
         private var foreignCurrencies: [String] = []
-        /// The number of foreign amounts that settles the matter, if none was in the default currency.
+        /// The check fails after this many amounts in other currencies, unless it has seen one in the default currency.
         private static let maxForeignAmounts = 20
 
         init(_ records: any OfflineRecords, _ check: DefaultCurrencyCheck) {
@@ -56,9 +57,9 @@ struct DefaultCurrencyCheck {
                 }
                 if Currencies.exponent(code) != nil { foreignCurrencies.append(code) }
             }
-            let isSettled =
+            let hasSeenEnough =
                 record == nil || remainingRecords == 0 || foreignCurrencies.count == WatchedRecords.maxForeignAmounts
-            if isSettled, let found = foreignCurrencies.first { throw check.failure(found: found) }
+            if hasSeenEnough, let found = foreignCurrencies.first { throw check.failure(found: found) }
             return record
         }
     }

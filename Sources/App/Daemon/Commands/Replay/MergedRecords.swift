@@ -88,8 +88,8 @@ final class MergedRecords {
     }
 }
 
-/// Returns a dummy customer for every order, because the merge may need the time of a refund before it has read the
-/// order that identifies the customer.
+/// An order lookup that returns a dummy customer for every order. Sorting by time may need the time of a refund before
+/// it has read the order that identifies the customer.
 private final class PlaceholderOwners: OrderOwners {
     func owner(of order: UnsafeRawBufferPointer, source: String) -> [UInt8]? { Array("somebody".utf8) }
     func remember(owner: UnsafeRawBufferPointer, of order: UnsafeRawBufferPointer, source: String) {}

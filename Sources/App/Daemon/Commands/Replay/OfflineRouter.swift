@@ -1,4 +1,6 @@
-// Applies links, merges and erasures outside the daemon. There is only one engine, so a merge ends at once.
+// Merges and erases customers for commands that run outside the daemon, such as `rfmd replay`. This includes links, the
+// merges that rfmd infers when an event lists further ids of its customer. All customers are in one engine here, so a
+// merge completes immediately.
 import Codec
 import Engine
 import Intake
@@ -17,19 +19,22 @@ final class OfflineRouter {
     init?(_ configuration: Configuration, _ applier: RecordApplier, aliases: AliasTable, erased: ErasedList) {
         var erasure = configuration.erasure
         if !configuration.settings.routesCustomers { return nil }
-        // The limit guards against a runaway producer, and a replay reads years in seconds.
+        // Lift the hourly limit on erasures. It guards against a runaway producer, but a replay reads years of requests
+        // in seconds.
         erasure?.maxPerHour = .max
         router = CustomerRouter(identity: configuration.identity, erasure: erasure, aliases: aliases, erased: erased)
         self.applier = applier
     }
 
-    /// Routes the events of one record. It passes those that remain to `apply`, with the JSON that names their customer.
+    /// Routes the events of one record. Each event that is not dropped is passed to `apply`, with JSON in which a
+    /// merged customer id is replaced by the surviving one. Events after `cutoff` are dropped, except erase requests.
     /// Returns the record's disposition if `apply` was not called or the record is rejected.
     func route(
         _ events: [RecordMapper.Event], _ context: RecordContext, cutoff: Int64?, mutesBackfill: Bool,
         collector: EventCollector?, apply: (RecordMapper.Event, UnsafeRawBufferPointer) -> Void
     ) -> Disposition? {
-        // As in the intake, a record that is too far ahead makes no link and moves no order.
+        // As in the daemon, a record that is dated too far in the future is rejected before it can link ids or move an
+        // order to another customer.
         if events.contains(where: { $0.kind != .erase && $0.occurredAt > context.wallTime + applier.version.maxFuture })
         {
             return .rejected(Rejection(.tooFarInFuture, field: Field.occurredAt.name))
@@ -53,12 +58,15 @@ final class OfflineRouter {
         }
         let receivedAt = context.timestamp ?? max(latestTime, Limits.earliestTime)
         let rejection = router.route(events, receivedAt: receivedAt, now: context.wallTime, handle)
-        // As in the daemon, the survivor is decided once, after the event that has caused the link.
+        // Complete the merges last. As in the daemon, the rules are then evaluated once for the surviving customer,
+        // after the event that caused the link.
         for state in states { router.receive(state.record, of: state.customer, handle) }
         _ = router.takeChanges()
         return rejection.map { .rejected($0) } ?? disposition
     }
 
+    /// Applies a control record (an erasure or one step of a merge) to the engine. Returns the state of any customer
+    /// that it merged away, which must still be added to the surviving customer.
     private func apply(
         _ record: ControlRecord, _ customer: [UInt8], _ context: RecordContext, isMuted: Bool,
         _ collector: EventCollector?
@@ -67,7 +75,7 @@ final class OfflineRouter {
         context.timestamp = context.timestamp ?? max(latestTime, Limits.earliestTime)
         customer.withUnsafeBytes { id in
             context.key = id
-            // With a collector the engine is empty, but its reply still ends the merge.
+            // With a collector the engine holds no customers, but its reply is still needed to complete the merge.
             _ = applier.apply(record, context, mute: isMuted ? .backfill : .none)
             collector?.receiveControl(record, id)
         }

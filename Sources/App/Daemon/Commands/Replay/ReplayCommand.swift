@@ -14,7 +14,8 @@ final class ReplayCommand {
     private let configuration: Configuration
     private let replayer: Replayer
     private let encoder: EventEncoder
-    /// It is nil if there are no playbooks.
+    /// Counts how many customers each playbook (a configured follow-up action) would reach. It is nil if there are no
+    /// playbooks.
     private let reach: ReachCounter?
     private let output = Output.standard()
     private let errors = Output.error()
@@ -131,7 +132,7 @@ final class ReplayCommand {
         if rules.needsFit && rules.fit == nil {
             warn(
                 "no_fit",
-                "the rules need a fit, so their fitted values were absent: make one with 'rfmd fit FILE -o fit.yaml', and add --fit fit.yaml"
+                "the rules need a fit, but none was given, so the values that come from it were missing: make one with 'rfmd fit FILE -o fit.yaml', and add --fit fit.yaml"
             )
         }
         if rules.needsModel, let reason = rules.fit?.missingModelReason {

@@ -14,6 +14,7 @@ struct ReplayPlan {
 
     /// The command line that error messages suggest for reading a converted file.
     private let command: String
+    /// The value of --config.
     private let config: String?
     /// The input whose mapping applies to files if no input is named.
     private let defaultInput: String

@@ -13,14 +13,14 @@ final class Replayer {
     let engine: Engine
     /// Receives each effect. The effect is valid only during the call.
     var onEffect: ((Effect) -> Void)?
-    /// If set, it receives the decoded events instead of the engine.
+    /// An optional receiver of the decoded events. If there is one, the engine gets no events.
     var collector: EventCollector?
     var onRejection: (OfflineRecord, Rejection) -> Void = { _, _ in }
     /// Reading stops when this closure returns true. It is called before each record.
     var isCancelled: () -> Bool = { false }
     /// If true, backfill causes no effects, as in the daemon.
     var mutesBackfill = false
-    /// The ids that are merged before the first record.
+    /// The customer ids that are already merged when the replay starts.
     var aliases = AliasTable()
     private(set) var counts = RecordCounts()
     /// The number of records in files whose key is not the customer id. They would be rejected if they came from a
@@ -32,7 +32,8 @@ final class Replayer {
     private let applier: RecordApplier
     private var router: OfflineRouter?
     private let cutoff: Int64?
-    /// The schema registry. A replay of files alone contacts none.
+    /// The options for the schema registry. They are nil if the replay reads only files, because it then contacts no
+    /// registry.
     private let registry: RegistryOptions?
     private var unmappedKinds: [String] = []
     /// How many more skipped records to inspect for their event type. The inspection is slow, so it is limited.
@@ -64,7 +65,7 @@ final class Replayer {
     func run(until: Int64?) throws(CommandFailure) {
         let live = plan.topics.isEmpty ? nil : try LiveTopics(configuration)
         defer { live?.close() }
-        // The shop's own topics still hold the records of erased people.
+        // Load the list of erased ids, because the input topics still hold the records of erased customers.
         let erased = try live?.erasedList(configuration) ?? ErasedList()
         router = OfflineRouter(configuration, applier, aliases: aliases, erased: erased)
         for input in plan.inputs { input.mapper?.mapper.router = router?.router }
