@@ -48,7 +48,7 @@ import Testing
     @Test(arguments: [(1, 14), (22, 28), (28, 28), (190, 182)] as [(Int64, Int64)])
     func theHorizonIsTheUsualGapInWholeWeeks(gap: Int64, horizon: Int64) throws {
         // Exactly four fifths of the gaps have the given length, and the rest are longer.
-        #expect(try TestShop(orders(10) { [0, $0 < 8 ? gap : 300] }).population.usualHorizon == horizon)
+        #expect(try TestShop(orders(10) { [0, $0 < 8 ? gap : 300] }).population.defaultHorizon == horizon)
     }
 
     // MARK: Degenerate shops

@@ -140,7 +140,7 @@ extension BrokerTests {
         }
 
         /// One destination stores the whole backlog, and the other leaves most of it in Kafka.
-        @Test func backlogForADeadReceiverTakesNoMemoryAndDrains() throws {
+        @Test func backlogForADeadReceiverDoesNotGrowMemoryAndDrains() throws {
             let (total, customers, small) = (TestMode.choose(short: 30_000, long: 1_000_000), 5_000, 2_000)
             let fixture = try DeliveryFixture("deliver-backlog", ["large": "webhook", "small": "webhook"])
             for (name, limit) in [("large", total), ("small", small)] {

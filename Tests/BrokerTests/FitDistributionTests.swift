@@ -121,7 +121,7 @@ extension BrokerTests {
             }
         }
 
-        @Test func theTimerFitsAndHoldsBackAndNewRulesNeedAFit() throws {
+        @Test func scheduledFitsArePublishedOrHeldBackAndNewRulesNeedAFit() throws {
             let fixture = try DaemonFixture("fit-timer")
             let yaml = Self.yaml(fixture, emitFrom: "first-start")
             func expectNoNewFit(_ reason: String) throws {

@@ -28,7 +28,7 @@ extension BrokerTests {
 
         private func withTwoWorkers(_ options: inout DaemonFixture.Options) { options.extraYAML = "workers: 2" }
 
-        @Test func aCrashedOlderEngineIsTakenOver() throws {
+        @Test func theStateOfACrashedOlderEngineIsUpgraded() throws {
             let fixture = try DaemonFixture("upgrade")
             var generator = EventGenerator(seed: 41, customers: 100, meanInterval: 600_000)
             let collector = try crashOlderEngine(fixture, &generator, decidesDifferently: false)

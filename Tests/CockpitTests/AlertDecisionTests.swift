@@ -56,7 +56,7 @@ import Testing
 
     @Test func aCockpitWithoutHistoryMeasuresNothing() throws {
         let shop = try TestShop(["ann": [(3, 10)]], ladders: [])
-        #expect(try shop.cockpit.alertReadings(knowsFits: true) == nil)
+        #expect(try shop.cockpit.alertReadings(hasLoadedFits: true) == nil)
     }
 
     @Test func anotherBestRungBeginsANewEpisode() throws {

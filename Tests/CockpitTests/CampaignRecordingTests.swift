@@ -133,7 +133,7 @@ import Worker
         let campaign = try later.campaign()
         #expect(campaign.economics == economics)
         let sums = campaign.groups["action"]?.outcomes["top"]
-        #expect(sums?.spend == 3_000 && sums?.hiddenSpend == 7_000)
+        #expect(sums?.spend == 3_000 && sums?.spendAboveLimit == 7_000)
         #expect(try later.recorder.store.offsets(of: "trials") == [0: 7])
     }
 

@@ -36,6 +36,6 @@ import Testing
 
     @Test(arguments: ["", "<html>", "[1]", #"{"destinations":7}"#, #"{"destinations":[{"name":"a"},3]}"#])
     func anotherProgramsResponseIsAProblem(body: String) {
-        #expect(report(.success(body)).hasSuffix(#"answers at deliver.listen","destinations":[]}"#))
+        #expect(report(.success(body)).hasSuffix(#"is listening at deliver.listen","destinations":[]}"#))
     }
 }

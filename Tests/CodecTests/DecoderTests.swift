@@ -417,7 +417,7 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
 
     @Test func aTombstoneIsSkipped() { #expect(read(nil as [UInt8]?) == DecodedText("skipped")) }
 
-    @Test func theLastOfTwoKeysCounts() {
+    @Test func theLastDuplicateKeyWins() {
         #expect(read(purchase().dropLast() + ",\"amount\":7}") == DecodedText("purchase c7 e1 o1 1795428000123 700"))
         #expect(read(purchase().dropLast() + ",\"amount\":null}") == DecodedText("missing_field amount"))
         let mapping = Mapping.debezium(topic: "t")

@@ -59,7 +59,7 @@ import Testing
     @Test func laterEventsChangeNoPrediction() throws {
         let rules = try runs.configuration(Self.clickRules)
         let early = orders.filter { $0.day <= SampleOrder.start + 243 }
-        func run(_ command: String, _ later: String) throws -> PastResult {
+        func run(_ command: String, _ later: String) throws -> BacktestCommandOutput {
             // The later events come first, so that skipping the rest of the file would not be enough.
             try runs.result(
                 command, runs.write(later + early.ndjson), "-c", rules, "--cut", "2024-08-31", "--horizon", "60d")

@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 /// The fields of the JSON reports of `rfmd backtest` and `rfmd suggest`.
-struct PastResult: Decodable, Equatable {
+struct BacktestCommandOutput: Decodable, Equatable {
     struct Rung: Decodable, Equatable {
         var name: String
         var customers: Int
@@ -77,10 +77,10 @@ struct BacktestRuns {
         try rfmd(arguments).outputText.split(whereSeparator: \.isWhitespace).joined(separator: " ")
     }
 
-    func result(_ arguments: String...) throws -> PastResult {
+    func result(_ arguments: String...) throws -> BacktestCommandOutput {
         let decoder = JSONDecoder()
         decoder.keyDecodingStrategy = .convertFromSnakeCase
-        return try decoder.decode(PastResult.self, from: try rfmd(arguments + ["--json"]).output)
+        return try decoder.decode(BacktestCommandOutput.self, from: try rfmd(arguments + ["--json"]).output)
     }
 
     /// Replays the events and returns the path of their state.

@@ -38,7 +38,7 @@ import Testing
         #expect(explanation.status == 0 && explanation.outputText.hasPrefix("ann: "), "\(explanation)")
         let whatIf = try rfmd("whatif", "--state", state, SavedStateTests.configuration)
         let expected = """
-            these rules need a fit, and none is in force: 'rfmd fit' shows who one would move
+            these rules need a fit, and none is in force: 'rfmd fit' shows which customers a fit would move
             0 of 2 customers would move, and 0 events would be sent
 
             """

@@ -187,7 +187,7 @@ extension SenderSimulation {
         let start = simulation.now
         try simulation.due(1)
         for _ in 0..<2 * minutesBehind {
-            try simulation.queue.noteLateRecord(now: simulation.now)
+            try simulation.queue.trackLateRecord(now: simulation.now)
             try simulation.restart()
             try simulation.run(for: 30_000)
         }

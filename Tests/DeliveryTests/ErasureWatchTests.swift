@@ -36,7 +36,7 @@ import Testing
         _ = known.list.set(.init(cutoff: 2_000, erasedAt: 2_000, returnedAt: nil), for: Array(Self.marker.utf8))
         (known.revision, known.readAt) = (1, 3_000)
         let watch = ErasureWatch(known.policy, folder: folder.url.path, Logger(format: .text))
-        #expect(watch.leaveAlone(["running"]))
+        #expect(watch.setActiveDestinations(["running"]))
         watch.sweepIdleQueues(known, now: 3_000)
 
         #expect(!contains(Self.marker, "removed.db") && contains("bystander", "removed.db"))

@@ -223,7 +223,7 @@ private struct BuiltRequest {
     @Test func onlyMarketingKindsKeepProfilesAndHaveIdentifiers() {
         #expect(KindName.allCases.filter { !$0.identifiers.isEmpty } == marketingKinds)
         #expect(KindName.allCases.filter { $0.implementation.traits.keepsProfiles } == marketingKinds)
-        #expect(marketingKinds.filter { !$0.implementation.traits.dropsRepeats } == [.braze])
+        #expect(marketingKinds.filter { !$0.implementation.traits.deduplicatesEvents } == [.braze])
     }
 }
 

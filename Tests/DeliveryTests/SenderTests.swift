@@ -192,7 +192,7 @@ private func parsedEvent(id: String = "1", type: String = "rfm.tier.changed.v1",
         #expect(zip(times, times.dropFirst()).allSatisfy { $1 - $0 >= 500 })
     }
 
-    @Test func retryAfterOutlastsARestart() throws {
+    @Test func retryAfterSurvivesARestart() throws {
         let simulation = try SenderSimulation()
         simulation.respond = { _ in (status(429, retryAfter: 30_000), 10) }
         try simulation.add(0..<1, customers: 1)

@@ -220,7 +220,7 @@ import Testing
             ])
         choices.sheet = "Orders"
         let unknown = #expect(throws: Refusal.self) { try Importer.read([workbook], choices, currency: "EUR") }
-        #expect(unknown?.message.contains("There are Invoices, Payments") == true)
+        #expect(unknown?.message.contains("The sheets are Invoices, Payments") == true)
     }
 
     @Test func combinedPaymentsAlongsideTheirInvoicesAreRefused() {

@@ -34,7 +34,7 @@ struct ChangedOrderTests {
         #expect(ImportResults.orders(importer.events) == ["ann@x.de 50.00", "bo@x.de 20.00"])
         #expect(
             importer.report.contains(
-                "Not sure\n  1 partly refunded by an unknown amount, and counted in full: row 3\n"))
+                "Uncertain\n  1 partly refunded by an unknown amount, and counted in full: row 3\n"))
         let pendingDecision = try #require(importer.pendingDecision)
         #expect(pendingDecision.contains("row 3") && pendingDecision.hasSuffix("--sales 'Complete,Partially refunded'"))
         #expect(try self.importer(text, sales: ["Complete", "Partially refunded"]).pendingDecision == nil)
@@ -73,7 +73,7 @@ struct ChangedOrderTests {
 
     @Test func discountThatMayBeAFractionIsRefused() {
         let text = "order_id,user_id,price,qty,discount,date\n1,u1,10.00,3,0.15,2025-09-14\n2,u2,7.00,1,0,2025-09-15\n"
-        #expect(ImportResults.refusal(text).contains("'discount' may be money or a share, such as '0.15'"))
+        #expect(ImportResults.refusal(text).contains("'discount' may be an amount or a percentage, such as '0.15'"))
     }
 
     @Test(arguments: [("is_test", "0", "1"), ("Livemode", "true", "false"), ("Test", "no", "yes")])

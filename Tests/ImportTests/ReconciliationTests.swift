@@ -25,7 +25,7 @@ struct ReconciliationTests {
                 Reconciliation
                   rows     EUR
                      6  215.00  in the files
-                        -10.00  less refunds that a column, a status or a list gives
+                        -10.00  less refunds from a refund column, a status or a list
                      6  205.00  in all
                      2  150.00  imported as orders
                      1  -30.00  imported as refunds

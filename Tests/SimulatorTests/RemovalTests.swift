@@ -111,7 +111,7 @@ import Worker
         #expect(restored.stateDigest() == digest)
     }
 
-    @Test func newRulesDoNotDecideASuspendedCustomer() throws {
+    @Test func newRulesAreNotAppliedToASuspendedCustomer() throws {
         let shard = try TestShard(rules: 0)
         for customer in ["old", "survivor"] { shard.buy(customer) }
         let join = shard.leave("old", into: "survivor")

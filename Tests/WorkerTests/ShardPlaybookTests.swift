@@ -74,7 +74,7 @@ private final class NoMembership: Membership {}
         }
         #expect(types("rfm.actions") == ["rfm.action.due.v1", "rfm.action.withdrawn.v1"])
         #expect(types("rfm.trials") == ["rfm.trial.entered.v1", "rfm.trial.skipped.v1"])
-        let counted = report.sent.events.keys.filter(\.kind.isAboutCampaigns).map { "\($0.name)/\($0.from)/\($0.to)" }
+        let counted = report.sent.events.keys.filter(\.kind.isCampaignEffect).map { "\($0.name)/\($0.from)/\($0.to)" }
         #expect(counted.sorted() == ["later/removed/", "now//action", "now//action", "now/removed/action"])
     }
 

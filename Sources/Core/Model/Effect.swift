@@ -18,11 +18,11 @@ public enum EffectKind: UInt8, Sendable {
     case customerMerged, customerErased
 
     /// True for the effects of playbooks and for campaign feedback. Only these carry an `EffectTrial`.
-    @inline(__always) public var isAboutCampaigns: Bool {
+    @inline(__always) public var isCampaignEffect: Bool {
         rawValue >= EffectKind.actionDue.rawValue && rawValue <= EffectKind.feedback.rawValue
     }
     /// True if the customer id has ceased to exist, because it was merged into another or erased.
-    @inline(__always) public var isDeparture: Bool { rawValue >= EffectKind.customerMerged.rawValue }
+    @inline(__always) public var isMergeOrErasure: Bool { rawValue >= EffectKind.customerMerged.rawValue }
 
     /// Set in the encoded kind of an effect that carries scores.
     static let hasScoresFlag: UInt8 = 0x80
@@ -175,7 +175,7 @@ extension ByteReader {
             scores: kindAndFlag & EffectKind.hasScoresFlag == 0 ? nil : try readScores(),
             consents: kindAndFlag & EffectKind.hasConsentsFlag == 0 ? nil : try readConsents(),
             distance: try readDistance(for: kind),
-            encodedTrial: kind.isAboutCampaigns ? try readLengthPrefixed() : .init(start: nil, count: 0))
+            encodedTrial: kind.isCampaignEffect ? try readLengthPrefixed() : .init(start: nil, count: 0))
     }
 
     @inline(__always)

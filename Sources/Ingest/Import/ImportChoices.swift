@@ -64,7 +64,7 @@ package struct ImportChoices: Sendable {
         let all = files.joined().compactMap(\.sheet)
         guard all.isEmpty || all.contains(where: { $0.lowercased() == sheet.lowercased() }) else {
             throw Refusal(
-                "--sheet: there is no sheet '\(sheet)' with a table. There are \(all.joined(separator: ", "))",
+                "--sheet: there is no sheet '\(sheet)' with a table. The sheets are \(all.joined(separator: ", "))",
                 asking: [.sheet(among: all)])
         }
         return files.map { $0.filter { $0.sheet.map { $0.lowercased() == sheet.lowercased() } ?? true } }

@@ -218,7 +218,7 @@ extension Importer {
         if knownCustomers.file.isEmpty { return "" }
         let unmatched = Set(knownCustomers.unmatched(among: customers))
         if unmatched.isEmpty { return "" }
-        let orders = settlement.orders.count {
+        let orders = finalOrders.orders.count {
             unmatched.contains(ledger.customers[Int(ledger.orders[Int($0.ledgerIndex)].customer)])
         }
         let isOne = unmatched.count == 1
@@ -231,10 +231,10 @@ extension Importer {
     // MARK: Orders
 
     private var totalsSection: String {
-        guard let first = settlement.orders.first, let last = settlement.orders.last else { return "No orders.\n" }
+        guard let first = finalOrders.orders.first, let last = finalOrders.orders.last else { return "No orders.\n" }
         var sums = Array(repeating: (count: 0, paid: Int64(0), returned: Int64(0)), count: ledger.currencies.count)
         var customers = Set<Int32>()
-        for order in settlement.orders {
+        for order in finalOrders.orders {
             let entry = ledger.orders[Int(order.ledgerIndex)]
             customers.insert(entry.customer)
             sums[Int(entry.currency)].count += 1
@@ -247,7 +247,7 @@ extension Importer {
             ledger.orders[Int(last.ledgerIndex)].day(of: last.time)
         )
         var text =
-            "\(settlement.orders.count.counted("order")) of \(people.count.counted("customer")), from \(from) to \(until)\n"
+            "\(finalOrders.orders.count.counted("order")) of \(people.count.counted("customer")), from \(from) to \(until)\n"
         for (currency, sum) in zip(ledger.currencies, sums) where sum.count > 0 {
             text += "  \(currency.code) \(money(sum.paid, currency.exponent))"
             text += sum.returned > 0 ? ", of which \(money(sum.returned, currency.exponent)) was refunded\n" : "\n"
@@ -282,7 +282,7 @@ extension Importer {
     /// Reports the orders that count in full although they were partly refunded, because the files do not give the
     /// refunded amount.
     private var uncertainSection: String {
-        let orders = settlement.partlyReturned.map { ledger.orders[Int($0.ledgerIndex)] }
+        let orders = finalOrders.partlyReturned.map { ledger.orders[Int($0.ledgerIndex)] }
         var text = ""
         for (number, parsed) in tables.enumerated() {
             let rows = orders.filter { Int($0.table) == number }.map { Int($0.row) }.sorted()
@@ -290,12 +290,12 @@ extension Importer {
             text +=
                 "  \(rows.count) partly refunded by an unknown amount, and counted in full: \(rowList(of: rows, count: rows.count, parsed))\n"
         }
-        return text.isEmpty ? "" : "Not sure\n\(text)"
+        return text.isEmpty ? "" : "Uncertain\n\(text)"
     }
 
     /// Describes what the user must decide before the events can be sent, or is nil if nothing is unclear.
     package var pendingDecision: String? {
-        guard let order = settlement.partlyReturned.first.map({ ledger.orders[Int($0.ledgerIndex)] }) else {
+        guard let order = finalOrders.partlyReturned.first.map({ ledger.orders[Int($0.ledgerIndex)] }) else {
             return nil
         }
         let parsed = tables[Int(order.table)]
@@ -303,7 +303,7 @@ extension Importer {
         let words = status.map { Array(parsed.table.profiles[$0].valueCounts.keys) } ?? []
         let sales = words.filter { [.sale, .partlyReturned].contains(StatusWords.meaning($0)) }.sorted()
         return
-            "\(settlement.partlyReturned.count.counted("order was", "orders were")) partly refunded by an unknown amount, as in row \(order.row) of \(parsed.table.name). "
+            "\(finalOrders.partlyReturned.count.counted("order was", "orders were")) partly refunded by an unknown amount, as in row \(order.row) of \(parsed.table.name). "
             + "Export them with a column of refunds, or let them count in full: --sales \(sales.joined(separator: ",").shellQuoted)"
     }
 
@@ -312,7 +312,7 @@ extension Importer {
     private var examplesSection: String {
         var text = ""
         var count = 0
-        for order in settlement.orders where count < 3 {
+        for order in finalOrders.orders where count < 3 {
             let entry = ledger.orders[Int(order.ledgerIndex)]
             let parsed = tables[Int(entry.table)]
             guard let index = parsed.table.sampleRowNumbers.firstIndex(of: Int(entry.row)) else { continue }

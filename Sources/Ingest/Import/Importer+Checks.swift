@@ -30,7 +30,7 @@ extension Importer {
     /// columns were detected. The check is skipped if the user chose the amount or the time column.
     func refuseIfMostlyRefunds() throws(Refusal) {
         guard choices.columns[.amount] ?? choices.columns[.time] == nil else { return }
-        let counted = Set(settlement.orders.lazy.map { Int(self.ledger.orders[Int($0.ledgerIndex)].table) })
+        let counted = Set(finalOrders.orders.lazy.map { Int(self.ledger.orders[Int($0.ledgerIndex)].table) })
         for (index, parsed) in tables.enumerated() where counted.contains(index) {
             guard let share = majority(leftOutAs: [.orphanRefund, .excessRefund], index, atLeast: 10) else { continue }
             throw Refusal(
@@ -63,7 +63,7 @@ extension Importer {
     }
 
     func refuseWithoutCurrency() throws(Refusal) {
-        guard let order = settlement.orders.first(where: { ledger.orders[Int($0.ledgerIndex)].currency < 0 }) else {
+        guard let order = finalOrders.orders.first(where: { ledger.orders[Int($0.ledgerIndex)].currency < 0 }) else {
             return
         }
         let found = ledger.orders[Int(order.ledgerIndex)]

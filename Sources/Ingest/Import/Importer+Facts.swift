@@ -7,7 +7,7 @@ extension Importer {
     /// times share, or nil if their offsets differ.
     package var zoneName: String? {
         if let zone { return zone.name }
-        let offsets = Set(settlement.orders.lazy.map { self.ledger.orders[Int($0.ledgerIndex)].offsetQuarterHours })
+        let offsets = Set(finalOrders.orders.lazy.map { self.ledger.orders[Int($0.ledgerIndex)].offsetQuarterHours })
         guard offsets.count == 1, let quarters = offsets.first.map({ Int($0) }) else { return nil }
         if quarters == 0 { return "UTC" }
         guard quarters % 4 == 0 else { return Importer.fractionalZones[quarters] }
@@ -27,16 +27,16 @@ extension Importer {
     /// The number of orders that count, by the code of their currency.
     package var orderCountsByCurrency: [String: Int] {
         var counts = Array(repeating: 0, count: ledger.currencies.count)
-        for order in settlement.orders { counts[Int(ledger.orders[Int(order.ledgerIndex)].currency)] += 1 }
+        for order in finalOrders.orders { counts[Int(ledger.orders[Int(order.ledgerIndex)].currency)] += 1 }
         return Dictionary(zip(ledger.currencies.map(\.code), counts).filter { $0.1 > 0 }, uniquingKeysWith: +)
     }
 
     /// The number of events of each kind that `forEachEvent` yields.
     package var eventCounts: (orders: Int, refunds: Int, cancellations: Int) {
-        func isKept(_ order: SettledOrder) -> Bool { !links.erasedOrders.contains(order.ledgerIndex) }
+        func isKept(_ order: FinalOrder) -> Bool { !links.erasedOrders.contains(order.ledgerIndex) }
         return (
-            settlement.orders.count(where: isKept),
-            settlement.returns.count { isKept(settlement.orders[Int($0.order)]) }, cancellations.count(where: isKept)
+            finalOrders.orders.count(where: isKept),
+            finalOrders.returns.count { isKept(finalOrders.orders[Int($0.order)]) }, cancellations.count(where: isKept)
         )
     }
 }

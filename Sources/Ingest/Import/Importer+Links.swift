@@ -35,7 +35,7 @@ extension Importer {
     /// orders arrived live. Call this after the shop's id prefixes have been added.
     func linkGuests() {
         if links.addresses.isEmpty { return }
-        for order in (settlement.orders + settlement.cancellations).sorted(by: { $0.time < $1.time }) {
+        for order in (finalOrders.orders + finalOrders.cancellations).sorted(by: { $0.time < $1.time }) {
             guard let address = links.addresses[order.ledgerIndex] else { continue }
             let account = ledger.customers[Int(ledger.orders[Int(order.ledgerIndex)].customer)]
             links.add(CustomerLinks.Claim(address: address, account: account, time: order.time))
@@ -45,7 +45,7 @@ extension Importer {
     /// The report's line about links. It is empty if the files link no address.
     var linksLine: String {
         if links.accepted.isEmpty { return "" }
-        let named = Set(settlement.orders.map { namedCustomer(ofOrder: $0.ledgerIndex) })
+        let named = Set(finalOrders.orders.map { namedCustomer(ofOrder: $0.ledgerIndex) })
         let guests = named.count { links.aliases[Array($0.utf8)] != nil }
         return "  \(guests.counted("guest was", "guests were")) linked to the account with the same email address\n"
     }
@@ -53,7 +53,7 @@ extension Importer {
     /// Calls `body` with a `profile` event for each link that may only be made after all orders have been sent (see
     /// `CustomerLinks.isPostponed`).
     package func forEachPostponedLink<Failure: Error>(_ body: (ImportedEvent) throws(Failure) -> Void) throws(Failure) {
-        let time = settlement.orders.last?.time ?? portraits.profileTime ?? environment.now
+        let time = finalOrders.orders.last?.time ?? portraits.profileTime ?? environment.now
         let json = ByteBuffer()
         for (index, link) in links.accepted.enumerated() where links.isPostponed(Array(link.address.utf8)) {
             json.removeAll()
@@ -77,14 +77,14 @@ extension Importer {
         // Mark the orders before the links are recomputed. The files' own links still apply at this point, so the
         // orders that an erased account placed as a guest are left out too.
         markErasedOrders()
-        links.decideAgain(after: aliases)
+        links.recomputeLinks(after: aliases)
     }
 
     /// Marks the orders whose current customer has been erased. An order stays marked even if it is later assigned to
     /// another customer.
     func markErasedOrders() {
         guard links.hasErasures else { return }
-        for (orders, counts) in [(settlement.orders, true), (settlement.cancellations, false)] {
+        for (orders, counts) in [(finalOrders.orders, true), (finalOrders.cancellations, false)] {
             for order in orders {
                 let customer = ledger.customers[Int(ledger.orders[Int(order.ledgerIndex)].customer)]
                 let ids = [customer, namedCustomer(ofOrder: order.ledgerIndex)]
@@ -99,7 +99,7 @@ extension Importer {
     package var erasedCounts: (orders: Int, profiles: Int) {
         let time = portraits.profileTime ?? environment.now
         return (
-            settlement.orders.count { links.erasedOrders.contains($0.ledgerIndex) },
+            finalOrders.orders.count { links.erasedOrders.contains($0.ledgerIndex) },
             portraits.profiles.count { links.isErased(ledger.customers[Int($0.customer)], at: time, isOrder: false) }
         )
     }

@@ -1,5 +1,5 @@
 // The entry point of `rfmd import`, which turns a shop's exported tables into events. It opens each table, detects the
-// roles of its columns, and reads its rows into a ledger of orders. `Settlement` then computes each order's final
+// roles of its columns, and reads its rows into a ledger of orders. `FinalOrders` then computes each order's final
 // state. A `Refusal` is an error that stops the import and tells the user how to fix it.
 import Intake
 import Model
@@ -20,7 +20,7 @@ package struct ImportEnvironment {
     package var schema = PortraitSchema()
     /// If true, `schema` is ignored. The import instead reads every standard attribute and dimension, such as `region`
     /// or `category`, that it recognises by its column name.
-    package var declaresUsualNames = false
+    package var detectsStandardFields = false
     /// Called with a table's name and the number of rows read so far.
     package var progress: (String, Int) -> Void
 
@@ -78,9 +78,9 @@ package final class Importer {
     /// The files, sheets and archive entries in which no table was found, each with the reason.
     private(set) var unreadParts: [String] = []
     /// The final state of the orders: which ones count, their amounts and their refunds.
-    private(set) var settlement: Settlement
+    private(set) var finalOrders: FinalOrders
     /// The cancelled orders to emit. Their events stop an order from counting if an earlier export showed it as paid.
-    private(set) var cancellations: [SettledOrder] = []
+    private(set) var cancellations: [FinalOrder] = []
     let zone: ZoneTable?
     private let refusals = Refusals()
     private(set) var knownCustomers = KnownCustomers()
@@ -92,7 +92,7 @@ package final class Importer {
     ) throws(Refusal) {
         (self.choices, self.environment) = (choices, environment)
         links = CustomerLinks(environment.identity, environment.prefixes)
-        settlement = Settlement(ledger, [], now: environment.now)
+        finalOrders = FinalOrders(ledger, [], now: environment.now)
         if let name = choices.zone {
             guard let namedZone = environment.zones(ZoneNames.canonical(name)) else {
                 throw Refusal(
@@ -115,8 +115,8 @@ package final class Importer {
         }
         let opened = try open(files)
         try chooseSchema(
-            opened.map { UsualColumns(table: $0.table, roles: $0.columns) }
-                + customerTables.map { UsualColumns(table: $0, roles: nil) })
+            opened.map { StandardColumns(table: $0.table, roles: $0.columns) }
+                + customerTables.map { StandardColumns(table: $0, roles: nil) })
         for found in opened { try read(found) }
         // All sheets of a file belong to one export, so they share the latest export time.
         for index in tables.indices {
@@ -131,15 +131,15 @@ package final class Importer {
                 skippedTables[index].matchCount = try ledger.markReturned(namedIn: skipped.table, key: key)
             }
         }
-        let sums = Settlement.sumsRows(ledger, tables)
-        let startsWithTotal = Settlement.startsWithTotal(ledger, tables)
+        let sums = FinalOrders.sumsRows(ledger, tables)
+        let startsWithTotal = FinalOrders.startsWithTotal(ledger, tables)
         for index in tables.indices {
             (tables[index].isSummed, tables[index].startsWithTotal) = (sums[index], startsWithTotal[index])
         }
-        settlement = Settlement(ledger, tables, now: environment.now)
+        finalOrders = FinalOrders(ledger, tables, now: environment.now)
         // Emit a cancellation only if the customer has another order. Otherwise it would create a customer who never
         // bought.
-        let buyers = Set(settlement.orders.map { ledger.orders[Int($0.ledgerIndex)].customer })
+        let buyers = Set(finalOrders.orders.map { ledger.orders[Int($0.ledgerIndex)].customer })
         selectCancellations { buyers.contains(self.ledger.orders[Int($0.ledgerIndex)].customer) }
         refusals.attempt(about: .currency, refuseWithoutCurrency)
         // Stop if anything had to be guessed, because the remaining checks would report false errors.
@@ -169,7 +169,7 @@ package final class Importer {
                 "--customers: \(file) does not say which address belongs to which customer: it needs a column with the customer's "
                     + "number and one with an e-mail address or a telephone")
         }
-        if schema.attributes.isEmpty && !environment.declaresUsualNames {
+        if schema.attributes.isEmpty && !environment.detectsStandardFields {
             let example = portraits.found.configurationLines.first ?? "attributes: { region: text }"
             return Refusal(
                 "--customers: no attribute is declared, so \(file) has nothing to import. Declare some in the configuration, "
@@ -182,7 +182,7 @@ package final class Importer {
 
     /// The customers of the orders that count.
     var customers: [String] {
-        Set(settlement.orders.map { ledger.orders[Int($0.ledgerIndex)].customer }).map { ledger.customers[Int($0)] }
+        Set(finalOrders.orders.map { ledger.orders[Int($0.ledgerIndex)].customer }).map { ledger.customers[Int($0)] }
     }
 
     /// An identifier for each table's layout. Tables with the same columns share one, and -1 means that the dates are
@@ -201,7 +201,7 @@ package final class Importer {
         for path in paths { unreadParts.append("\(path): not read in this format, so unpack it or save it as XLSX") }
     }
 
-    package var isEmpty: Bool { settlement.orders.isEmpty && (!tables.isEmpty || profileCount == 0) }
+    package var isEmpty: Bool { finalOrders.orders.isEmpty && (!tables.isEmpty || profileCount == 0) }
 
     /// A hint for the case that no order counts. It names the columns that caused this.
     package var emptyHint: String {
@@ -219,8 +219,8 @@ package final class Importer {
             ? "" : ". The order status is taken from \(statuses): use --sales to list the statuses that count"
     }
 
-    func selectCancellations(where isIncluded: (SettledOrder) -> Bool) {
-        cancellations = settlement.cancellations.filter(isIncluded)
+    func selectCancellations(where isIncluded: (FinalOrder) -> Bool) {
+        cancellations = finalOrders.cancellations.filter(isIncluded)
     }
 
     private struct OpenedTable {
@@ -262,7 +262,7 @@ package final class Importer {
             }
         }
         // A short sheet may have too few rows to detect its columns. Use the result of a table with the same header.
-        for index in tables.indices where tables[index].columns == nil && !tables[index].table.isQuotesTable {
+        for index in tables.indices where tables[index].columns == nil && !tables[index].table.isQuotationOrCartTable {
             tables[index].columns =
                 tables.first { $0.columns != nil && $0.table.hasSameColumns(tables[index].table) }?.columns
         }
@@ -280,7 +280,7 @@ package final class Importer {
                     continue
                 }
                 refusals.add(Refusal("\(table.name): \(skipped.reason)", asking: skipped.questions))
-                if skipped.kind == .customers || table.isQuotesTable { continue }
+                if skipped.kind == .customers || table.isQuotationOrCartTable { continue }
                 columns = ColumnFinder(table: table, choices: choices, refusals: refusals).assumedColumns()
             }
             guard let columns else { continue }
@@ -313,7 +313,7 @@ package final class Importer {
             table, tableIndex: ledgerTableIndex(of: table), columns, ledger, evidence, timeParser, moneyParser,
             decimalSeparators: decimalSeparators ?? [:], choices, knownCustomers: knownCustomers, refusals)
         let separator = columns.amounts.first.flatMap { decimalSeparators?[$0] }
-        let usual = UsualColumns(table: table, roles: columns)
+        let usual = StandardColumns(table: table, roles: columns)
         reader.portraits = (portraits, portraitColumns(usual, dateOrder ?? evidence.dates.order, separator))
         if links.identity != nil { reader.links = links }
         try reader.read { environment.progress(table.name, $0) }

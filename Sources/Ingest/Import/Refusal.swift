@@ -53,7 +53,8 @@ final class Refusals {
         guard let first = messages.first else { return }
         if messages.count == 1 { throw Refusal(first, asking: questions) }
         throw Refusal(
-            messages.reduce("\(messages.count) things must be settled first:") { "\($0)\n- \($1)" }, asking: questions)
+            messages.reduce("\(messages.count) problems must be resolved first:") { "\($0)\n- \($1)" },
+            asking: questions)
     }
 }
 

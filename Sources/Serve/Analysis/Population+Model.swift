@@ -52,7 +52,7 @@ extension Population {
         return "the model needs " + unmet.map { "\($0.0) \($0.2) (the shop has \($0.1))" }.joined(separator: " and ")
     }
 
-    /// Fits the model, or returns nil if there is a `missingModelReason`. Without a horizon, it uses `usualHorizon`.
+    /// Fits the model, or returns nil if there is a `missingModelReason`. Without a horizon, it uses `defaultHorizon`.
     package func model(horizon: Int64? = nil) -> ChurnModel? {
         if missingModelReason != nil { return nil }
         let (r, alpha, a, b) = PurchaseLikelihood(self).maximum()
@@ -60,7 +60,7 @@ extension Population {
         let meanSpend = histories.reduce(0) { $0 + $1.spend } / Double(max(1, histories.reduce(0) { $0 + $1.days }))
         let parameter = { Population.rounded($0, within: ChurnModel.parameterRange) }
         var model = ChurnModel(
-            horizon: horizon ?? usualHorizon, r: parameter(r), alpha: parameter(alpha), a: parameter(a),
+            horizon: horizon ?? defaultHorizon, r: parameter(r), alpha: parameter(alpha), a: parameter(a),
             b: parameter(b), meanSpend: parameter(meanSpend))
         let (intercept, weights) = LogisticLayer(rows: trainingRows(model)).fit()
         model.intercept = Population.rounded(intercept, within: ChurnModel.weightRange)
@@ -72,7 +72,7 @@ extension Population {
 
     /// The 80th percentile of the gaps between purchase days that ended in the last 400 days, rounded up to whole weeks
     /// and kept within 14 to 182 days. It is 182 days if nobody has ordered again.
-    package var usualHorizon: Int64 {
+    package var defaultHorizon: Int64 {
         var gaps: [Int64] = []
         for customer in customers {
             var previous = customer.rolledUp?.lastDay

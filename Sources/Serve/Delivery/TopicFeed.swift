@@ -176,7 +176,7 @@ final class TopicFeed {
                 // the topic was replaced or truncated. The events of a truncated topic have already been sent, so the
                 // feed skips them unless the receiver deduplicates.
                 report(.topicReplaced(partition))
-                offset = destination.kind.implementation.traits.dropsRepeats ? range.first : range.end
+                offset = destination.kind.implementation.traits.deduplicatesEvents ? range.first : range.end
                 if offset > range.first { report(.lost(partition, count: offset - range.first)) }
                 lost += offset - range.first
                 sync?.offsets[partition] = nil
@@ -233,7 +233,7 @@ final class TopicFeed {
         }
         if reached.isEmpty { return (0, true) }
         try stored { () throws(DatabaseFailure) in
-            if hasLateRecord { try queue.noteLateRecord(now: clock.now()) }
+            if hasLateRecord { try queue.trackLateRecord(now: clock.now()) }
             try queue.append(entries, skipped: count - entries.count, offsets: reached, now: clock.now())
         }
         offsets.merge(reached) { $1 }

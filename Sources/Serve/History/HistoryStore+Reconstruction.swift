@@ -124,7 +124,7 @@ extension HistoryStore {
             // Set the order count to 0, so that the remaining days look out of date and an interrupted reconstruction
             // is repeated.
             (past.lastDay, past.orders) = (min(past.lastDay, firstDay - 1), 0)
-            if past.firstDay <= past.lastDay { try database.noteRetained(from: firstDay) }
+            if past.firstDay <= past.lastDay { try database.recordFirstRetainedDay(from: firstDay) }
             try database.setReconstruction(past.firstDay <= past.lastDay ? past : nil)
         }
     }
@@ -176,7 +176,7 @@ extension HistoryStore {
             }
             let database = state.database
             try database.insert(into: "standing", columns: 4, values)
-            if let firstDayWithChanges { try database.noteRetained(from: firstDayWithChanges) }
+            if let firstDayWithChanges { try database.recordFirstRetainedDay(from: firstDayWithChanges) }
             // A count may have been saved while the changes were incomplete.
             try database.deleteMoveCounts(startingBy: past.lastDay)
             var past = past

@@ -172,7 +172,7 @@ package final class HistoryStore: Sendable {
                 if try database.deleteChanges(before: startOf(first)) { hasDeleted = true }
             }
             if hasDeleted {
-                try database.noteRetained(from: first)
+                try database.recordFirstRetainedDay(from: first)
                 try database.run("DELETE FROM customers WHERE id NOT IN (SELECT customer FROM changes)")
                 state.anonymousIDs = [:]
                 try database.execute("PRAGMA incremental_vacuum")
@@ -184,7 +184,7 @@ package final class HistoryStore: Sendable {
 
 extension Database {
     /// Records that changes before `day` are missing.
-    func noteRetained(from day: Int64) throws(DatabaseFailure) {
+    func recordFirstRetainedDay(from day: Int64) throws(DatabaseFailure) {
         try run(
             "INSERT INTO facts VALUES ('retained from', ?) ON CONFLICT DO UPDATE SET value = max(value, excluded.value)",
             .number(day))

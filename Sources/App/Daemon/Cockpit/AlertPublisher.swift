@@ -16,7 +16,7 @@ final class AlertPublisher: Sendable {
     private let client: ClientOptions
     private let topic: String
     private let path: String
-    private let knowsFits: @Sendable () -> Bool
+    private let hasLoadedFits: @Sendable () -> Bool
     private let logger: Logger
     private let isStopping = Atomic(false)
 
@@ -31,12 +31,13 @@ final class AlertPublisher: Sendable {
         var dueAt = TrustedClock.monotonic()
     }
 
-    /// Starts the thread. `knowsFits` returns true once the published fits (churn models) have been read. The alert
+    /// Starts the thread. `hasLoadedFits` returns true once the published fits (churn models) have been read. The alert
     /// about a refit that was held back depends on them.
     init(
-        _ cockpit: Cockpit, _ configuration: Configuration, _ logger: Logger, knowsFits: @escaping @Sendable () -> Bool
+        _ cockpit: Cockpit, _ configuration: Configuration, _ logger: Logger,
+        hasLoadedFits: @escaping @Sendable () -> Bool
     ) {
-        (self.cockpit, self.logger, self.knowsFits) = (cockpit, logger, knowsFits)
+        (self.cockpit, self.logger, self.hasLoadedFits) = (cockpit, logger, hasLoadedFits)
         client = ClientOptions(configuration, instance: "\(configuration.instance)-alerts")
         topic = configuration.outputs.alerts
         path = "\(configuration.settings.cockpit.folder.value)/alerts.db"
@@ -74,7 +75,9 @@ final class AlertPublisher: Sendable {
             var historyProblem: String?
             var readings: AlertReadings?
             if TrustedClock.monotonic() >= progress.dueAt {
-                do throws(DatabaseFailure) { readings = try cockpit.alertReadings(knowsFits: knowsFits()) } catch {
+                do throws(DatabaseFailure) {
+                    readings = try cockpit.alertReadings(hasLoadedFits: hasLoadedFits())
+                } catch {
                     historyProblem = "the history cannot be read: \(error.text)"
                 }
             }

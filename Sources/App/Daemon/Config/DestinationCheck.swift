@@ -68,7 +68,7 @@ struct DestinationCheck {
             add(listen, "'\(listen.value)' is not an address and port such as 127.0.0.1:9471")
         }
         for destination in settings.destinations {
-            KindCheck.run(destination, problems)
+            DestinationKindCheck.run(destination, problems)
             let contacts = settings.schema.attributes.filter { $0.type == .contact }.map(\.name)
             _ = check(destination.contact.map { [$0] }, are: "contact", among: contacts)
             // A mistake in `events` would make correct filters look as if they could never match.

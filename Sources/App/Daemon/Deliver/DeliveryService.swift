@@ -126,7 +126,7 @@ final class DeliveryService: Sendable {
     /// Starts the destinations that are not running, once their old threads have ended. Call it a few times a second.
     func poll() {
         let current = slots.withLock { $0 }
-        if watch?.leaveAlone(Set(current.map(\.name))) == false { return }
+        if watch?.setActiveDestinations(Set(current.map(\.name))) == false { return }
         var next: [Slot] = []
         for var slot in current {
             if slot.isStopping, slot.running?.hasStopped == true { (slot.running, slot.isStopping) = (nil, false) }

@@ -47,7 +47,7 @@ final class ErasureWatch: Sendable {
 
     /// Records which destinations are running or about to start, so that their queues are not swept here. During a
     /// sweep, it records nothing and returns false.
-    func leaveAlone(_ names: Set<String>) -> Bool { running.withLockIfAvailable { $0 = names } != nil }
+    func setActiveDestinations(_ names: Set<String>) -> Bool { running.withLockIfAvailable { $0 = names } != nil }
 
     private var shouldRun: Bool { !isStopping.load(ordering: .relaxed) }
 

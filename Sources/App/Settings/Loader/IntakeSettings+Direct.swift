@@ -4,7 +4,7 @@
 
 extension IntakeSettings {
     /// Adjusts the input's own mapping and its format so that the intake reads records as a direct input would.
-    mutating func keepDirectMeaning() {
+    mutating func matchDirectInputBehaviour() {
         shareUnits()
         addAlternativeSpellings()
         let own = inlineMapping

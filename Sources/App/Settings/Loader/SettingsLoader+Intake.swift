@@ -53,7 +53,7 @@ extension SettingsLoader {
         var intake = IntakeSettings(
             inlineMapping: inlineMapping, format: formatMapping, formatName: formatName.value,
             isValid: section.problems.list.count == problemsBefore, isImplied: intakeKey == nil)
-        if intake.isImplied { intake.keepDirectMeaning() }
+        if intake.isImplied { intake.matchDirectInputBehaviour() }
         return intake
     }
 

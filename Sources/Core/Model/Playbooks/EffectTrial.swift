@@ -34,7 +34,7 @@ public struct EffectTrial {
 }
 
 extension Effect {
-    /// The effect's trial data, or nil unless `kind.isAboutCampaigns`. The data is decoded on demand, so that `Effect`
+    /// The effect's trial data, or nil unless `kind.isCampaignEffect`. The data is decoded on demand, so that `Effect`
     /// stays small for all other kinds.
     public var trial: EffectTrial? {
         var reader = ByteReader(encodedTrial)

@@ -27,7 +27,7 @@ struct ColumnFinder {
     }
 
     func find() throws(Refusal) -> Classification {
-        if table.isQuotesTable {
+        if table.isQuotationOrCartTable {
             return .none(.noPurchases, "its name suggests quotes or abandoned baskets, which are not sales")
         }
         if table.sample.isEmpty { return .none(.noPurchases, "it has a header but no rows") }

@@ -84,7 +84,7 @@ final class Table {
 
     /// Whether the name of the file or sheet shows that the table lists price quotations or abandoned checkouts, which
     /// are not purchases.
-    var isQuotesTable: Bool {
+    var isQuotationOrCartTable: Bool {
         isNamed(Table.quoteNames) || ["abandoned", "checkouts export"].contains(where: baseName.contains)
     }
 

@@ -25,7 +25,7 @@ final class CustomerLinks {
     var erasedOrders: Set<Int32> = []
     /// True if the live records are incomplete. Any address may then already be a customer in rfmd, so all links are
     /// postponed until after the orders.
-    var postponesAll = false
+    var postponesAllLinks = false
     /// The merges that rfmd has already carried out.
     private(set) var liveAliases = AliasTable()
     private var erased = ErasedList()
@@ -55,7 +55,7 @@ final class CustomerLinks {
 
     /// Adds another identifier of an account from the customer export, such as an email address. Returns false if
     /// `name` must not be treated as that account.
-    func addListed(_ name: String, of account: String) -> Bool {
+    func addFromCustomerExport(_ name: String, of account: String) -> Bool {
         if ignores(name) || ignores(account) { return false }
         guard identity != nil, name.utf8.contains(0x40) else { return true }
         let claim = Claim(
@@ -78,7 +78,7 @@ final class CustomerLinks {
 
     /// Recomputes all links from the claims, taking into account the merges and erasures that rfmd has already carried
     /// out.
-    func decideAgain(after aliases: AliasTable) {
+    func recomputeLinks(after aliases: AliasTable) {
         liveAliases = aliases
         router = CustomerRouter(identity: identity, erasure: nil, aliases: aliases, erased: erased)
         accepted = []
@@ -96,7 +96,7 @@ final class CustomerLinks {
     /// guest, it may keep their old orders only as totals. Those orders would count twice if they were sent to the
     /// account before the merge has finished.
     func isPostponed(_ id: [UInt8]) -> Bool {
-        (postponesAll || liveGuests.contains(id)) && router.aliases[id] != nil && liveAliases[id] == nil
+        (postponesAllLinks || liveGuests.contains(id)) && router.aliases[id] != nil && liveAliases[id] == nil
     }
 
     // MARK: Results

@@ -16,7 +16,7 @@ package struct ImportedEvent {
 extension Importer {
     /// The currencies of the orders that count.
     package var currencies: [String] {
-        let used = Set(settlement.orders.map { ledger.orders[Int($0.ledgerIndex)].currency })
+        let used = Set(finalOrders.orders.map { ledger.orders[Int($0.ledgerIndex)].currency })
         return ledger.currencies.indices.filter { used.contains(Int16($0)) }.map { ledger.currencies[$0].code }
     }
 
@@ -44,7 +44,7 @@ extension Importer {
                     customer: customer(of: order), time: time, isAlreadyKnown: order.isAlreadyKnown,
                     json: json.bytes))
         }
-        var (returns, cancellations) = (settlement.returns[...], self.cancellations[...])
+        var (returns, cancellations) = (finalOrders.returns[...], self.cancellations[...])
         /// Emits the refunds and cancellations that happened before `time`.
         func emitRefundsAndCancellations(until time: Int64) throws(Failure) {
             while true {
@@ -53,7 +53,7 @@ extension Importer {
                 if refund <= canceled {
                     let refund = returns.removeFirst()
                     append(refund, to: json)
-                    try emit(settlement.orders[Int(refund.order)].ledgerIndex, refund.time)
+                    try emit(finalOrders.orders[Int(refund.order)].ledgerIndex, refund.time)
                 } else {
                     let order = cancellations.removeFirst()
                     append(order, isCancelled: true, to: json)
@@ -61,7 +61,7 @@ extension Importer {
                 }
             }
         }
-        for order in settlement.orders {
+        for order in finalOrders.orders {
             try emitRefundsAndCancellations(until: order.time)
             append(order, to: json)
             try emit(order.ledgerIndex, order.time)
@@ -73,7 +73,7 @@ extension Importer {
     package func forEachOrder<Failure: Error>(
         since: Int64, _ body: (_ order: String, _ customer: String, _ updatedAt: Int64) throws(Failure) -> Void
     ) throws(Failure) {
-        for order in settlement.orders where order.time > since && !links.erasedOrders.contains(order.ledgerIndex) {
+        for order in finalOrders.orders where order.time > since && !links.erasedOrders.contains(order.ledgerIndex) {
             let entry = ledger.orders[Int(order.ledgerIndex)]
             try body(entry.id, customer(of: entry), order.updatedAt)
         }
@@ -90,25 +90,24 @@ extension Importer {
 
     /// Appends a refund event. The order event already includes the amount, so this event only adds the date of the
     /// customer's activity.
-    private func append(_ refund: SettledReturn, to buffer: ByteBuffer) {
-        let order = ledger.orders[Int(settlement.orders[Int(refund.order)].ledgerIndex)]
+    private func append(_ refund: FinalRefund, to buffer: ByteBuffer) {
+        let order = ledger.orders[Int(finalOrders.orders[Int(refund.order)].ledgerIndex)]
         append("refund", refund.id, of: order, refund.time, refund.minorUnits, to: buffer)
         buffer.append(contentsOf: ",\"currency\":")
         buffer.appendJSON(ledger.currencies[Int(order.currency)].code)
         buffer.append(UInt8(ascii: "}"))
     }
 
-    func append(_ settled: SettledOrder, isCancelled: Bool = false, hidesContacts: Bool = false, to buffer: ByteBuffer)
-    {
-        let order = ledger.orders[Int(settled.ledgerIndex)]
+    func append(_ state: FinalOrder, isCancelled: Bool = false, hidesContacts: Bool = false, to buffer: ByteBuffer) {
+        let order = ledger.orders[Int(state.ledgerIndex)]
         let parsed = tables[Int(order.table)]
         let currency = order.currency < 0 ? nil : ledger.currencies[Int(order.currency)]
         // The event is the order's state at export time. It supersedes every record about the order up to that time.
-        let updatedAt = settled.updatedAt
-        append("order", "\(order.id)@\(updatedAt)", of: order, settled.time, settled.amount, to: buffer)
-        if !isCancelled && (parsed.reportsRefunds || settled.returned > 0) {
+        let updatedAt = state.updatedAt
+        append("order", "\(order.id)@\(updatedAt)", of: order, state.time, state.amount, to: buffer)
+        if !isCancelled && (parsed.reportsRefunds || state.returned > 0) {
             buffer.append(contentsOf: ",\"returned\":")
-            buffer.appendMoney(settled.returned, exponent: currency?.exponent ?? 2)
+            buffer.appendMoney(state.returned, exponent: currency?.exponent ?? 2)
         }
         if let currency {
             buffer.append(contentsOf: ",\"currency\":")
@@ -120,10 +119,10 @@ extension Importer {
         buffer.appendTimestamp(updatedAt)
         if !hidesContacts {
             links.appendAlso(
-                of: ledger.customers[Int(order.customer)], order: settled.ledgerIndex, at: settled.time, to: buffer)
+                of: ledger.customers[Int(order.customer)], order: state.ledgerIndex, at: state.time, to: buffer)
         }
         if !isCancelled {
-            portraits.appendValues(ofOrder: settled.ledgerIndex, hidesContacts: hidesContacts, to: buffer)
+            portraits.appendValues(ofOrder: state.ledgerIndex, hidesContacts: hidesContacts, to: buffer)
         }
         buffer.append(UInt8(ascii: "}"))
     }

@@ -30,7 +30,9 @@ struct KnownCustomers {
             for column in aliasColumns {
                 // If two customers share an address, the first one wins.
                 let name = CustomerText.identifier(row[column], isPhone: table.columns[column].has(.phone))
-                if let name = name?.lowercased(), numbers[name] == nil, links?.addListed(name, of: id) != false {
+                if let name = name?.lowercased(), numbers[name] == nil,
+                    links?.addFromCustomerExport(name, of: id) != false
+                {
                     numbers[name] = id
                 }
             }

@@ -47,13 +47,13 @@ package final class LiveRecords {
 
     package init(_ importer: Importer) {
         (self.importer, ledger) = (importer, importer.ledger)
-        let settled = importer.settlement.orders
-        fileTimeRange = (settled.first?.time ?? 0)...(settled.last?.time ?? 0)
-        for order in settled where order.returned > 0 {
+        let counted = importer.finalOrders.orders
+        fileTimeRange = (counted.first?.time ?? 0)...(counted.last?.time ?? 0)
+        for order in counted where order.returned > 0 {
             let isExportTimeKnown = importer.tables[Int(ledger.orders[Int(order.ledgerIndex)].table)].isExportTimeKnown
             if !isExportTimeKnown { refundedAsOf[order.ledgerIndex] = order.updatedAt }
         }
-        for order in settled + importer.settlement.cancellations {
+        for order in counted + importer.finalOrders.cancellations {
             let id = ledger.orders[Int(order.ledgerIndex)].id
             orderIndexes[id] = orderIndexes[id] == nil ? order.ledgerIndex : -1
         }
@@ -197,7 +197,7 @@ package final class LiveRecords {
             ledger.orders[Int(index)].id += "/\(CivilTime.text(time).prefix(10))"
         }
         importer.selectCancellations { self.owners[$0.ledgerIndex] != nil || assumesKnown }
-        importer.links.postponesAll = isTruncated
+        importer.links.postponesAllLinks = isTruncated
         importer.markErasedOrders()
         return summary(renamed, keptFromEarlierImport)
     }
@@ -212,7 +212,7 @@ package final class LiveRecords {
         }
         // A customer whose orders appear under another live id gets that id. If there are several, the latest order
         // decides.
-        for order in importer.settlement.orders {
+        for order in importer.finalOrders.orders {
             let fileCustomer = ledger.orders[Int(order.ledgerIndex)].customer
             guard liveIDs[fileCustomer] == nil, let owner = owners[order.ledgerIndex], owner.isLive else { continue }
             matchedIDs[fileCustomer] = owner.customer
@@ -231,7 +231,7 @@ package final class LiveRecords {
         let fileCustomers = Set(
             importer.tables.isEmpty
                 ? importer.portraits.profiles.map(\.customer)
-                : importer.settlement.orders.map { ledger.orders[Int($0.ledgerIndex)].customer })
+                : importer.finalOrders.orders.map { ledger.orders[Int($0.ledgerIndex)].customer })
         var matched: [String: String] = [:]
         for (fileCustomer, liveID) in matchedIDs where fileCustomers.contains(fileCustomer) {
             matched[ledger.customers[Int(fileCustomer)]] = ledger.customers[Int(liveID)]
@@ -259,7 +259,7 @@ package final class LiveRecords {
             ledger.customers[Int($0.key)] < ledger.customers[Int($1.key)]
         }) {
             text +=
-                "\(renamed.count.counted("customer gets the id", "customers get the ids")) that the live records use; for example, '\(ledger.customers[Int(fileCustomer)])' becomes '\(ledger.customers[Int(liveID)])'\n"
+                "\(renamed.count.counted("customer gets the id", "customers get the ids")) that the live records use; for example, '\(ledger.customers[Int(fileCustomer)])' in the files is imported as '\(ledger.customers[Int(liveID)])'\n"
         }
         if keptFromEarlierImport > 0 {
             text +=

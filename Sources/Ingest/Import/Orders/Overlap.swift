@@ -35,7 +35,7 @@ extension Importer {
 
     private func spans(_ layouts: [Int]) -> [Int: Span] {
         var spans: [Int: Span] = [:]
-        for order in settlement.orders {
+        for order in finalOrders.orders {
             let layout = layouts[Int(ledger.orders[Int(order.ledgerIndex)].table)]
             spans[layout] = (spans[layout]?.first ?? order.time, order.time, (spans[layout]?.count ?? 0) + 1)
         }
@@ -46,7 +46,7 @@ extension Importer {
         let spans = spans(layouts)
         var unmatched: [Sale: (layout: Int, time: Int64)] = [:]
         var matches: [Pair: (count: Int, distinctAmounts: Set<Int64>)] = [:]
-        for order in settlement.orders where order.amount > 0 {
+        for order in finalOrders.orders where order.amount > 0 {
             let entry = ledger.orders[Int(order.ledgerIndex)]
             let (sale, layout) = (Sale(customer: entry.customer, amount: order.amount), layouts[Int(entry.table)])
             // Compare only the period that both tables cover. A shop that moved to a new system has the same
@@ -79,7 +79,7 @@ extension Importer {
         guard layouts.contains(where: isPaymentTable) else { return nil }
         let spans = spans(layouts)
         var customers: [Int: Set<Int32>] = [:]
-        for order in settlement.orders {
+        for order in finalOrders.orders {
             let entry = ledger.orders[Int(order.ledgerIndex)]
             customers[layouts[Int(entry.table)], default: []].insert(entry.customer)
         }

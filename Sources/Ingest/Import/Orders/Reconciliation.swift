@@ -60,7 +60,7 @@ final class Reconciliation {
     enum Adjustment: String, CaseIterable {
         case shipping = "plus shipping"
         case discounts = "less discounts"
-        case refunds = "less refunds that a column, a status or a list gives"
+        case refunds = "less refunds from a refund column, a status or a list"
     }
 
     struct Exclusion {

@@ -1,39 +1,39 @@
 // Finds the sale that an imported return belongs to: by order number, by product or by amount. The ledger holds
-// everything that was read from the files, and the settled orders are those of them that count.
+// everything that was read from the files, and the final orders are those of them that count.
 
 struct SaleMatcher {
     private let ledger: OrderLedger
-    /// Maps a ledger index to an index into the settled orders.
-    private let settledIndexes: [Int32]
+    /// Maps a ledger index to an index into the final orders.
+    private let finalIndexes: [Int32]
     /// The sold line items, sorted by customer, product and time.
     private let lines: [SoldLine]
-    /// Indexes into the settled orders by customer, sorted by time.
+    /// Indexes into the final orders by customer, sorted by time.
     private let ordersByCustomer: [Int32: [Int]]
 
-    init(_ ledger: OrderLedger, _ orders: [SettledOrder], _ settledIndexes: [Int32]) {
-        (self.ledger, self.settledIndexes) = (ledger, settledIndexes)
-        // The settled orders are sorted by time, so comparing their indexes compares their times.
-        lines = ledger.soldLines.filter { settledIndexes[Int($0.order)] >= 0 }.sorted {
-            ($0.customer, $0.product, settledIndexes[Int($0.order)]) < (
-                $1.customer, $1.product, settledIndexes[Int($1.order)]
+    init(_ ledger: OrderLedger, _ orders: [FinalOrder], _ finalIndexes: [Int32]) {
+        (self.ledger, self.finalIndexes) = (ledger, finalIndexes)
+        // The final orders are sorted by time, so comparing their indexes compares their times.
+        lines = ledger.soldLines.filter { finalIndexes[Int($0.order)] >= 0 }.sorted {
+            ($0.customer, $0.product, finalIndexes[Int($0.order)]) < (
+                $1.customer, $1.product, finalIndexes[Int($1.order)]
             )
         }
         ordersByCustomer = Dictionary(grouping: orders.indices) { ledger.orders[Int(orders[$0].ledgerIndex)].customer }
     }
 
-    /// Returns the index in the settled orders of the sale with this number, or nil if no such sale counts.
+    /// Returns the index in the final orders of the sale with this number, or nil if no such sale counts.
     func sale(named number: String) -> Int? {
-        ledger.order(named: number).flatMap { settledIndexes[$0] < 0 ? nil : Int(settledIndexes[$0]) }
+        ledger.order(named: number).flatMap { finalIndexes[$0] < 0 ? nil : Int(finalIndexes[$0]) }
     }
 
     /// Returns whether the customer placed an order before the return.
-    func hasOrder(before refund: Return, _ orders: [SettledOrder]) -> Bool {
+    func hasOrder(before refund: Return, _ orders: [FinalOrder]) -> Bool {
         let first = ordersByCustomer[ledger.orders[Int(refund.order)].customer]?.first
         return first.map { orders[$0].time <= refund.time ?? .max } ?? false
     }
 
     /// Returns whether the return can be subtracted from the sale without converting it.
-    func haveSameCurrency(_ refund: Return, _ sale: SettledOrder) -> Bool {
+    func haveSameCurrency(_ refund: Return, _ sale: FinalOrder) -> Bool {
         let (entry, currency) = (ledger.orders[Int(refund.order)], ledger.orders[Int(sale.ledgerIndex)].currency)
         return entry.currency == currency
             || !entry.statesCurrency && ledger.exponent(of: entry.currency) == ledger.exponent(of: currency)
@@ -42,7 +42,7 @@ struct SaleMatcher {
     /// Returns the earlier order of the same customer from which to subtract `minorUnits` of a return that names no
     /// order, or nil if nothing is left of those orders. It prefers the latest order with that product, then the latest
     /// with exactly that amount left, then the latest with enough left, and then the latest with anything left.
-    func earlierSale(for minorUnits: Int64, of refund: Return, _ orders: [SettledOrder]) -> Int? {
+    func earlierSale(for minorUnits: Int64, of refund: Return, _ orders: [FinalOrder]) -> Int? {
         let customer = ledger.orders[Int(refund.order)].customer
         func isCandidate(_ index: Int) -> Bool {
             orders[index].remaining > 0 && orders[index].time <= refund.time ?? .max
@@ -51,7 +51,7 @@ struct SaleMatcher {
         if refund.product >= 0 && refund.itemCount > 0 {
             for line in lines[..<endOfLines(of: customer, refund.product)].reversed() {
                 guard line.customer == customer, line.product == refund.product else { break }
-                let order = Int(settledIndexes[Int(line.order)])
+                let order = Int(finalIndexes[Int(line.order)])
                 if line.itemCount >= refund.itemCount && isCandidate(order) { return order }
             }
         }

@@ -33,7 +33,7 @@ final class ImportedPortraits {
     var profileTime: Int64?
     /// The timestamp for consents that customers have refused, in ms since 1970. It is the time of the customer export,
     /// or nil if that is unknown.
-    var refusalTime: Int64?
+    var consentRefusalTime: Int64?
     /// The number of rows in the customer export that have values, but no id of the kind that the orders use.
     var unidentifiedRows = 0
 
@@ -166,9 +166,10 @@ final class ImportedPortraits {
         }
     }
 
-    func appendAttributes(of profile: Profile, onlyRefusals: Bool, to buffer: ByteBuffer) {
+    func appendAttributes(of profile: Profile, onlyRefusedConsents: Bool, to buffer: ByteBuffer) {
         appendAttributes(
-            onlyRefusals ? refusals(of: profile)[...] : profileValues[profile.values], hidesContacts: false, to: buffer)
+            onlyRefusedConsents ? refusals(of: profile)[...] : profileValues[profile.values], hidesContacts: false,
+            to: buffer)
     }
 
     private func appendAttributes(_ values: ArraySlice<Value>, hidesContacts: Bool, to buffer: ByteBuffer) {

@@ -11,11 +11,11 @@ extension Importer {
     package var lacksProfileTime: Bool { profileCount > 0 && portraits.profileTime == nil }
 
     /// Chooses the schema, and checks the values of `--column` against it and the tables.
-    func chooseSchema(_ tables: [UsualColumns]) throws(Refusal) {
+    func chooseSchema(_ tables: [StandardColumns]) throws(Refusal) {
         portraits.found = PortraitSchema(foundIn: tables)
         let chosen = choices.portraitColumns.sorted { $0.key < $1.key }
         var schema = environment.schema
-        if environment.declaresUsualNames {
+        if environment.detectsStandardFields {
             let isRead = { (name: String) in
                 self.choices.portraitColumns[name].map { $0.lowercased() != "none" }
                     ?? (self.portraits.found.dimensions.contains(name)
@@ -45,7 +45,8 @@ extension Importer {
     }
 
     /// Returns the table's columns for the declared attributes and dimensions, and records them for the report.
-    func portraitColumns(_ usual: UsualColumns, _ dateOrder: DateOrder?, _ decimalSeparator: UInt8?) -> [PortraitColumn]
+    func portraitColumns(_ usual: StandardColumns, _ dateOrder: DateOrder?, _ decimalSeparator: UInt8?)
+        -> [PortraitColumn]
     {
         let columns = PortraitColumn.all(
             in: usual, schema, choices, dateOrder: dateOrder, decimalSeparator: decimalSeparator, now: environment.now)
@@ -60,7 +61,7 @@ extension Importer {
         let (buyers, zone) = (Set(customers), zone ?? .utc)
         var (stated, latestInRows) = ([Int64](), [Int64]())
         for table in customerTables {
-            let columns = portraitColumns(UsualColumns(table: table, roles: nil), nil, nil)
+            let columns = portraitColumns(StandardColumns(table: table, roles: nil), nil, nil)
             let reader = ProfileReader(table, ledger, buyers: buyers, choices)
             if columns.isEmpty || !reader.identifiesCustomers { continue }
             let times = TimeParser(table, choices.dateOrder, zone: zone, environment, Refusals())
@@ -75,10 +76,10 @@ extension Importer {
         // Date the profiles as early as the evidence allows. If the time is too early, the only effect is that values
         // from live events win. If it were too late, the profiles would override those values, and would advance the
         // clock of a replay.
-        let limits = [choices.exportTime ?? stated.max(), settlement.orders.last?.time].compactMap { $0 }
+        let limits = [choices.exportTime ?? stated.max(), finalOrders.orders.last?.time].compactMap { $0 }
         let fallback = latestInRows.max().flatMap { $0 > Limits.earliestTime ? $0 : nil }
         portraits.profileTime = (limits.min() ?? fallback).map { min($0, environment.now) }
-        portraits.refusalTime = (choices.exportTime ?? stated.max()).map { min($0, environment.now) }
+        portraits.consentRefusalTime = (choices.exportTime ?? stated.max()).map { min($0, environment.now) }
     }
 
     /// Calls `body` for each profile event. None is dated after `limit`.
@@ -86,7 +87,7 @@ extension Importer {
         notAfter limit: Int64 = .max, _ body: (ImportedEvent) throws(Failure) -> Void
     ) throws(Failure) {
         let (json, time) = (ByteBuffer(), min(portraits.profileTime ?? environment.now, limit))
-        func write(_ index: Int, at time: Int64, onlyRefusals: Bool) throws(Failure) {
+        func write(_ index: Int, at time: Int64, onlyRefusedConsents: Bool) throws(Failure) {
             let profile = portraits.profiles[index]
             let named = ledger.customers[Int(profile.customer)]
             if links.isErased(named, at: time, isOrder: false) { return }
@@ -97,16 +98,17 @@ extension Importer {
             json.append(contentsOf: ",\"occurred_at\":")
             json.appendTimestamp(time)
             links.appendAlso(of: named, order: nil, at: time, to: json)
-            portraits.appendAttributes(of: profile, onlyRefusals: onlyRefusals, to: json)
+            portraits.appendAttributes(of: profile, onlyRefusedConsents: onlyRefusedConsents, to: json)
             json.append(UInt8(ascii: "}"))
             try body(ImportedEvent(customer: customer, time: time, isAlreadyKnown: false, json: json.bytes))
         }
-        for index in portraits.profiles.indices { try write(index, at: time, onlyRefusals: false) }
+        for index in portraits.profiles.indices { try write(index, at: time, onlyRefusedConsents: false) }
         // A refused consent was still in force at the time of the export, so it must override a live grant from before
         // then. Refused consents are therefore written again with the export time.
-        guard let refusalTime = portraits.refusalTime.map({ min($0, limit) }), refusalTime > time else { return }
+        guard let consentRefusalTime = portraits.consentRefusalTime.map({ min($0, limit) }), consentRefusalTime > time
+        else { return }
         for index in portraits.profiles.indices where !portraits.refusals(of: portraits.profiles[index]).isEmpty {
-            try write(index, at: refusalTime, onlyRefusals: true)
+            try write(index, at: consentRefusalTime, onlyRefusedConsents: true)
         }
     }
 
@@ -140,7 +142,7 @@ extension Importer {
         }
         if profileCount > 0 {
             let time = portraits.profileTime.map { ", as of \(CivilTime.text($0))" } ?? ""
-            let buyers = Set(settlement.orders.lazy.map { self.ledger.orders[Int($0.ledgerIndex)].customer })
+            let buyers = Set(finalOrders.orders.lazy.map { self.ledger.orders[Int($0.ledgerIndex)].customer })
             let matched = portraits.profiles.count { buyers.contains($0.customer) }
             let share = buyers.isEmpty ? "" : ", \(matched) of them for customers with orders"
             text += "  \(profileCount.counted("profile"))\(share)\(time)\n"
@@ -150,7 +152,7 @@ extension Importer {
                 "  Left out: \(portraits.unidentifiedRows.counted("row")) of --customers without an id of the kind that the orders use\n"
         }
         let complete = schema.adding(portraits.found)
-        if complete != schema && !environment.declaresUsualNames {
+        if complete != schema && !environment.detectsStandardFields {
             text += "  The files have columns that are not declared. To import them, put this in the configuration:\n"
             let changed = complete.configurationLines.filter { !schema.configurationLines.contains($0) }
             text += changed.map { "    \($0)\n" }.joined()

@@ -28,7 +28,7 @@ struct PortraitColumn {
     /// Returns the table's columns for the attributes and dimensions in `schema`. A table of customers has no
     /// dimensions. `dateOrder` and `decimalSeparator` apply to a column whose own values do not reveal its format.
     static func all(
-        in usual: UsualColumns, _ schema: PortraitSchema, _ choices: ImportChoices, dateOrder: DateOrder?,
+        in usual: StandardColumns, _ schema: PortraitSchema, _ choices: ImportChoices, dateOrder: DateOrder?,
         decimalSeparator: UInt8?, now: Int64
     ) -> [PortraitColumn] {
         let names = schema.attributes + (usual.roles == nil ? [] : schema.dimensions.map { .init($0, .text) })

@@ -13,7 +13,7 @@ struct ProfileReader {
     /// `buyers` are the ids of the customers in the orders.
     init(_ table: Table, _ ledger: OrderLedger, buyers: Set<String>, _ choices: ImportChoices) {
         (self.table, self.ledger) = (table, ledger)
-        let usual = UsualColumns(table: table, roles: nil)
+        let usual = StandardColumns(table: table, roles: nil)
         let chosen = choices.columns[.buyer].flatMap { PortraitColumn.source(named: $0, in: table) }
         let number = KnownCustomers.numberColumn(in: table)
         let plain = table.columns.indices.filter {

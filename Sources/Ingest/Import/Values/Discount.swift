@@ -79,7 +79,7 @@ extension ColumnFinder {
         }
         if (areFractions || areIntegersUpTo100) && !name.has(.amount) {
             throw Refusal(
-                "\(table.name): '\(name.text)' may be money or a share, such as '\(texts.max() ?? "")'. Say which: --discounts money or "
+                "\(table.name): '\(name.text)' may be an amount or a percentage, such as '\(texts.max() ?? "")'. Say which: --discounts money or "
                     + "--discounts percent",
                 asking: [
                     .values(

@@ -44,7 +44,7 @@ struct EffectTally {
         let index = groups.firstIndex {
             $0.templateIndex == templateIndex && $0.first.rung == effect.rung && $0.first.kind == effect.kind
                 && ($0.first.from ?? none).hasSameBytes(as: effect.from ?? none)
-                && (!effect.kind.isAboutCampaigns || effect.kind == .feedback
+                && (!effect.kind.isCampaignEffect || effect.kind == .feedback
                     || $0.first.name.hasSameBytes(as: effect.name) && $0.first.to.hasSameBytes(as: effect.to))
         }
         if let index { groups[index].count += 1 } else { groups.append((templateIndex, effect, 1)) }
@@ -60,7 +60,7 @@ struct EffectTally {
                 to: text(effect.to))
             // Drop the names that would make the number of groups unbounded: feedback can name any number of campaigns
             // and arms, and a merge names a customer.
-            if effect.kind == .feedback || effect.kind.isDeparture { (change.name, change.to) = ("", "") }
+            if effect.kind == .feedback || effect.kind.isMergeOrErasure { (change.name, change.to) = ("", "") }
             sent.events[change, default: 0] += count
         }
     }

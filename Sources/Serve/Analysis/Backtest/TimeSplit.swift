@@ -33,7 +33,7 @@ package struct TimeSplit: Sendable, Equatable {
         (firstDay, self.lastDay) = (all.firstDay, lastDay)
         var latest: Int64 { lastDay - (horizon ?? TimeSplit.derivedHorizon(history, all)) }
         let cut = given ?? latest
-        let days = horizon ?? history.population(on: cut).usualHorizon
+        let days = horizon ?? history.population(on: cut).defaultHorizon
         (self.cut, self.horizon) = (cut, days)
         if given != nil && (cut < firstDay || cut + days > lastDay) {
             // A derived horizon would change with the cut, so the suggested cuts assume the horizon that the message
@@ -68,8 +68,8 @@ package struct TimeSplit: Sendable, Equatable {
         let range = Population.derivedHorizons
         // `asOf` is fast but includes later refunds, so its result is confirmed with the exact population.
         return stride(from: range.lowerBound, to: range.upperBound, by: 7).first { days in
-            all.asOf(all.today - days).usualHorizon <= days
-                && history.population(on: all.today - days).usualHorizon <= days
+            all.asOf(all.today - days).defaultHorizon <= days
+                && history.population(on: all.today - days).defaultHorizon <= days
         } ?? range.upperBound
     }
 }

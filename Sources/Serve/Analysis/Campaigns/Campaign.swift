@@ -70,7 +70,7 @@ package struct OutcomeSums: Sendable, Equatable {
     package var spendSquared = 0.0
     package var spendTimesOrders = 0.0
     /// The spend above `CampaignEconomics.spendLimit`, which the other sums leave out.
-    package var hiddenSpend = 0.0
+    package var spendAboveLimit = 0.0
 
     package init() {}
 
@@ -83,7 +83,7 @@ package struct OutcomeSums: Sendable, Equatable {
         spend += counted
         spendSquared += counted * counted
         spendTimesOrders += counted * count
-        hiddenSpend += Double(amount) - counted
+        spendAboveLimit += Double(amount) - counted
     }
 
     package mutating func add(_ other: OutcomeSums) {
@@ -94,7 +94,7 @@ package struct OutcomeSums: Sendable, Equatable {
         spend += other.spend
         spendSquared += other.spendSquared
         spendTimesOrders += other.spendTimesOrders
-        hiddenSpend += other.hiddenSpend
+        spendAboveLimit += other.spendAboveLimit
     }
 }
 

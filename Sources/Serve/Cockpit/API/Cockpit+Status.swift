@@ -107,7 +107,7 @@ extension Cockpit {
         let rung = ladder.rungs[index]
         json.object {
             json.string("name", rung.name)
-            ladder.writeRankAndLost(of: index, to: json)
+            ladder.writeRankAndLostFlag(of: index, to: json)
             json.object("labels") {
                 for (language, label) in rung.labels.sorted(by: { $0.key < $1.key }) { json.string(language, label) }
             }

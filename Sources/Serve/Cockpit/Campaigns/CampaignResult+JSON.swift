@@ -68,7 +68,7 @@ private struct GroupWriter {
         json.ratio("conversion", group.conversion)
         total("revenue", group.sums.spend)
         perCustomer("revenue_per_customer", group.revenuePerCustomer)
-        total("hidden_revenue", group.sums.hiddenSpend)
+        total("hidden_revenue", group.sums.spendAboveLimit)
     }
 
     private func members(of arm: CampaignResult.Arm) {

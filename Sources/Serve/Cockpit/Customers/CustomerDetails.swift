@@ -165,7 +165,7 @@ struct CustomerDetails {
                 for (index, rung) in ladder.source.rungs.enumerated() {
                     json.object {
                         json.string("rung", rung.name)
-                        ladder.source.writeRankAndLost(of: index, to: json)
+                        ladder.source.writeRankAndLostFlag(of: index, to: json)
                         write(rung.rule, ladder.rule(of: index), features, to: json)
                     }
                 }

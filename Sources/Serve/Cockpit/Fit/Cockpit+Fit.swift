@@ -79,7 +79,7 @@ struct PreviewFit {
 
     var text: String {
         guard let fit else {
-            return "these rules need a fit, and none is in force: 'rfmd fit' shows who one would move"
+            return "these rules need a fit, and none is in force: 'rfmd fit' shows which customers a fit would move"
         }
         let source =
             isPreviewOnly

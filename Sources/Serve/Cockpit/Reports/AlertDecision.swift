@@ -72,9 +72,9 @@ package struct AlertDecision {
 
 extension Cockpit {
     /// Measures the alerts. Returns nil while the shards or the history are incomplete, because a value that is too low
-    /// for that reason would resolve an alert. `knowsFits` is false until the published fits (churn models) have been
+    /// for that reason would resolve an alert. `hasLoadedFits` is false until the published fits (churn models) have been
     /// read. Until then, the alert about a held-back refit has no reading.
-    package func alertReadings(knowsFits: Bool) throws(DatabaseFailure) -> AlertReadings? {
+    package func alertReadings(hasLoadedFits: Bool) throws(DatabaseFailure) -> AlertReadings? {
         guard let history, shards.isCaughtUp(within: 5_000), history.hasEvents(before: options.now() - 10_000),
             !reconstructor.isRunning, let aggregates = try? aggregatesCache.current(),
             aggregates.metadata.respondingShards == aggregates.metadata.shardCount,
@@ -83,6 +83,7 @@ extension Cockpit {
         let readings = try Alerts(DailyAggregates(aggregates, history)).readings
         // A reconstruction may have begun, or even ended, during the queries.
         guard !reconstructor.isRunning, history.hasSavedCounts(on: aggregates.today) else { return nil }
-        return AlertReadings(readings: readings + (knowsFits ? [Alerts.refit(heldBack: options.heldBackRefit())] : []))
+        return AlertReadings(
+            readings: readings + (hasLoadedFits ? [Alerts.refit(heldBack: options.heldBackRefit())] : []))
     }
 }

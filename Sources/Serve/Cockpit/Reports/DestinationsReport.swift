@@ -19,7 +19,7 @@ struct DestinationsReport {
                 switch status {
                 case .failure(let failure): json.string("problem", failure.text)
                 case .success:
-                    json.string("problem", destinations == nil ? "another program answers at deliver.listen" : nil)
+                    json.string("problem", destinations == nil ? "another program is listening at deliver.listen" : nil)
                 }
                 json.array("destinations") {
                     for destination in destinations ?? [] { json.object { write(destination, to: json) } }

@@ -69,7 +69,7 @@ struct Overview {
             let totals = aggregates.days.totals(period.days, rung: aggregates.position(of: index, on: ladder))
             json.object {
                 json.string("rung", rung.name)
-                source.writeRankAndLost(of: index, to: json)
+                source.writeRankAndLostFlag(of: index, to: json)
                 json.number("customers", Int64(aggregates.ladders[ladder][index].customers))
                 json.number("customers_before", before.map { $0[rung.name] ?? 0 })
                 json.number("customers_at_end", atEnd.map { $0[rung.name] ?? 0 })

@@ -40,7 +40,7 @@ struct RulesReport {
                             let rung = ladder.source.rungs[rungIndex]
                             json.object {
                                 json.string("rung", rung.name)
-                                ladder.source.writeRankAndLost(of: rungIndex, to: json)
+                                ladder.source.writeRankAndLostFlag(of: rungIndex, to: json)
                                 json.decimal("yearly_spend", totals.yearlySpend, digits: version.money.exponent)
                                 write(rung.rule, to: json)
                                 json.number("customers", Int64(totals.customers))

@@ -39,7 +39,7 @@ struct TiersReport {
         }
         json.object {
             json.string("rung", name)
-            source.writeRankAndLost(of: index, to: json)
+            source.writeRankAndLostFlag(of: index, to: json)
             json.number("customers", Int64(rung.customers))
             json.decimal("spend", totals?.revenue, digits: digits)
             ratio("average_order", totals?.revenue, totals?.orders ?? 0, digits: digits)

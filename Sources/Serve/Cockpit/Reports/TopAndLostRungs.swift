@@ -42,7 +42,7 @@ struct TopRung {
 
 extension LadderSource {
     /// Writes the fields `rank`, where 1 is the best, and `lost` of a rung.
-    func writeRankAndLost(of rung: Int, to json: JSONWriter) {
+    func writeRankAndLostFlag(of rung: Int, to json: JSONWriter) {
         json.number("rank", ranking.firstIndex(of: rung).map { Int64($0 + 1) })
         json.bool("lost", isLost(rung))
     }

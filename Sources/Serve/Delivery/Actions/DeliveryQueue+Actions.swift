@@ -121,7 +121,7 @@ extension DeliveryQueue {
         return (try value(of: .lateSince) ?? last, last)
     }
 
-    func noteLateRecord(now: Int64) throws(DatabaseFailure) {
+    func trackLateRecord(now: Int64) throws(DatabaseFailure) {
         if abs(now - (try value(of: .lateAt) ?? 0)) >= ActionHold.lateness { try set(.lateSince, to: now) }
         try set(.lateAt, to: now)
     }

@@ -6,7 +6,7 @@ struct ContactResolver {
     struct Resolution {
         /// The messages that can be sent, and what becomes of the others.
         var ready: [DeliveryQueue.Claimed] = []
-        var outcomes: [(claim: Claim, settlement: Settlement)] = []
+        var outcomes: [(claim: Claim, outcome: DeliveryOutcome)] = []
     }
 
     private let lookup: ContactLookup

@@ -6,7 +6,7 @@ import Model
 
 package enum Braze: EventKind {
     package static let traits = KindTraits(
-        batchSize: 50, rate: 50, concurrency: 8, dropsRepeats: false, keepsProfiles: true)
+        batchSize: 50, rate: 50, concurrency: 8, deduplicatesEvents: false, keepsProfiles: true)
 
     package static func request(
         for messages: [Message], to destination: Destination, now: Int64

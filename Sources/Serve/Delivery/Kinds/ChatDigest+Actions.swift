@@ -2,7 +2,7 @@
 // customer. Each action has a line of its own, so that none counts as delivered without being shown.
 
 extension ChatDigest {
-    static let mostActions = 20
+    static let maxActions = 20
     /// The room for the lines, in bytes. With the title and the link, they fit the smallest size limit of any chat.
     private static let actionBytes = 1_400
 

@@ -4,7 +4,7 @@ import Model
 
 package enum CustomerIO: EventKind {
     package static let traits = KindTraits(
-        batchSize: 500, rate: 10, concurrency: 4, dropsRepeats: true, keepsProfiles: true)
+        batchSize: 500, rate: 10, concurrency: 4, deduplicatesEvents: true, keepsProfiles: true)
 
     package static func request(
         for messages: [Message], to destination: Destination, now: Int64

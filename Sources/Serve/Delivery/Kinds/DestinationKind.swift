@@ -50,7 +50,7 @@ package struct KindTraits: Sendable {
     /// The default number of requests in flight.
     package var concurrency = 1
     /// Whether the receiver deduplicates events. If not, an event is sent at most once.
-    package var dropsRepeats: Bool
+    package var deduplicatesEvents: Bool
     /// Whether the receiver keeps profile properties, which later events must then update.
     package var keepsProfiles = false
 }

@@ -2,7 +2,7 @@
 import HTTPClient
 
 enum DingTalk: ChatKind {
-    static let traits = KindTraits(rate: 20.0 / 60, dropsRepeats: false)
+    static let traits = KindTraits(rate: 20.0 / 60, deduplicatesEvents: false)
 
     static func request(for digest: ChatDigest, to destination: Destination, now: Int64) -> WebPool.Request {
         var url = String((destination.url?.revealed() ?? "").prefix { $0 != "#" })

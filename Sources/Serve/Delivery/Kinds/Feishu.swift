@@ -2,7 +2,7 @@
 import HTTPClient
 
 enum Feishu: ChatKind {
-    static let traits = KindTraits(rate: 100.0 / 60, dropsRepeats: false)
+    static let traits = KindTraits(rate: 100.0 / 60, deduplicatesEvents: false)
 
     static func request(for digest: ChatDigest, to destination: Destination, now: Int64) -> WebPool.Request {
         var signature = ""

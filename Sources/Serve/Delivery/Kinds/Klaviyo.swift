@@ -6,7 +6,7 @@ import Model
 package enum Klaviyo: EventKind {
     /// Both endpoints allow 150 requests a minute.
     package static let traits = KindTraits(
-        batchSize: 1_000, rate: 2.5, concurrency: 2, dropsRepeats: true, keepsProfiles: true)
+        batchSize: 1_000, rate: 2.5, concurrency: 2, deduplicatesEvents: true, keepsProfiles: true)
 
     package static func request(
         for messages: [Message], to destination: Destination, now: Int64

@@ -6,7 +6,7 @@ import Model
 package enum Segment: EventKind {
     /// A message is at most two calls, so this batch size and rate stay within 1,000 calls a second.
     package static let traits = KindTraits(
-        batchSize: 250, rate: 2, concurrency: 2, dropsRepeats: true, keepsProfiles: true)
+        batchSize: 250, rate: 2, concurrency: 2, deduplicatesEvents: true, keepsProfiles: true)
 
     package static func request(
         for messages: [Message], to destination: Destination, now: Int64

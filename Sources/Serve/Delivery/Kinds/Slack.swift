@@ -2,7 +2,7 @@
 import HTTPClient
 
 enum Slack: ChatKind {
-    static let traits = KindTraits(rate: 1, dropsRepeats: false)
+    static let traits = KindTraits(rate: 1, deduplicatesEvents: false)
     /// The most characters in a section. They are counted in UTF-16 and after escaping, which is the strictest reading.
     private static let sectionLimit = 3_000
 

@@ -2,7 +2,7 @@
 import HTTPClient
 
 enum WeCom: ChatKind {
-    static let traits = KindTraits(rate: 20.0 / 60, dropsRepeats: false)
+    static let traits = KindTraits(rate: 20.0 / 60, deduplicatesEvents: false)
 
     static func request(for digest: ChatDigest, to destination: Destination, now: Int64) -> WebPool.Request {
         let text = quoted(digest.text(for: destination, limit: 2_048))

@@ -2,7 +2,7 @@
 import HTTPClient
 
 package enum Webhook: EventKind {
-    package static let traits = KindTraits(concurrency: 16, dropsRepeats: true)
+    package static let traits = KindTraits(concurrency: 16, deduplicatesEvents: true)
 
     /// Returns the key in a secret of the form `whsec_BASE64`, or nil if it has another form.
     package static func key(of secret: Secret) -> [UInt8]? {

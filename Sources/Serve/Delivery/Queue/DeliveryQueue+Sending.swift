@@ -17,7 +17,7 @@ struct Claim: Sendable {
 }
 
 /// The outcome of an attempt to send a message.
-enum Settlement: Sendable {
+enum DeliveryOutcome: Sendable {
     case done
     /// The message turned out not to be for this receiver.
     case skipped
@@ -165,12 +165,12 @@ extension DeliveryQueue {
 
     /// Records outcomes in one transaction. A customer's next message becomes ready only here, so it is never sent before
     /// the outcome of the previous one is stored.
-    func settle(_ outcomes: [(claim: Claim, settlement: Settlement)]) throws(DatabaseFailure) {
+    func settle(_ outcomes: [(claim: Claim, outcome: DeliveryOutcome)]) throws(DatabaseFailure) {
         try writing { database, counts throws(DatabaseFailure) in
-            for (claim, settlement) in outcomes {
+            for (claim, outcome) in outcomes {
                 var (state, due, attempts, reason) = (MessageState.blocked, Int64(0), claim.attempts + 1, "")
                 counts[claim.state] -= 1
-                switch settlement {
+                switch outcome {
                 case .done:
                     try database.run("DELETE FROM messages WHERE number = ?", .number(claim.number))
                     if claim.isAction { try database.countDelivered(claim) }

@@ -20,7 +20,7 @@ extension WebPool: Transport {
         var options = Options()
         (options.timeoutMilliseconds, options.certificates) = (destination.timeout, destination.certificates)
         options.proxy = destination.proxy?.revealed()
-        options.reusesConnections = destination.kind.implementation.traits.dropsRepeats
+        options.reusesConnections = destination.kind.implementation.traits.deduplicatesEvents
         self.init(options)
     }
 }
@@ -63,9 +63,9 @@ final class Sender {
     /// The messages that were taken from the queue and have not been started.
     private var buffer: ArraySlice<(claim: Claim, message: Message)> = []
     private var flights: [Int: Flight] = [:]
-    /// The outcome (settlement) of each message, until it is stored. Storing many at once is much faster, and a crash
+    /// The outcome of each message, until it is stored. Storing many at once is much faster, and a crash
     /// only repeats their messages.
-    private var outcomes: [(claim: Claim, settlement: Settlement)] = []
+    private var outcomes: [(claim: Claim, outcome: DeliveryOutcome)] = []
     /// The messages that are in `buffer`, `flights` or `outcomes`. It maps each message's number to its customer's
     /// hash.
     private var held: [Int64: Int64] = [:]
@@ -284,7 +284,7 @@ final class Sender {
             buffer = (offered.indices.filter { !taken.contains($0) }.map { offered[$0] } + buffer)[...]
         }
         // Setting a profile's properties twice does no harm.
-        let isRepeatable = traits.dropsRepeats || !included.contains { offered[$0].message.sendsEvent }
+        let isRepeatable = traits.deduplicatesEvents || !included.contains { offered[$0].message.sendsEvent }
         var contacts: [Secret] = resolver == nil ? [] : included.compactMap { offered[$0].message.contact }
         // The receiver's response may be logged, and an erased id must not be.
         let first = offered[0].claim
@@ -311,12 +311,12 @@ final class Sender {
     }
 
     private func nextActionDigest(_ chat: any ChatKind.Type) throws(DatabaseFailure) -> Prepared? {
-        let found = try queue.dueActions(now: now(), limit: ChatDigest.mostActions + 1)
+        let found = try queue.dueActions(now: now(), limit: ChatDigest.maxActions + 1)
         let due = try withoutErased(found)
         guard let oldest = due.first?.claim.queuedAt, try isDigestDue(oldest: oldest, last: .lastActionDigestAt)
         else { return nil }
         let document = Document()
-        let actions = try postponingActions(due).prefix(ChatDigest.mostActions).compactMap { claim, message in
+        let actions = try postponingActions(due).prefix(ChatDigest.maxActions).compactMap { claim, message in
             message.event(document).map { (claim: claim, event: $0) }
         }
         if actions.isEmpty { return nil }
@@ -405,7 +405,7 @@ final class Sender {
         pace.record(verdict, customerHashes: customerHashes, wasProbe: flight.isProbe, now: now())
         report(.response(verdict))
         retryReason = nil
-        func settleAll(_ settlement: (Claim) -> Settlement) { outcomes += claims.map { ($0, settlement($0)) } }
+        func settleAll(_ outcome: (Claim) -> DeliveryOutcome) { outcomes += claims.map { ($0, outcome($0)) } }
         func sendAgainSoon(_ reason: String) { settleAll { .later(due: 1, attempts: $0.attempts, reason: reason) } }
         switch verdict {
         case .done(let refused):

@@ -25,7 +25,7 @@ struct EventFileStart {
     }
 
     /// The well-known customer attributes, order dimensions and click actions that occur in the events.
-    var usualNames: PortraitSchema {
+    var wellKnownNames: PortraitSchema {
         let compact = bytes.filter { $0 != 0x20 }
         func has(_ text: String) -> Bool { compact.firstRange(of: text.utf8) != nil }
         let usual = PortraitSchema.usual

@@ -47,7 +47,7 @@ struct ExploredFiles {
             var settings = locale.applied(to: settings)
             if invocation.value("config") == nil {
                 let exported = imported?.importer.schema ?? PortraitSchema()
-                settings.schema = eventFiles.reduce(exported) { $0.adding(EventFileStart($1).usualNames) }
+                settings.schema = eventFiles.reduce(exported) { $0.adding(EventFileStart($1).wellKnownNames) }
             }
             return settings
         }

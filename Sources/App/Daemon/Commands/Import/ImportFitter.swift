@@ -23,7 +23,7 @@ struct ImportFitter {
 
     /// Publishes a fit on the imported events if one is missing, and waits until the group has activated it. `input` is
     /// the topic from which the shards will read the events. It passes what it has done to `report`.
-    func putFitInForce(
+    func activateFitIfMissing(
         _ importer: Importer, input: String, configOption: String, report: (String) -> Void
     ) throws(CommandFailure) {
         guard configuration.rules.needsFit else { return report("The rules need no fit\n") }

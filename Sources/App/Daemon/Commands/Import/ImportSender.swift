@@ -73,7 +73,7 @@ struct ImportSender {
             )
         }
         if invocation.flags.contains("fit") {
-            try ImportFitter(configuration).putFitInForce(
+            try ImportFitter(configuration).activateFitIfMissing(
                 importer, input: hasIntake ? configuration.outputs.events : topic,
                 configOption: invocation.configOption, report: report)
         }

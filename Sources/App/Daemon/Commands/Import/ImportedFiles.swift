@@ -23,8 +23,8 @@ struct ImportedFiles {
         var environment = ImportEnvironment(
             now: TrustedClock().now(), zones: { ZoneLoader.load($0) }, progress: { progress.update($0, $1) })
         configuration?.applyDefaults(&environment)
-        environment.declaresUsualNames = invocation.command == "explore" && invocation.value("config") == nil
-        let linksByDefault = invocation.flags.contains("link") || environment.declaresUsualNames
+        environment.detectsStandardFields = invocation.command == "explore" && invocation.value("config") == nil
+        let linksByDefault = invocation.flags.contains("link") || environment.detectsStandardFields
         environment.identity = configuration?.identity ?? (linksByDefault ? IdentityPolicy() : nil)
         let customers = try CommandExit.reporting(invocation) { () throws(CommandFailure) -> DiskFile? in
             if let shop = invocation.value("shop") { environment.prefixes = try prefixes(of: shop, configuration) }

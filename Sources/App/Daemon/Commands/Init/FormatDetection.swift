@@ -67,7 +67,7 @@ enum FormatDetection {
             // Some other formats could be read directly, but `rfmd import --send` would then have no topic to write to.
             match.alternatives = named.filter { $0.events > 0 && $0.input != trial.input }.map(\.input.format)
         }
-        match.schema = try FormatTrial.usualNames(match.input, sample, currency: currency)
+        match.schema = try FormatTrial.wellKnownNames(match.input, sample, currency: currency)
         self = .found(match)
     }
 

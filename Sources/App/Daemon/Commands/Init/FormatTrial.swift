@@ -109,7 +109,7 @@ struct FormatTrial {
         PortraitSchema(actions: ["view", "cart", "share", "review"]))
 
     /// Returns the well-known names for which `input` finds a usable value in the sample.
-    static func usualNames(_ input: Input, _ sample: TopicSample, currency: String) throws(CommandFailure)
+    static func wellKnownNames(_ input: Input, _ sample: TopicSample, currency: String) throws(CommandFailure)
         -> PortraitSchema
     {
         var input = input

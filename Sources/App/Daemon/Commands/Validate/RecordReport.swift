@@ -134,8 +134,8 @@ final class RecordInspector {
     private func examiningPatterns(_ report: RecordReport, _ probe: RecordMapper.Probe?) -> RecordReport {
         guard let probe else { return report }
         switch report.outcome {
-        case .event: patterns.noteEvent(decoder, probe, isDirect: mapper == nil)
-        case .skipped: patterns.noteSkipped(probe)
+        case .event: patterns.examineEvent(decoder, probe, isDirect: mapper == nil)
+        case .skipped: patterns.examineSkipped(probe)
         case .rejected: break
         }
         return report

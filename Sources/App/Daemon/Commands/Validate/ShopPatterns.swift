@@ -39,14 +39,14 @@ struct ShopPatterns {
     /// The path at which each parent order was named.
     private var parentPathByOrder: [String: String] = [:]
 
-    mutating func noteSkipped(_ record: RecordMapper.Probe) {
+    mutating func examineSkipped(_ record: RecordMapper.Probe) {
         if record.hasOnlyID || ShopPatterns.deletions.contains(where: { record.text(at: $0.0) == $0.1 }) {
             hasSkippedDeletion = true
         }
     }
 
     /// Examines the event that `decoder` decoded last, and the part of the record from which it came.
-    mutating func noteEvent(_ decoder: RecordDecoder, _ record: RecordMapper.Probe, isDirect: Bool) {
+    mutating func examineEvent(_ decoder: RecordDecoder, _ record: RecordMapper.Probe, isDirect: Bool) {
         let event = decoder.event.pointee
         guard event.kind == .purchase || event.kind == .order && !decoder.orderState.pointee.isVoided else { return }
         if event.amount == 0 { hasFreeOrder = true }

@@ -2,20 +2,22 @@
 // as `category`) by their headers, in many languages. `PortraitSchema.usual` lists these standard names.
 import Model
 
-struct UsualColumns {
+struct StandardColumns {
     let table: Table
     /// The roles of the columns in a table of orders. It is nil for a table of customers.
     let roles: Columns?
 
     /// Returns the columns that hold the attribute or dimension `name`, in order of preference.
     func sources(of name: String) -> [PortraitSource] {
-        guard let words = UsualColumns.words[name] else { return table.column(named: name).map { [.cell($0)] } ?? [] }
+        guard let words = StandardColumns.words[name] else {
+            return table.column(named: name).map { [.cell($0)] } ?? []
+        }
         let found = matches(words, for: name).map(PortraitSource.cell)
         switch name {
         case "name":
             let isFilled = found.contains { table.profiles[$0.columns[0]].filledRows > 0 }
-            let family = matches(UsualColumns.familyNames, for: "").first
-            guard let given = matches(UsualColumns.givenNames, for: "").first else { return found }
+            let family = matches(StandardColumns.familyNames, for: "").first
+            guard let given = matches(StandardColumns.givenNames, for: "").first else { return found }
             // Next to `Vorname` or `Prénom`, a column called `Name` or `Nom` has the family name.
             if family == nil, let other = found.first?.columns[0], !hasFullNames(other, given: given) {
                 return [.fullName(given: given, family: other)]
@@ -26,14 +28,14 @@ struct UsualColumns {
         case "product":
             let items = table.columns.indices.filter { isLineItem($0) }
             if found.isEmpty && !items.isEmpty { return [.members("name", items)] }
-            return found + matches(UsualColumns.productCodes, for: "").map(PortraitSource.cell)
+            return found + matches(StandardColumns.productCodes, for: "").map(PortraitSource.cell)
         case "joined" where found.isEmpty && roles == nil:
             // In a table of orders, these columns have the date of the order.
-            return matches(UsualColumns.creationDates, for: name).map(PortraitSource.cell)
+            return matches(StandardColumns.creationDates, for: name).map(PortraitSource.cell)
         case "coupon" where found.isEmpty:
             return table.column(named: "coupon_items").map { [.members("code", [$0])] } ?? []
         case "region" where found.isEmpty, "city" where found.isEmpty:
-            let address = table.columns.firstIndex { UsualColumns.chineseAddresses.contains($0.normalised) }
+            let address = table.columns.firstIndex { StandardColumns.chineseAddresses.contains($0.normalised) }
             return address.map { [name == "region" ? .province($0) : .city($0)] } ?? []
         default: return found
         }
@@ -48,10 +50,10 @@ struct UsualColumns {
     /// `Billing country` and `Shipping country`. The shipping country can then replace an empty billing country.
     /// Columns with a different word are left out, so a province's code is never mixed with its name.
     private func matches(_ words: [String], for name: String) -> [Int] {
-        var prefixes = UsualColumns.orderPrefixes
-        if !PortraitSchema.usual.dimensions.contains(name) && words != UsualColumns.productCodes {
+        var prefixes = StandardColumns.orderPrefixes
+        if !PortraitSchema.usual.dimensions.contains(name) && words != StandardColumns.productCodes {
             let isPlace = ["region", "city", "country"].contains(name)
-            prefixes = UsualColumns.buyerPrefixes + (isPlace ? UsualColumns.recipientPrefixes : [])
+            prefixes = StandardColumns.buyerPrefixes + (isPlace ? StandardColumns.recipientPrefixes : [])
         }
         var found: [(isEmpty: Int, word: Int, prefix: Int, column: Int)] = []
         for (column, header) in table.columns.enumerated() {
@@ -83,7 +85,7 @@ struct UsualColumns {
             return header.contains(" ") || (roles.customers + roles.buyerColumns).contains(column)
         }
         // A payment has a description too, but no quantity.
-        if name == "product" && UsualColumns.descriptions.contains(header) {
+        if name == "product" && StandardColumns.descriptions.contains(header) {
             return roles.quantity != nil || roles.product != nil
         }
         // A number under `Item` is a position or a code, and under `Coupon` it is usually the discount.
@@ -240,7 +242,7 @@ extension PortraitSchema {
         ], dimensions: ["category", "product", "channel", "store", "coupon"])
 
     /// Creates a schema of the standard attributes and dimensions for which any of the tables has values.
-    init(foundIn tables: [UsualColumns]) {
+    init(foundIn tables: [StandardColumns]) {
         self.init(
             attributes: PortraitSchema.usual.attributes.filter { usual in tables.contains { $0.has(usual.name) } },
             dimensions: PortraitSchema.usual.dimensions.filter { name in
@@ -251,13 +253,13 @@ extension PortraitSchema {
     /// Creates a schema of the standard attributes and dimensions for which an export of orders or customers has
     /// values.
     package init(foundIn file: any ImportFile) throws(Refusal) {
-        var tables: [UsualColumns] = []
+        var tables: [StandardColumns] = []
         for table in try TableFinder.contents(of: file, mayListCustomers: true).tables {
             let finder = ColumnFinder(table: table, choices: ImportChoices(), refusals: Refusals())
             switch try? finder.find() {
-            case .some(.orders(let columns)): tables.append(UsualColumns(table: table, roles: columns))
-            case .some(.none(.customers, _, _)): tables.append(UsualColumns(table: table, roles: nil))
-            default: tables.append(UsualColumns(table: table, roles: finder.assumedColumns()))
+            case .some(.orders(let columns)): tables.append(StandardColumns(table: table, roles: columns))
+            case .some(.none(.customers, _, _)): tables.append(StandardColumns(table: table, roles: nil))
+            default: tables.append(StandardColumns(table: table, roles: finder.assumedColumns()))
             }
         }
         self.init(foundIn: tables)

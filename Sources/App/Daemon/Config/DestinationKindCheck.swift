@@ -14,7 +14,7 @@ extension DestinationSettings {
     func contact(socket: String) -> Destination.Contact? { contact.map { .init($0.value, socket: socket) } }
 }
 
-enum KindCheck {
+enum DestinationKindCheck {
     static func run(_ destination: DestinationSettings, _ problems: Problems) {
         func check(_ text: Located<String>?, _ problem: (String) -> String?) {
             if let text, let message = problem(text.value) { problems.add(text.location, text.key, message) }

@@ -1,10 +1,9 @@
 // Computes the final state of the imported orders after all rows are read: which orders count, their amounts, and their
-// refunds. This step is called settling here, and has nothing to do with payment settlement. Its input is the ledger,
-// which holds the orders as they were read.
+// refunds. Its input is the ledger, which holds the orders as they were read.
 import Model
 
 /// An order's final state, ready to be encoded as an event.
-struct SettledOrder {
+struct FinalOrder {
     var ledgerIndex: Int32
     var time: Int64
     var amount: Int64
@@ -16,8 +15,8 @@ struct SettledOrder {
 }
 
 /// A refund with a known date. Its amount is already included in its order's `returned`.
-struct SettledReturn {
-    /// An index into the settled orders.
+struct FinalRefund {
+    /// An index into the final orders.
     var order: Int32
     var time: Int64
     var minorUnits: Int64
@@ -26,33 +25,33 @@ struct SettledReturn {
 }
 
 /// The final orders, cancellations and refunds of an import.
-struct Settlement {
+struct FinalOrders {
     /// The orders that count, sorted by time.
-    private(set) var orders: [SettledOrder] = []
+    private(set) var orders: [FinalOrder] = []
     /// The orders that were partly refunded by an unknown amount. They count in full.
-    private(set) var partlyReturned: [SettledOrder] = []
+    private(set) var partlyReturned: [FinalOrder] = []
     /// The cancelled orders, sorted by time. They may have counted in an earlier export.
-    private(set) var cancellations: [SettledOrder] = []
+    private(set) var cancellations: [FinalOrder] = []
     /// The dated refunds, sorted by time.
-    private(set) var returns: [SettledReturn] = []
+    private(set) var returns: [FinalRefund] = []
     /// Indexes into `returns`, keyed by the refunded order and the source of the refund.
     private var returnIndexes: [Int64: Int] = [:]
     private let ledger: OrderLedger
     private let now: Int64
     /// Maps a ledger index to an index into `orders`, or to -1 if the order does not count.
-    private var settledIndexes: [Int32] = []
+    private var finalIndexes: [Int32] = []
     private var account: Reconciliation { ledger.reconciliation }
 
     /// Computes the final state of each order. It also records each row and amount in the ledger's reconciliation, as
     /// either imported or left out.
     init(_ ledger: OrderLedger, _ tables: [ParsedTable], now: Int64) {
         (self.ledger, self.now) = (ledger, now)
-        settledIndexes = Array(repeating: -1, count: ledger.orders.count)
-        settlePayments()
+        finalIndexes = Array(repeating: -1, count: ledger.orders.count)
+        matchPayments()
         for (index, order) in ledger.orders.enumerated() {
             if order.isReplaced { account.leaveOut(order, as: .duplicate) }
             if order.isReplaced || order.isReturn { continue }
-            switch settle(order, index, tables[Int(order.table)]) {
+            switch finalState(order, index, tables[Int(order.table)]) {
             case .success(let order): orders.append(order)
             case .failure(let reason):
                 account.leaveOut(order, as: reason == .gone && order.isPayment ? .payment : reason)
@@ -62,12 +61,12 @@ struct Settlement {
             }
         }
         orders.sort { ($0.time, $0.ledgerIndex) < ($1.time, $1.ledgerIndex) }
-        for (index, order) in orders.enumerated() { settledIndexes[Int(order.ledgerIndex)] = Int32(index) }
+        for (index, order) in orders.enumerated() { finalIndexes[Int(order.ledgerIndex)] = Int32(index) }
         if ledger.orders.contains(where: { $0.isReturn || $0.returnRows > 0 }) { applyReturns(tables) }
         cancellations.sort { ($0.time, $0.ledgerIndex) < ($1.time, $1.ledgerIndex) }
-        for (index, refund) in ledger.datedRefunds.enumerated() where settledIndexes[Int(refund.order)] >= 0 {
+        for (index, refund) in ledger.datedRefunds.enumerated() where finalIndexes[Int(refund.order)] >= 0 {
             add(
-                refund.minorUnits, at: refund.time, to: Int(settledIndexes[Int(refund.order)]),
+                refund.minorUnits, at: refund.time, to: Int(finalIndexes[Int(refund.order)]),
                 source: Int32(index) - .max,
                 id: "")
         }
@@ -82,7 +81,7 @@ struct Settlement {
     }
 
     /// Drops the payments of customers who have invoices, because an invoice and its payment are one sale.
-    private func settlePayments() {
+    private func matchPayments() {
         guard ledger.orders.contains(where: \.isPayment) else { return }
         let invoiced = Set(ledger.orders.lazy.filter { !$0.isPayment && $0.customer >= 0 }.map(\.customer))
         for index in ledger.orders.indices where ledger.orders[index].isPayment {
@@ -138,7 +137,7 @@ struct Settlement {
         return tables.indices.map { matching[$0] > 0 && matching[$0] > 10 * others[$0] }
     }
 
-    /// Adds a dated refund to a settled order. Rows with the same `source` are combined into one refund.
+    /// Adds a dated refund to a final order. Rows with the same `source` are combined into one refund.
     private mutating func add(_ minorUnits: Int64, at time: Int64?, to order: Int, source: Int32, id: String) {
         guard let time, time >= orders[order].time, time <= now, minorUnits > 0 else { return }
         orders[order].updatedAt = max(orders[order].updatedAt, time)
@@ -148,11 +147,12 @@ struct Settlement {
         } else {
             returnIndexes[key] = returns.count
             let name = id.isEmpty ? "\(ledger.orders[Int(orders[order].ledgerIndex)].id)/\(time)" : id
-            returns.append(SettledReturn(order: Int32(order), time: time, minorUnits: minorUnits, id: name))
+            returns.append(FinalRefund(order: Int32(order), time: time, minorUnits: minorUnits, id: name))
         }
     }
 
-    private func settle(_ entry: Order, _ index: Int, _ parsed: ParsedTable) -> Result<SettledOrder, ExclusionReason> {
+    private func finalState(_ entry: Order, _ index: Int, _ parsed: ParsedTable) -> Result<FinalOrder, ExclusionReason>
+    {
         var order = entry
         // No other row has the sale, so the row that reverses the refund represents the order itself.
         if order.amount.rows == 0 && order.reversedRefunds > 0 { order.amount.add(order.reversedRefunds) }
@@ -191,7 +191,7 @@ struct Settlement {
         account.leaveOut(entry.sumOfRows - (order.amount.sum - order.deducted), of: order, as: .reversed)
         account.leaveOut(min(0, amount - returned), of: order, as: .excessRefund)
         return .success(
-            SettledOrder(
+            FinalOrder(
                 ledgerIndex: Int32(index), time: time, amount: amount, returned: min(returned, amount),
                 updatedAt: max(parsed.exportTime, time)))
     }
@@ -204,10 +204,10 @@ struct Settlement {
     }
 
     /// Returns the cancellation of an order, or nil if its customer or its time is unknown.
-    private func cancellation(_ order: Order, _ index: Int, _ parsed: ParsedTable) -> SettledOrder? {
+    private func cancellation(_ order: Order, _ index: Int, _ parsed: ParsedTable) -> FinalOrder? {
         guard order.customer >= 0, let time = order.time, time > Limits.earliestTime, time <= now else { return nil }
         let amount = order.currency < 0 ? 0 : min(max(0, order.amount.first), Limits.amountMinorUnits)
-        return SettledOrder(
+        return FinalOrder(
             ledgerIndex: Int32(index), time: time, amount: amount, returned: 0, updatedAt: max(parsed.exportTime, time))
     }
 
@@ -235,7 +235,7 @@ struct Settlement {
                 reversals[key] = left - 1
                 continue
             }
-            let (sale, order) = (settledIndexes[Int(refund.order)], ledger.orders[Int(refund.order)])
+            let (sale, order) = (finalIndexes[Int(refund.order)], ledger.orders[Int(refund.order)])
             if sale >= 0, order.deductionIsRefund {
                 add(refund.minorUnits, at: refund.time, to: Int(sale), source: refund.order, id: "")
             }
@@ -249,7 +249,7 @@ struct Settlement {
             let reason: ExclusionReason = note.reversedRefunds > 0 ? .reversed : note.returnRows > 0 ? .repeated : .gone
             account.leaveOut(rows: note.rows, note.reversedRefunds, of: note, as: reason)
         }
-        let sales = SaleMatcher(ledger, orders, settledIndexes)
+        let sales = SaleMatcher(ledger, orders, finalIndexes)
         let repeated = repeatedReturns(tables)
         // If some return rows carry the number of their original sale, assume that the others do too.
         let haveOriginalNumbers = ledger.returns.contains {
@@ -308,7 +308,7 @@ struct Settlement {
         return rest > 0 ? .excessRefund : nil
     }
 
-    /// Subtracts as much of `rest` from a settled order as remains of that order.
+    /// Subtracts as much of `rest` from a final order as remains of that order.
     private mutating func subtract(_ rest: inout Int64, of refund: Return, from sale: Int) {
         let (note, part) = (ledger.orders[Int(refund.order)], min(rest, orders[sale].remaining))
         rest -= part
