@@ -115,14 +115,14 @@ private func update(_ customer: String, _ amount: Int64, at day: Int64, isGone: 
         #expect(CustomerReader(new).mutedWarnings(of: 0) == ["silent"])
     }
 
-    @Test(arguments: [(EngineInput.Kind.click, Cause.event), (.purchase, .merge)])
-    func onlyAnIDWithOrdersMakesTheMergeTheCause(kind: EngineInput.Kind, cause: Cause) throws {
+    @Test(arguments: [(EngineInput.Kind.click, "p"), (.purchase, "merge")])
+    func onlyAnIDWithOrdersMakesTheMergeTheCause(kind: EngineInput.Kind, cause: String) throws {
         let old = try Merging.engine([Merging.event(kind, "a", "o", kind == .click ? nil : 100)])
         let new = try Merging.engine()
         new.suspend("b", on: 1)
         buy("b", "p", on: 1).apply(to: new)
         new.join("b", old.leave("a"))
-        new.finishSlice()
+        new.finishSlice(advancingTo: nil)
         #expect(try new.takeChanges().map(\.cause) == [cause])
     }
 

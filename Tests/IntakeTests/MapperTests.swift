@@ -125,7 +125,7 @@ import Testing
         for name in ["ORDER_ID", "orderId", "order-id", "Order Id", "order_id"] {
             #expect(try field("order_id", "/order_id", "{\"\(name)\":7}", extraSettings: "names: loose") == "7")
         }
-        #expect(try field("order_id", "/order_id", #"{"ORDER_ID":7}"#).hasPrefix("{") == false)
+        #expect(try field("order_id", "/order_id", #"{"ORDER_ID":7}"#) != "7")
     }
 
     // MARK: Amounts

@@ -319,12 +319,6 @@ private final class FixedLog: LogReader {
     func close() {}
 }
 
-private final class NoHousekeeper: Housekeeper {
-    func cleanUp(
-        group: String, shard: Int32, genesis: Digest, keep: Int, journal: TopicPartition, offsets: [UInt64: Int64]
-    ) {}
-}
-
 private final class RecordingObserver: WorkerObserver {
     private let list = Mutex<[WorkerEvent]>([])
 

@@ -5,9 +5,7 @@ import Foundation
 package struct UnmetExpectation: Error, CustomStringConvertible {
     package var description: String
 
-    package init(_ what: String) {
-        description = "\(what)\nTo run it again: KAFKA_HOME=… swift test --no-parallel --filter BrokerTests"
-    }
+    package init(_ what: String) { description = what }
 }
 
 /// Polls until `condition` is true. On timeout, `context` is appended to the error message.

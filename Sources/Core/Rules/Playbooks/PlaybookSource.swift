@@ -19,7 +19,7 @@ package struct PlaybookSource: Sendable, Equatable {
         package var parameters: [String: String]
 
         /// The name of the only arm of a playbook that lists none.
-        package static let defaultName = "action"
+        package static let defaultName = ListedRecipient.defaultArm
         package static let weights = 1...10_000
 
         package init(name: String = defaultName, weight: Int = 1, parameters: [String: String] = [:]) {
