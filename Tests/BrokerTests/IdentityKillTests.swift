@@ -203,6 +203,30 @@ extension BrokerTests {
             #expect(try fixture.read(fixture.outputs.events).count { $0.header("rfm-undated") != nil } == 3)
         }
 
+        /// The `returned` amount of an update covers the refunds up to its time, and no later ones.
+        @Test func anUndatedUpdateCoversOnlyEarlierRefundsEvenAfterARestart() throws {
+            let fixture = try DaemonFixture("merge-undated-refund", partitions: 1)
+            fixture.hasIdentity = true
+            func update(returned: Int) -> String {
+                #"{"type":"order","event_id":"e","order_id":"o","customer_id":"c","amount":"50","status":"counts","#
+                    + #""returned":"\#(returned)","occurred_at":"2025-01-01T00:00:00Z"}"#
+            }
+            func refund(day: Int) -> String {
+                #"{"type":"refund","event_id":"r\#(day)","order_id":"o","customer_id":"c","amount":"10","#
+                    + #""occurred_at":"2025-01-0\#(day)T00:00:00Z"}"#
+            }
+            var collector: JournalCollector?
+            for values in [[update(returned: 0), refund(day: 5)], [update(returned: 10), refund(day: 7)]] {
+                let daemon = try DaemonProcess(yaml(fixture, "one", [Self.identity])).awaitReady()
+                collector = try collector ?? JournalCollector(fixture)
+                try fixture.producer().send(values.map { NewRecord("c", $0) }, to: fixture.inputs[0])
+                try awaitSettled(fixture, daemon)
+                try daemon.stop()
+            }
+            let audit = try Auditor(fixture, inputs: [fixture.outputs.events]).run(try #require(collector))
+            #expect(states(audit).map { $0.hasSuffix(" 1 3000") } == [true], "\(states(audit))")
+        }
+
         @Test(arguments: KeyPartitioner.allCases)
         func customersOfADirectInputKeepTheirShardsWhenIdentityIsTurnedOn(partitioner: KeyPartitioner) throws {
             let fixture = try DaemonFixture("merge-direct")

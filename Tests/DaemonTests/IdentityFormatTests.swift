@@ -137,6 +137,13 @@ import Testing
             ])
     }
 
+    @Test func anUpdateOlderThanTheCancellationCountsForNobody() throws {
+        let cancelled = shopify(1, 7, day: 3).replacing("paid", with: "voided")
+        #expect(try buyers("format: shopify", "identity:", cancelled, shopify(1, 8, day: 2)) == [])
+        #expect(try buyers("format: shopify", "identity:", cancelled, shopify(1, 7), shopify(1, 8, day: 2)) == [])
+        #expect(try buyers("format: shopify", "identity:", cancelled, shopify(1, 8, day: 4)) == ["8 1 5.00"])
+    }
+
     @Test func validateShowsRequests() throws {
         let records = [
             #"{"type":"erase","customer_id":"c","also":"g"}"#, #"{"type":"merge","customer_id":"a","into":"b"}"#,

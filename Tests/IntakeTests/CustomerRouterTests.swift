@@ -120,7 +120,7 @@ extension CustomerRouter {
     @Test func theStateRecordsAreReadBack() {
         let key = Digest(of: utf8("a"))
         let records: [IntakeStateRecord] = [
-            .hasErased, .alias(key: key, nil),
+            .hasErased, .clock(-7), .alias(key: key, nil),
             .alias(key: key, AliasTable.Alias(id: utf8("a"), into: utf8("客 7"), isExplicit: true, openMerge: 12)),
             .alias(key: key, AliasTable.Alias(id: utf8("a"), into: utf8("b"), isExplicit: false, openMerge: nil)),
             .owner(source: "s/1", order: utf8("o/1"), customer: utf8("客7"), updatedAt: -4),

@@ -15,7 +15,4 @@ extension RecordDecoder {
         writableOrderState.pointee.updatedAt = event.pointee.occurredAt
         writableOrderState.pointee.returned = nil
     }
-
-    /// Treats the decoded order update as one without `updated_at`.
-    package func removeUpdateTime() { writableOrderState.pointee.updatedAt = nil }
 }

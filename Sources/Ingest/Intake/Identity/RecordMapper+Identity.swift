@@ -38,10 +38,15 @@ extension RecordMapper {
     func latestOwner(_ rule: MappingRule, _ order: Range<Int>?, _ status: String?) throws(Rejection) -> (
         customer: Range<Int>, former: Range<Int>?
     )? {
-        guard mapping.movesOrders, let order, rule.kind != .purchase,
-            let owner = owner(of: order, isProvisional: false),
-            !fields.bytes(owner).isPlaceholderCustomer
-        else { return nil }
+        guard mapping.movesOrders, let order, rule.kind != .purchase else { return nil }
+        guard let owner = owner(of: order, isProvisional: false), !fields.bytes(owner).isPlaceholderCustomer else {
+            // If the order's cancellation was read first, an older update must go to the customer who has it.
+            guard rule.kind == .order, let cancelledAt = lastUpdateTime(of: order, isProvisional: true),
+                try fields.time(rule, .updatedAt) ?? .max < cancelledAt,
+                let owner = owner(of: order, isProvisional: true), !fields.bytes(owner).isPlaceholderCustomer
+            else { return nil }
+            return (owner, nil)
+        }
         let known = lastUpdateTime(of: order, isProvisional: false)
         if rule.kind == .refund { return known == nil ? nil : (owner, nil) }
         // An unpaid order changes nothing, and an older update must not take the order back.
@@ -67,7 +72,7 @@ extension RecordMapper {
             return stated
         }
         guard let time = view.record.defaultUpdateTime else { return nil }
-        let earlier = [false, true].compactMap { lastUpdateTime(of: order, isProvisional: $0) }.max()
+        let earlier = lastUpdateTime(of: order)
         return min(max(time, occurredAt, earlier.map { $0 + 1 } ?? .min), Limits.latestTime)
     }
 

@@ -32,7 +32,7 @@ extension RecordMapper {
     ) {
         if mapping.movesOrders && !fields.bytes(customer).isPlaceholderCustomer {
             if status == "counts" || status == "gone" && (!tracksOwners || mayHaveCounted(order)) {
-                let time = max(updatedAt ?? 0, lastUpdateTime(of: order, isProvisional: false) ?? 0)
+                let time = max(updatedAt ?? 0, lastUpdateTime(of: order) ?? 0)
                 return newOwners.append(
                     NewOwner(order: order, customer: customer, isProvisional: false, updatedAt: time))
             }
@@ -71,6 +71,11 @@ extension RecordMapper {
         let start = fields.buffer.count
         fields.buffer.append(contentsOf: owner)
         return start..<fields.buffer.count
+    }
+
+    /// Returns the time of the order's latest update, even if the order has never counted. Returns nil if none is known.
+    func lastUpdateTime(of order: Range<Int>) -> Int64? {
+        [false, true].compactMap { lastUpdateTime(of: order, isProvisional: $0) }.max()
     }
 
     /// Returns the time that was stored with the order's owner, or nil if there is none.

@@ -323,7 +323,9 @@ package final class RecordMapper {
         }
         json.append(UInt8(ascii: "}"))
         var event = Event(rule.kind, index: index, isBackfill: isBackfill)
-        (event.time, event.isOrder, event.isUndated) = (occurredAt, isOrder, updatedAt != statedUpdateTime)
+        (event.time, event.isOrder) = (occurredAt, isOrder)
+        // A replayed dead letter may have been dated here before.
+        event.isUndated = updatedAt != statedUpdateTime || updatedAt != nil && hasHeader("rfm-undated")
         event.isOnlyLink = rule.kind == .profile && mapping.schema.attributes.isEmpty
         event.addsToOrder = rule.addsToOrder || rule.kind == .purchase && hasHeader("rfm-adds-to-order")
         // If the order's stored owner is used instead of the customer in the record, the record's further ids and

@@ -26,6 +26,8 @@ struct IntakeBatch: @unchecked Sendable {
     var events: [Event] = []
     var stateRecords: [IntakeStateRecord] = []
     /// The records for the topic that lists erased customer ids.
+    /// The intake's clock, if this batch has advanced it. It is stored with the state records.
+    var clock: Int64?
     var erasedRecords: [ErasedList.Record] = []
     var deadLetters: [DeadLetter] = []
     var deadLetterBytes = 0
@@ -95,7 +97,7 @@ final class IntakeWriter: TransactionWriter {
     private func write(_ batch: IntakeBatch) throws(TransportFailure) {
         messageWriter.reset()
         deadLetterWriter.beginAttempt()
-        for record in batch.stateRecords {
+        for record in batch.stateRecords + (batch.clock.map { [.clock($0)] } ?? []) {
             try messageWriter.add(
                 topic: messageWriter.topicIndex(topics.intake), partition: 0, key: record.key, value: record.value)
         }

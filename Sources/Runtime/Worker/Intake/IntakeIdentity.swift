@@ -10,6 +10,9 @@ import Model
 
 final class IntakeIdentity {
     let router: CustomerRouter
+    /// The time that a shard would have reached if it had applied all records so far, in ms. Order updates without
+    /// `updated_at` are dated by it.
+    private(set) var clock: Int64
     private let topics: OutputTopics
     private let owners: OrderOwnerIndex
     /// True until the state topic is marked as format 2, which merges and erasures need.
@@ -44,7 +47,7 @@ final class IntakeIdentity {
         router = CustomerRouter(
             identity: options.identity, erasure: options.erasure, aliases: AliasTable(state.aliases.values),
             erased: erased)
-        (topics, owners) = (options.topics, state.owners)
+        (topics, owners, clock) = (options.topics, state.owners, state.clock)
         (needsFormat, hasStoredErasure, repeatsOpenMerges) = (state.format < 2, state.hasErased, isRebuild)
     }
 
@@ -54,6 +57,11 @@ final class IntakeIdentity {
 
     /// When the oldest open merge began, in ms.
     private var oldestOpenMerge: Int64? { router.aliases.openMerges.values.min().map(CustomerRouter.start) }
+
+    func advanceClock(to time: Int64, _ batch: inout IntakeBatch) {
+        guard router.identity != nil, time > clock else { return }
+        (clock, batch.clock) = (time, time)
+    }
 
     func describe(in status: inout IntakeStatus) {
         (status.identity, status.aliases, status.erasedIDs) = (router.counts, router.aliases.count, router.erased.count)

@@ -98,7 +98,7 @@ final class IntakeMapper {
         let latest = usesWallClock ? min(timestamp, wallTime + RecordApplier.clockTolerance) : timestamp
         source.latestEventTime = latest + maxFuture
         if usesWallClock { source.latestUpdateTime = wallTime + RecordApplier.clockTolerance + maxFuture }
-        source.defaultUpdateTime = min(timestamp, wallTime)
+        source.defaultUpdateTime = identity.map { usesWallClock ? min(max($0.clock, timestamp), wallTime) : $0.clock }
         let outcome: RecordMapper.Outcome
         if headers.isEmpty {
             outcome = mapper.read(source)
@@ -146,6 +146,8 @@ final class IntakeMapper {
             return nil
         }
         defer { identity.addChanges(to: &batch) }
+        let time = usesWallClock ? min(timestamp, wallTime) : events.lazy.compactMap(\.time).max()
+        if let time { identity.advanceClock(to: time, &batch) }
         return identity.router.route(events, receivedAt: timestamp, now: wallTime) {
             add($0, timestamp, isReimported: isReimported, to: &batch)
         }

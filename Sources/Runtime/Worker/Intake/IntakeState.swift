@@ -14,6 +14,8 @@ enum IntakeStateRecord: Equatable {
     case placement(KeyPartitioner)
     /// A time, in ms, at which every source had been read to its end. The events for all those records are committed.
     case readUntil(Int64)
+    /// The time, in ms, that the intake gives to an order update without `updated_at`. It is stored only with `identity`.
+    case clock(Int64)
     /// The next offset to read in each partition of a source, in partition order.
     case positions(source: String, [Int64])
     /// The customer who placed an order. A nil customer is written as a tombstone. If `identity` is configured,
@@ -37,6 +39,7 @@ enum IntakeStateRecord: Equatable {
         case .group: Array("group".utf8)
         case .placement: Array("placement".utf8)
         case .readUntil: Array("read-until".utf8)
+        case .clock: Array("clock".utf8)
         case .positions(let source, _): Array("positions/\(source)".utf8)
         case .owner(let source, let order, _, _): Array("owner/\(IntakeStateRecord.escaped(source))/".utf8) + order
         case .alias(let key, _): Array("alias/\(key)".utf8)
@@ -56,7 +59,7 @@ enum IntakeStateRecord: Equatable {
 
     var value: [UInt8]? {
         switch self {
-        case .format(let number), .readUntil(let number): Array(String(number).utf8)
+        case .format(let number), .readUntil(let number), .clock(let number): Array(String(number).utf8)
         case .group(let name): Array(name.utf8)
         case .placement(let placement): Array(placement.rawValue.utf8)
         case .positions(_, let offsets): Array(offsets.map { String($0) }.joined(separator: " ").utf8)
@@ -120,6 +123,7 @@ enum IntakeStateRecord: Equatable {
         switch name {
         case "format": self = .format(number)
         case "read-until": self = .readUntil(number)
+        case "clock": self = .clock(number)
         case "erased": self = .hasErased
         default: return nil
         }
@@ -130,6 +134,7 @@ enum IntakeStateRecord: Equatable {
 struct IntakeState {
     var positions: [String: [Int64]] = [:]
     var readUntil: Int64?
+    var clock = Int64.min
     var partitioner: KeyPartitioner?
     var group: String?
     let owners = OrderOwnerIndex()
@@ -158,6 +163,7 @@ struct IntakeState {
                 case .group(let name): state.group = name
                 case .placement(let partitioner): state.partitioner = partitioner
                 case .readUntil(let time): state.readUntil = time
+                case .clock(let time): state.clock = time
                 case .positions(let source, let offsets): state.positions[source] = offsets
                 case .owner(let source, let order, let customer, let updatedAt):
                     let writtenAt = record.timestamp ?? now

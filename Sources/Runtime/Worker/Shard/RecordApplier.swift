@@ -172,9 +172,6 @@ package final class RecordApplier {
 
         func apply(isPending: Bool) -> Disposition {
             let event = decoder.event
-            // When reconstructing the past, ignore an update time that the intake added. It only shows when old data
-            // was loaded, and not when the order changed.
-            if context.isUndated && (collector != nil || cutoff != nil) { decoder.removeUpdateTime() }
             if collector?.backdatesImportedOrders == true || cutoff.map({ isUpdated(decoder, after: $0) }) == true {
                 decoder.backdateImportedOrder()
             }

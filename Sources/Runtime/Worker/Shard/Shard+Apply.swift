@@ -104,7 +104,7 @@ extension Shard {
                     cursor.counts[decoder.event.pointee.kind] &+= 1
                     // Sample only the input's last record in each slice. That costs almost nothing, and at low traffic
                     // it covers every record.
-                    if cursor.nextIndex == cursor.end && !context.isBackfill {
+                    if cursor.nextIndex == cursor.end && !context.isBackfill && !context.isUndated {
                         noteLateness(decoder, record.timestamp ?? wallTime)
                     }
                 case .rejected(let rejection): reject(record, input, rejection, headers)

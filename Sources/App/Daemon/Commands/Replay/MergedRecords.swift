@@ -67,7 +67,9 @@ final class MergedRecords {
         guard let mapper = mappers[input.topic] else {
             var context = RecordContext(input: input.mappingIndex, key: nil, timestamp: nil, wallTime: now)
             context.readHeaders(record.headers, decoder.mapping)
-            return MergedRecords.time(decoder.decode(record.value, headers: context.attributes), decoder)
+            let time = MergedRecords.time(decoder.decode(record.value, headers: context.attributes), decoder)
+            // The intake may have dated an old order by the day on which it was loaded.
+            return time != nil && context.isUndated ? decoder.event.pointee.occurredAt : time
         }
         guard case .events = try mapper.read(record, now: now), let event = mapper.mapper.events.first
         else { return nil }
