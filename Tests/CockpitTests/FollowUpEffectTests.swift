@@ -66,6 +66,17 @@ import Testing
         let effect = try #require(try FollowUpEffect(shards, followUpStore, history, now: FollowUpEffectTests.now))
         #expect(effect.done == .init(customers: 20, ordered: 9))
         #expect(effect.others == .init(customers: 10, ordered: 0))
+        // c0 was marked as done, so c29 leaves the comparison group once they are one person.
+        Array("c29".utf8).withUnsafeBytes { survivor in
+            let state = Array("c0".utf8).withUnsafeBytes {
+                engine.leave($0, into: survivor, at: nil, announcedAt: nil, mute: .backfill)
+            }
+            state.withUnsafeBytes {
+                _ = engine.join(survivor, state: $0, isLast: true, followsSender: false, wasSentBefore: false)
+            }
+        }
+        let merged = try #require(try FollowUpEffect(shards, followUpStore, history, now: FollowUpEffectTests.now))
+        #expect(merged.done.customers == 20 && merged.others.customers == 9)
         // With too few marks there is no result.
         try followUpStore.remove(reason: "overdue", episode: warnedAt, of: Array("c0".utf8))
         #expect(try FollowUpEffect(shards, followUpStore, history, now: FollowUpEffectTests.now) == nil)

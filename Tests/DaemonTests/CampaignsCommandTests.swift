@@ -54,6 +54,23 @@ import Testing
         #expect(!text.contains("total profit"))
     }
 
+    @Test(arguments: ["ann@x.de\n", "ann@x.de\n71\n"])
+    func aGuestWhoRegisteredIsMeasuredOnceWithTheOrdersOfTheirAccount(rows: String) throws {
+        let export = """
+            order id,customer id,email,order date,total
+            1001,,ann@x.de,2020-02-01,99.00
+            1002,71,ann@x.de,2020-03-12,30.00
+            1003,72,bo@x.de,2020-06-01,5.00
+
+            """
+        let files = [
+            try runs.folder.write("customer id\n" + rows, to: "list.csv"),
+            try runs.folder.write(export, to: "orders.csv"),
+        ]
+        let text = words(try runs.rfmd(["campaigns", "measure"] + files + ["--currency", "USD"] + twoWeeks))
+        #expect(text.contains("action 1 - 1 1 100% 30.0000"), "\(text)")
+    }
+
     @Test func aWindowThatTheFilesDoNotCoverIsNotMeasured() throws {
         let run = try measure("id,group\nc1,a\nc2,control\n", orders: orders, ["--sent", "2021-08-25", "--json"])
         #expect(run.errorText.contains("The files end on 2021-09-01, inside the window of 2 recipients"))

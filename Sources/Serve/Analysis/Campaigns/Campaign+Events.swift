@@ -22,18 +22,21 @@ extension Campaign {
         // A list's email addresses are in lower case, but those in event files need not be.
         var ordinals: [String: Int] = [:]
         for ordinal in 0..<reader.customerCount {
-            let id = reader.withID(ordinal) { String(decoding: $0, as: UTF8.self) }
-            ordinals[id] = ordinal
-            let spelling = IDSpelling.customer(id, isPhone: false)
-            if ordinals[spelling] == nil { ordinals[spelling] = ordinal }
+            for bytes in [reader.withID(ordinal) { Array($0) }] + reader.formerIDs(of: ordinal) {
+                let id = String(decoding: bytes, as: UTF8.self)
+                ordinals[id] = ordinal
+                let spelling = IDSpelling.customer(id, isPhone: false)
+                if ordinals[spelling] == nil { ordinals[spelling] = ordinal }
+            }
         }
 
-        var known = 0
-        for recipient in recipients {
+        var known: Set<Int> = []
+        for recipient in recipients.sorted(by: { $0.sentAt < $1.sentAt }) {
             let (start, window) = (recipient.sentAt, window)
             var orders: [(at: Int64, netAmount: Int64)] = []
             if let ordinal = ordinals[recipient.customer] {
-                known += 1
+                // A person who is listed under several ids counts once, with their earliest entry.
+                guard known.insert(ordinal).inserted else { continue }
                 orders = archive.orders(of: ordinal)
                 orders += reader.orders(of: ordinal).filter { !$0.isRefunded }.map { ($0.at, $0.netAmount) }
             }
@@ -52,7 +55,7 @@ extension Campaign {
             groups[recipient.arm] = group
             (firstEntryAt, lastEntryAt) = (min(firstEntryAt ?? .max, start), max(lastEntryAt ?? .min, start))
         }
-        return known
+        return known.count
     }
 }
 

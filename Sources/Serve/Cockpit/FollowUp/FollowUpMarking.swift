@@ -167,7 +167,13 @@ struct FollowUpEffect: Sendable {
                 }
                 return group
             }
-            let (done, others) = (group(marked), group(unmarked))
+            // Leave out of the comparison group anyone who was marked as done under another of their ids.
+            let comparable = unmarked.filter { entry in
+                guard let ordinal = reader.ordinal(ofAnyID: entry.customer) else { return false }
+                let ids = [reader.id(of: ordinal)] + reader.formerIDs(of: ordinal)
+                return !ids.contains { $0 != entry.customer && marksByCustomer[$0] != nil }
+            }
+            let (done, others) = (group(marked), group(comparable))
             totals.groups.withLock { groups in
                 groups.done.customers += done.customers
                 groups.done.ordered += done.ordered

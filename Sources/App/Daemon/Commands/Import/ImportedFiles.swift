@@ -24,7 +24,9 @@ struct ImportedFiles {
             now: TrustedClock().now(), zones: { ZoneLoader.load($0) }, progress: { progress.update($0, $1) })
         configuration?.applyDefaults(&environment)
         environment.detectsStandardFields = invocation.command == "explore" && invocation.value("config") == nil
-        let linksByDefault = invocation.flags.contains("link") || environment.detectsStandardFields
+        let linksByDefault =
+            invocation.flags.contains("link")
+            || ["explore", "campaigns"].contains(invocation.command) && invocation.value("config") == nil
         environment.identity = configuration?.identity ?? (linksByDefault ? IdentityPolicy() : nil)
         let customers = try CommandExit.reporting(invocation) { () throws(CommandFailure) -> DiskFile? in
             if let shop = invocation.value("shop") { environment.prefixes = try prefixes(of: shop, configuration) }
