@@ -15,7 +15,7 @@ import Testing
     /// Each of the customers c0 to c5 ordered 40 days ago.
     init() throws {
         var version = Version(
-            engineNumber: Engine.revision, ladders: [], warnings: [],
+            engineNumber: Engine.revision, ladders: Presets.fourTierLadders, warnings: [],
             halfLives: [7 * TestShop.day, 28 * TestShop.day], zone: .utc, clockMode: .event, maxFuture: 600_000,
             money: MoneyRules(currency: "USD", exponent: 2), mappings: [.native(topic: "shop")])
         (version.mergesCustomers, version.erasesCustomers) = (true, true)
@@ -69,6 +69,16 @@ import Testing
         #expect(try shop.text("/v1/customers/c1").contains(#""being_merged":false"#))
         Array("c1".utf8).withUnsafeBytes { engine.suspend($0, at: nil, mute: .none) }
         #expect(try shop.text("/v1/customers/c1").contains(#""being_merged":true"#))
+    }
+
+    @Test func aNewCustomerHasNoRungUntilTheirMergeEnds() throws {
+        Array("new".utf8).withUnsafeBytes { id in
+            engine.suspend(id, at: nil, mute: .none)
+            let input = EngineInput(
+                kind: .purchase, customer: id, event: id, order: id, occurredAt: TestShop.now, amount: 100)
+            #expect(engine.apply(input, at: TestShop.now) == .accepted)
+        }
+        #expect(try shop.text("/v1/customers/new").contains(#""tier":null"#))
     }
 
     @Test func aScanInChunksVisitsEachRemainingCustomerOnce() {

@@ -25,14 +25,14 @@ package struct StateLine {
 
     /// Appends the object without its closing brace, so that the caller can add fields. The rules decide which keys are
     /// written, and an absent value is null.
-    package func appendUnclosed(_ customer: CustomerView, to buffer: ByteBuffer) {
+    package func appendUnclosed(_ customer: CustomerView, hasRungs: Bool = true, to buffer: ByteBuffer) {
         buffer.append(contentsOf: "{\"customer_id\":")
         buffer.appendJSON(customer.id)
         for (ladder, rung) in zip(rules.ladders, customer.rungs) {
             buffer.append(contentsOf: ",")
             buffer.appendJSON(ladder.source.name)
             buffer.append(contentsOf: ":")
-            buffer.appendJSON(rung)
+            if hasRungs { buffer.appendJSON(rung) } else { buffer.append(contentsOf: "null") }
         }
         buffer.append(contentsOf: ",\"recency\":")
         if let recency = customer.recency { buffer.appendDecimal(recency) } else { buffer.append(contentsOf: "null") }

@@ -85,7 +85,8 @@ struct CustomerDetails {
 
     func write(to json: JSONWriter) {
         let row = ByteBuffer(capacity: 1_024)
-        scored.withCustomer(ordinal) { StateLine(rules).appendUnclosed($0, to: row) }
+        let hasRungs = !reader.awaitsFirstDecision(ordinal)
+        scored.withCustomer(ordinal) { StateLine(rules).appendUnclosed($0, hasRungs: hasRungs, to: row) }
         json.members(row.array.dropFirst())
         caveats.write(to: json, omitting: rules.ladders.map(\.source.name))
         if !rules.hasLadder(named: RiskCurve.key) {
