@@ -1,5 +1,5 @@
 // swift-tools-version: 6.2
-// The targets of rfmd and who may import whom (docs/ARCHITECTURE.md draws the same graph).
+// rfmd's targets and the dependencies between them (docs/ARCHITECTURE.md draws the same graph).
 import PackageDescription
 
 let strict: [SwiftSetting] = [
@@ -12,8 +12,8 @@ let strict: [SwiftSetting] = [
     .unsafeFlags(["-cross-module-optimization", "-enforce-exclusivity=unchecked"], .when(configuration: .release)),
 ]
 
-/// The development build optimises the modules that every event passes through, and keeps all checks of a debug build.
-/// The other modules compile several times faster without optimisation (docs/development/decisions/0023).
+/// The development build optimises the modules that every event passes through, and keeps all debug checks. The other
+/// modules compile several times faster without optimisation (docs/development/decisions/0023).
 let optimised: [SwiftSetting] = [
     .unsafeFlags(["-O", "-assert-config", "Debug", "-gline-tables-only"], .when(configuration: .debug)),
     .unsafeFlags(
@@ -22,7 +22,7 @@ let optimised: [SwiftSetting] = [
 
 let strictC = ["-O2", "-Wall", "-Wextra", "-Werror"]
 
-/// A target is named after the last part of its path, which is "Layer/Name" below Sources.
+/// A target's path under Sources is `Layer/Name`, and the target is named after the last component.
 func name(of path: String) -> String { String(path.split(separator: "/")[1]) }
 
 func library(
@@ -147,8 +147,8 @@ let package = Package(
             linkerSettings: [.linkedLibrary("simdjson")]),
 
         .target(name: "TestSupport", dependencies: ["Model"], path: "Tests/TestSupport", swiftSettings: strict),
-        // The contract that the real and the simulated ports (a worker's interfaces to Kafka and to disk) must both
-        // fulfil.
+        // The contract that both the real and the simulated ports must fulfil. Ports are a worker's interfaces to Kafka
+        // and to disk.
         .target(
             name: "PortContract", dependencies: ["Model", "Worker"], path: "Tests/PortContract", swiftSettings: strict),
         // A slow and obviously correct reference implementation of the rules.

@@ -1,6 +1,6 @@
-// Evaluates the alerts (unusual changes in the shop's metrics) of the cockpit (rfmd's web UI and query server) once an
-// hour on a thread of its own, and publishes those that were raised or resolved. Each event is stored in an outbox
-// before it is produced, so an event that is resent after a crash or an outage is identical.
+// Evaluates alerts once an hour on a dedicated thread, and publishes an event when one is raised or resolved. An alert
+// reports an unusual change in the shop's metrics. This runs in the cockpit (rfmd's web UI and query server). Each
+// event is stored in an outbox before it is produced, so it can be resent unchanged after a crash or an outage.
 import Cockpit
 import Codec
 import Glibc
@@ -20,7 +20,8 @@ final class AlertPublisher: Sendable {
     private let logger: Logger
     private let isStopping = Atomic(false)
 
-    /// The time between two evaluations, the wait for complete data, and the wait after a failure, in ms.
+    /// The delays in ms: `interval` between evaluations, `dataWait` while the data is incomplete, and `failureWait`
+    /// after a failure.
     private static let (interval, dataWait, failureWait): (Int64, Int64, Int64) = (3_600_000, 2_000, 15_000)
 
     private struct Progress {
@@ -32,7 +33,7 @@ final class AlertPublisher: Sendable {
     }
 
     /// Starts the thread. `hasLoadedFits` returns true once the published fits (churn models) have been read. The alert
-    /// about a refit that was held back depends on them.
+    /// for a held-back refit depends on those fits.
     init(
         _ cockpit: Cockpit, _ configuration: Configuration, _ logger: Logger,
         hasLoadedFits: @escaping @Sendable () -> Bool
@@ -44,7 +45,8 @@ final class AlertPublisher: Sendable {
         SystemThread.detached("alerts") { [self] in run() }
     }
 
-    /// Does not wait for the thread, which may be waiting for a broker. The next start publishes what is left.
+    /// Returns without joining the thread, which may be blocked on a broker. Any events left in the outbox are
+    /// published after the next start.
     func requestStop() { isStopping.store(true, ordering: .relaxed) }
 
     private var shouldRun: Bool { !isStopping.load(ordering: .relaxed) }
@@ -66,7 +68,8 @@ final class AlertPublisher: Sendable {
         }
     }
 
-    /// Evaluates the alerts if that is due, and empties the outbox. Returns what went wrong, if anything did.
+    /// Evaluates the alerts if an evaluation is due, and drains the outbox. Returns an error message, or nil on
+    /// success.
     private func step(_ progress: inout Progress) -> String? {
         do {
             let store = try AlertStore(path)
@@ -90,7 +93,7 @@ final class AlertPublisher: Sendable {
                     .alertsEvaluated, "alerts evaluated",
                     [("open", String(decision.open.count)), ("events", String(decision.records.count))])
             }
-            // The topic is also checked at start-up, so that a missing permission shows before the first alert.
+            // The topic is also checked at start-up, so that a missing permission shows up before the first alert.
             if try store.oldestUnconfirmed() != nil || !progress.hasCheckedTopic {
                 try createTopicIfMissing()
                 progress.hasCheckedTopic = true
@@ -98,9 +101,9 @@ final class AlertPublisher: Sendable {
             }
             let isOverdue = TrustedClock.monotonic() - progress.dueAt > 600_000
             return historyProblem
-                ?? (isOverdue ? "the cockpit has had no complete and current data for ten minutes" : nil)
+                ?? (isOverdue ? "the cockpit's data has been incomplete or stale for ten minutes" : nil)
         } catch let failure as DatabaseFailure {
-            let advice = "; move the file away, and the alerts that still hold are raised again"
+            let advice = "; move the file aside, and any alerts that still apply will be raised again"
             return "\(path): \(failure.text)\(failure.isCorrupt ? advice : "")"
         } catch { return "\(topic): \((error as? TransportFailure)?.text ?? "\(error)")" }
     }

@@ -1,18 +1,17 @@
-// Reads the costs and margins of campaigns again when the configuration file changes. A reload of the daemon can add a
-// playbook (an automated campaign), and the cockpit (rfmd's web UI) must not evaluate its results without knowing its
-// costs.
+// Reloads campaign costs and margins when the configuration file changes. Reloading the daemon can add a playbook (an
+// automated campaign), and the cockpit (rfmd's web UI) needs the playbook's costs before it can evaluate the results.
 import Analysis
 import Glibc
 
 struct CampaignSettingsWatcher {
     private let path: String
-    /// The size and the modification time of the file when it was last read.
+    /// The file's size and modification time when it was last read.
     private var revision: [Int]?
 
     init(_ path: String) { self.path = path }
 
-    /// Returns the file's settings at the first call and after each change. It returns nil for an invalid file, which
-    /// the daemon refuses too.
+    /// Returns the file's settings on the first call and after each change. Returns nil if the file is invalid, in
+    /// which case the daemon rejects it too.
     mutating func changedSettings() -> CampaignSettings? {
         var status = stat()
         guard stat(path, &status) == 0 else { return nil }

@@ -1,5 +1,5 @@
-// `rfmd cockpit` runs the cockpit: a separate process that keeps a read-only copy of the daemon's customer state, and
-// serves a web page and a query API from it.
+// `rfmd cockpit` runs the cockpit: a separate process that serves a web page and a query API from a read-only copy of
+// the daemon's customer state.
 import Glibc
 import HTTPServer
 import Options
@@ -77,7 +77,7 @@ struct CockpitCommand {
         }
         pathAdvice.map(printError)
         notifier.ready()
-        // Anyone who has the sign-in link can sign in, so it must not reach a log file or the systemd journal.
+        // Anyone with the link can sign in, so it must not end up in a log file or the systemd journal.
         var shouldPrintLink = isatty(STDERR_FILENO) == 1 && !ProcessSetup.isSystemdService
         // Print the link after the start-up log lines, which would otherwise bury it.
         let linkDueAt = TrustedClock.monotonic() + 5_000

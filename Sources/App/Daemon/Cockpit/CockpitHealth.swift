@@ -1,5 +1,5 @@
-// The unauthenticated endpoints of the cockpit (rfmd's web UI and query server). They report its metrics, and whether
-// every shard (one partition's customer state) is available. They expose no customer data.
+// The unauthenticated endpoints of the cockpit (rfmd's web UI and query server). They report the cockpit's metrics and
+// whether all shards are available. A shard is one partition's customer state. The endpoints expose no customer data.
 import Cockpit
 import HTTPServer
 import Synchronization
@@ -43,7 +43,7 @@ final class CockpitHealth: Sendable {
             .init(
                 "shards",
                 all.isEmpty
-                    ? "none is known yet" : reason.map { "\(unavailable.count) of \(all.count) unavailable; \($0)" }
+                    ? "none discovered yet" : reason.map { "\(unavailable.count) of \(all.count) unavailable; \($0)" }
             ),
         ]
         if maxLagSeconds < .max {

@@ -1,4 +1,4 @@
-// The listeners of the cockpit (rfmd's web UI and query server): a local Unix socket and the HTTP address of the web
+// The listeners of the cockpit (rfmd's web UI and query server): a local Unix socket and an HTTP listener for the web
 // page. The cockpit only listens on a non-loopback address while at least one user can sign in.
 import Cockpit
 import HTTPServer

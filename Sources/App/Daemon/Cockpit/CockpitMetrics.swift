@@ -19,11 +19,11 @@ struct CockpitMetrics {
         metrics.add(
             "rfmd_cockpit_build_info", .gauge, "The version of this program.", [([("version", programVersion)], 1)])
         metrics.add(
-            "rfmd_cockpit_shards", .gauge, "Number of the daemon's shards that the cockpit knows.", Double(shards.count)
+            "rfmd_cockpit_shards", .gauge, "Number of daemon shards known to the cockpit.", Double(shards.count)
         )
         metrics.add(
             "rfmd_cockpit_shards_away", .gauge,
-            "Shards that are unavailable. Query results lack their customers.",
+            "Shards that are unavailable. Their customers are missing from query results.",
             Double(shards.count { $0.problem != nil }))
         metrics.add(
             "rfmd_cockpit_behind_seconds", .gauge,

@@ -1,10 +1,10 @@
-// Explains which paths to configure when the cockpit (rfmd's web UI) is started by hand. The default paths are those
-// that systemd creates for the service, and an ordinary user cannot use them.
+// Explains which paths to configure when the cockpit (rfmd's web UI) is started by hand. systemd creates the default
+// paths for the service, and an ordinary user cannot use them.
 import Glibc
 import Settings
 
 enum CockpitPathAdvice {
-    /// Returns the advice for all paths that this user cannot use, or nil if there are none.
+    /// Returns advice on each path that the current user cannot use, or nil if all paths are usable.
     static func text(_ settings: Settings, configuration path: String) -> String? {
         let (socket, folder) = (settings.cockpit.socket.value, settings.cockpit.folder.value)
         let snapshots = settings.snapshots.folder.value
@@ -23,13 +23,13 @@ enum CockpitPathAdvice {
             + TextTable.lines(rows).map { "  \($0)\n" }.joined()
     }
 
-    /// Returns whether the folder is in /var/lib, where only root can create it. Any other missing snapshot folder
-    /// appears when the daemon starts.
+    /// Returns whether the folder is in /var/lib, where only root can create it. A missing snapshot folder anywhere
+    /// else is created when the daemon starts.
     private static func isInSystemFolder(_ folder: String) -> Bool {
         folder.hasPrefix("/var/lib/") && access(parent(of: folder), W_OK) != 0
     }
 
-    /// Returns whether the folder permits the access `mode`, or is missing and can be created.
+    /// Returns whether the folder is accessible with `mode`, or is missing but can be created.
     private static func isUsable(_ folder: String, for mode: Int32) -> Bool {
         access(folder, mode | X_OK) == 0 || errno == ENOENT && access(parent(of: folder), W_OK | X_OK) == 0
     }

@@ -32,15 +32,15 @@ final class CockpitService {
     private var trialFeed: TrialFeed?
     /// Removes erased customers from the cockpit's files. This is nil unless erasure is configured.
     private let eraser: StoreEraser?
-    /// When the trial feed first caught up, on the monotonic clock.
+    /// The time at which the trial feed first caught up, on the monotonic clock.
     private var trialsCaughtUpAt: Int64?
     private var nextMaintenanceAt: Int64 = 0
 
     /// The folder for replay mismatch reports. Under systemd it is the unit's state directory.
     private static var reportFolder: String { getenv("STATE_DIRECTORY").map { String(cString: $0) } ?? "/tmp" }
 
-    /// Starts serving requests immediately, before the followers have started. With `page`, it serves them there instead
-    /// of at the configured address and socket.
+    /// Starts serving requests immediately, before the followers have started. If `page` is given, requests are served
+    /// through it instead of on the configured address and socket.
     init(
         _ configuration: Configuration, _ monitor: DaemonMonitor, _ logger: Logger, source: DataSource = .daemon,
         page: PageServer? = nil, senderStatus: Cockpit.Options.SenderStatusFetcher? = nil
@@ -97,12 +97,11 @@ final class CockpitService {
     /// Returns whether every shard is available and at most `milliseconds` behind the daemon.
     func isCaughtUp(within milliseconds: Int64) -> Bool { shards.isCaughtUp(within: milliseconds) }
 
-    /// Returns whether the history has the daily counts of a ladder (a segmentation of customers), from which the page
-    /// draws its trend.
+    /// Returns whether the history has daily counts for `ladder` (a customer segmentation). The page draws its trend
+    /// chart from these counts.
     func hasTrend(of ladder: String) -> Bool { (try? stores.history?.firstDayWithRungCounts(on: ladder)) != nil }
 
-    /// Whether the trials topic has been read to its end, and the campaign results that were due have been computed
-    /// since then.
+    /// Whether the trial feed has caught up, and all due campaign results have since been computed.
     var hasCampaignResults: Bool {
         guard let campaigns = stores.campaigns, trials?.isNeeded == true else { return true }
         return trialsCaughtUpAt.map(campaigns.hasUpdated) ?? false
@@ -111,8 +110,8 @@ final class CockpitService {
     func apply(_ settings: CampaignSettings) { stores.campaigns?.apply(settings) }
 
     /// Keeps the copy of the daemon's state current, but records no history. Call it instead of `poll` while event time
-    /// advances much faster than real time, as in the demo: the history derives each day's counts once, from a scan
-    /// that must see all shards on the same day.
+    /// advances much faster than real time, as in the demo. The history computes each day's counts only once, and that
+    /// scan needs all shards to be on the same day.
     func follow() { starter.poll(shards) }
 
     func poll() {

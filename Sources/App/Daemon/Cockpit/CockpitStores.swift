@@ -1,5 +1,6 @@
 // Opens the files in which the cockpit (rfmd's web UI and query server) keeps its own data: the history of emitted
-// events, the user accounts, the campaigns, and the follow-up marks with which users mark a customer as done.
+// events, the user accounts, the campaigns, and the follow-up marks, which record that a user has dealt with a
+// customer.
 import Analysis
 import Cockpit
 import Glibc
@@ -13,7 +14,7 @@ struct CockpitStores {
     let campaigns: CampaignRecorder?
     private(set) var history: HistoryStore?
     private let logger: Logger
-    /// A lock on the folder, held until the process exits, so that no other cockpit writes to it.
+    /// A lock on the folder, held until the process exits, so that no other cockpit writes there.
     private let lock: Int32
 
     struct Failure: Error {
@@ -62,7 +63,7 @@ struct CockpitStores {
         } catch {
             let advice =
                 ". It holds the users' follow-up marks, which rfmd cannot rebuild: restore it from a backup, "
-                + "or move it away to start without them (docs/tasks/run-the-cockpit.md)"
+                + "or move it aside to start without them (docs/tasks/run-the-cockpit.md)"
             throw Failure(text: "\(path): \(error.text)\(error.isCorrupt ? advice : "")")
         }
     }
@@ -78,7 +79,7 @@ struct CockpitStores {
             }
         } catch {
             let advice =
-                ". It holds the results of campaigns: restore it from a backup, or move it away to keep only "
+                ". It holds the results of campaigns: restore it from a backup, or move it aside to keep only "
                 + "what Kafka still has (docs/tasks/back-up.md)"
             throw Failure(text: "\(path): \(error.text)\(error.isCorrupt ? advice : "")")
         }

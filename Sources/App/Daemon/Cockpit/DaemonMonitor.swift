@@ -1,5 +1,5 @@
-// Polls the local daemon's /metrics and /readyz for the operations view of the cockpit (rfmd's web UI), and keeps the
-// last hour of samples.
+// Polls the local daemon's /metrics and /readyz and keeps the last hour of samples. They feed the operations view in
+// the cockpit (rfmd's web UI).
 import Cockpit
 import HTTPClient
 import HTTPServer

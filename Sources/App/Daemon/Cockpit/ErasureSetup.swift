@@ -1,5 +1,5 @@
-// Connects the stores of the cockpit (rfmd's web UI) to the topic of erased customer ids, so that those customers are
-// removed from the cockpit's files.
+// Sets up erasure in the cockpit (rfmd's web UI): it reads the topic of erased customer ids, and removes those
+// customers from its files.
 import Cockpit
 import Codec
 import Glibc
@@ -24,8 +24,8 @@ extension StoreEraser {
         let erased = ErasedIDs(
             topic: configuration.outputs.erased, zone: configuration.version.zone,
             reader: { [client] () throws(TransportFailure) in try PartitionReader(client, name: client.instance) })
-        // Follow-up marks and notes remain in their file after `cockpit.ticks` has turned the feature off, so open the
-        // file even then to erase from it.
+        // Turning off `cockpit.ticks` leaves existing follow-up marks and notes on disk. Open the file anyway, so that
+        // erased customers are removed from it.
         var followUps = stores.followUps
         let path = "\(configuration.settings.cockpit.folder.value)/ticks.db"
         if followUps == nil, access(path, F_OK) == 0 {

@@ -1,5 +1,5 @@
-// Logs the events that followers report. A follower is a thread that keeps a read-only copy of some of the daemon's
-// shards (one partition's customer state each) by replaying the batches that the daemon committed.
+// Logs the events that followers report. A follower is a thread that replays the daemon's committed batches to keep a
+// read-only copy of some of its shards. A shard is one partition's customer state.
 import Telemetry
 import Worker
 

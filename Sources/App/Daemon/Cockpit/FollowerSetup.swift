@@ -23,8 +23,8 @@ struct FollowerSetup {
         let clock = TrustedClock()
         let storage = try FileSnapshotStorage(
             following: configuration.settings.snapshots.folder.value, diagnosticsFolder: reportFolder)
-        // Always track the watermark of the intake (the mapping and repartition stage), because a daemon without an
-        // intake may get one later.
+        // Always track the intake's watermark, because an intake may be added to the daemon later. The intake is the
+        // mapping and repartition stage.
         let intake = IntakeInput(
             topic: topics.events, progressReader: IntakeProgressReader(client, topic: topics.intake))
         let threads = min(Int32(max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN)))), count)
@@ -47,6 +47,6 @@ struct FollowerSetup {
         }
     }
 
-    /// The limit, across all shards, for records that were fetched but are not part of a batch yet.
+    /// The buffer limit, across all shards, for fetched records that are not yet part of a batch.
     private static let maxBufferedBytes = 64 << 20
 }

@@ -1,5 +1,5 @@
-// Starts the followers, the threads that keep a read-only copy of the daemon's state. It first waits until the daemon
-// has created the journal, the topic of committed batches that they replay.
+// Starts the followers, the threads that keep a read-only copy of the daemon's state. They can start only once the
+// daemon has created the journal, the topic of committed batches that they replay.
 import Cockpit
 import KafkaTransport
 import Model

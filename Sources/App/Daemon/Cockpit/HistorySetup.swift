@@ -12,7 +12,7 @@ struct HistorySetup {
     let configuration: Configuration
     let logger: Logger
 
-    /// Starts the history feed. `partitions` has the partition count of every topic that the brokers know.
+    /// Starts the history feed. `partitions` maps every topic in the cluster to its partition count.
     func start(_ store: HistoryStore, _ partitions: [String: Int32], _ erased: ErasedIDs?) -> (
         feed: HistoryFeed, queries: HistoryQueries
     ) {
@@ -20,8 +20,7 @@ struct HistorySetup {
         func allPartitions(_ topic: String) -> [TopicPartition] {
             (0..<partitions[topic, default: 0]).map { TopicPartition(topic: topic, partition: $0) }
         }
-        // The topics of pending downgrades and of tags are left out, because their events do not change the customer's
-        // segment.
+        // Skip the downgrades and tags topics, because pending downgrades and tags do not change a customer's segment.
         let topics = configuration.version.ladders.map { outputs.topic(ofLadder: $0.name) } + [outputs.warnings]
         var events = topics.flatMap(allPartitions)
         if configuration.identity != nil || configuration.erasure != nil {

@@ -1,5 +1,5 @@
-// Fetches the end offsets of the output topics. A downstream system uses them to load an export of all customers and
-// then consume the events from the matching offsets.
+// Fetches the end offsets of the output topics. A downstream system can load a full customer export, and then use these
+// offsets to consume the events that follow it.
 import Cockpit
 import KafkaTransport
 import Rules
@@ -9,9 +9,9 @@ struct OutputEndOffsets {
     let client: ClientOptions
     let topics: OutputTopics
 
-    /// Fetches the end offsets of the event topics first, and then those of the journal (the topic that records each
-    /// committed batch). This order guarantees that the journal range contains the batch of every event below those
-    /// offsets.
+    /// Fetches the event topics' end offsets before the journal's. The journal is the topic that records each committed
+    /// batch. This order guarantees that every event below the returned offsets belongs to a batch within the returned
+    /// journal range.
     func fetch(_ ladders: [LadderSource]) throws(TransportFailure) -> TopicEndOffsets {
         let counts = try TopicPartitionCounter(client).fetch()
         let reader = try PartitionReader(client, name: "\(client.instance)-ends")

@@ -1,11 +1,11 @@
-// Serves the cockpit (rfmd's web UI and query server) to whoever has its sign-in link, for `rfmd demo` and
-// `rfmd explore`. This server has no user accounts, no Unix socket and no files.
+// Serves the cockpit (rfmd's web UI and query server) for `rfmd demo` and `rfmd explore`. Anyone with the sign-in link
+// has access. This server has no user accounts, no Unix socket and no files.
 import Cockpit
 import HTTPServer
 import Options
 import Synchronization
 
-/// Listens for as long as the instance lives.
+/// Listens until the instance is deallocated.
 final class PageServer {
     /// Passes requests to the cockpit once there is one.
     private final class Handler: Sendable {
@@ -14,7 +14,7 @@ final class PageServer {
         func respond(_ request: HTTPRequest) -> HTTPResponse {
             if let server = server.withLock({ $0 }) { return server.handle(request) }
             return HTTPResponse(
-                503, "The cockpit is starting. This page reloads by itself.\n",
+                503, "The cockpit is starting. This page will reload automatically.\n",
                 headers: [("Retry-After", "2"), ("Refresh", "2")])
         }
     }
@@ -25,8 +25,8 @@ final class PageServer {
     /// A sign-in link that stays valid as long as the process runs.
     let link: String
 
-    /// Validates `--listen` and binds at once, so that a port that is in use fails before any long work. Requests get
-    /// 503 until `serve` is called.
+    /// Validates `--listen` and binds immediately, so that a port conflict is reported before any slow work starts.
+    /// Requests get a 503 response until `serve` is called.
     init(_ invocation: Invocation) throws(CommandExit) {
         let text = invocation.value("listen") ?? "0"
         guard let address = ListenAddress(text) ?? ListenAddress("127.0.0.1:\(text.drop { $0 == ":" })") else {
@@ -50,7 +50,7 @@ final class PageServer {
             throw CommandExit(code: ExitCode.failure)
         }
         let port = listener.address.split(separator: ":").last ?? ""
-        // Browsers share a host's cookies among its ports, so each server needs a cookie name of its own.
+        // Browsers share cookies across all ports on a host, so each server needs its own cookie name.
         let authenticator = Authenticator(hostNames: [], acceptsIPAddresses: true, cookieName: "rfmd-\(port)")
         // A browser cannot open the wildcard address. The loopback address also reaches a container's published port.
         let isWildcard = address.address.allSatisfy { $0 == 0 }

@@ -1,5 +1,5 @@
-// Fetches the status of the destinations (webhooks, chats and marketing systems) from the local sender
-// (`rfmd deliver`), for the operations view of the cockpit (rfmd's web UI).
+// Fetches each destination's status from the local sender (`rfmd deliver`). Destinations are webhooks, chats and
+// marketing systems. The operations view in the cockpit (rfmd's web UI) shows the result.
 import Cockpit
 import HTTPClient
 import HTTPServer

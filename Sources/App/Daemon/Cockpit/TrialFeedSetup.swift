@@ -1,5 +1,5 @@
-// Starts consuming the trials topic into the campaign store of the cockpit (rfmd's web UI). A trial is one customer's
-// entry into a playbook (an automated campaign).
+// Starts consuming the trials topic into the campaign store. This runs in the cockpit (rfmd's web UI). A trial is one
+// customer's entry into a playbook (an automated campaign).
 import Cockpit
 import Codec
 import History
@@ -12,7 +12,8 @@ struct TrialFeedSetup {
     private let configuration: Configuration
     private let logger: Logger
     private let recorder: CampaignRecorder
-    /// Whether the topic was in use when the cockpit started. A playbook that was removed may have left unread events.
+    /// Whether the topic was in use when the cockpit started. A playbook that was removed may have left unread events
+    /// behind.
     private let wasInUse: Bool
 
     init(_ configuration: Configuration, _ logger: Logger, _ recorder: CampaignRecorder) {

@@ -6,7 +6,7 @@ import Options
 import Settings
 import Telemetry
 
-/// The version of the program. `programDate` is its release date.
+/// The program's version, released on `programDate`.
 package let programVersion = "0.3.0"
 private let programDate = "2026-12-26"
 

@@ -5,13 +5,13 @@ import Settings
 struct CommandExit: Error {
     var code: Int32
 
-    /// Prints a mistake in the command line.
+    /// Prints a usage error, and returns the `CommandExit` to throw.
     static func usage(_ invocation: Invocation, _ message: String) -> CommandExit {
         printError("rfmd \(invocation.command): \(message)\n")
         return CommandExit(code: ExitCode.usage)
     }
 
-    /// Runs `body`, and prints its failure.
+    /// Runs `body`. If it fails, prints the error and ends the command.
     static func reporting<Result>(
         _ invocation: Invocation, _ body: () throws(CommandFailure) -> Result
     ) throws(CommandExit) -> Result {
@@ -23,7 +23,7 @@ struct CommandExit: Error {
 }
 
 extension Configuration {
-    /// Loads a configuration without which the command cannot continue.
+    /// Loads a configuration, and ends the command if that fails.
     static func required(_ path: String, isForKafka: Bool = true) throws(CommandExit) -> Configuration {
         if let configuration = loadConfiguration(path, isForKafka: isForKafka) { return configuration }
         throw CommandExit(code: ExitCode.configuration)

@@ -1,4 +1,4 @@
-// The exit codes. Those that users and service managers need to distinguish follow sysexits.h.
+// The exit codes. Where users and service managers need to tell failures apart, the values follow sysexits.h.
 
 enum ExitCode {
     static let success: Int32 = 0

@@ -1,5 +1,5 @@
-// Loads the configuration that a command line names, and explains what to do if it names none and the default file is
-// missing.
+// Loads the configuration file given on the command line. If none was given and the default file is missing, explains
+// what to do.
 import Glibc
 import Options
 import Settings
@@ -8,7 +8,7 @@ extension Invocation {
     /// The value of --config, or else the default path.
     var configPath: String { value("config") ?? OptionTable.defaultConfig }
 
-    /// Whether there is no --config, and no file at the default path.
+    /// Whether --config was omitted and the default file is missing.
     var lacksConfiguration: Bool { value("config") == nil && access(configPath, F_OK) != 0 && errno == ENOENT }
 
     /// Loads the configuration. If it is missing or invalid, prints the reason and returns nil.

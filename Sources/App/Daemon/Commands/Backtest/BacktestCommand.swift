@@ -1,5 +1,5 @@
-// `rfmd backtest` and `rfmd suggest` analyse a shop's order history, to evaluate rules and to propose them. They read
-// event files, a state file or the running daemon's state. The proposed rules are ladders (segmentations of customers).
+// `rfmd backtest` and `rfmd suggest` analyse a shop's order history. `backtest` evaluates rules, and `suggest` proposes
+// ladders (customer segmentations). Both read event files, a state file or the running daemon's state.
 import Analysis
 import Cockpit
 import Codec
@@ -38,13 +38,13 @@ struct BacktestCommand {
 
     private var nextStep: NextStep {
         if report == .backtest {
-            return invocation.stepOnSameOrders("get ladders proposed for these orders", "suggest")
+            return invocation.stepOnSameOrders("get suggested ladders for these orders", "suggest")
         }
         if invocation.lacksConfiguration {
             return NextStep("write a configuration to paste a ladder into", invocation.suggestedCommand(["init"]))
         }
         var step = invocation.stepOnSameOrders("paste a ladder into \(invocation.configPath), and check it", "backtest")
-        // Without --config, a state file is checked under its own rules.
+        // Without --config, a state file is checked against the rules stored in it.
         if invocation.value("config") == nil, invocation.value("state") != nil {
             step.command += " --config \(invocation.configPath)"
         }
@@ -55,8 +55,8 @@ struct BacktestCommand {
         let configuration = try invocation.configurationForFiles()
         let replayer = Replayer(configuration, try invocation.replayPlan(configuration))
         var sample = EventSample(cut: cutoffDay.map(configuration.version.zone.end(of:)))
-        // Any id may still be merged into a sampled customer, so if merges or erasures are configured, the sample is
-        // drawn at the end.
+        // If merges or erasures are configured, draw the sample at the end, because any id may later be merged into a
+        // sampled customer.
         var log = EventLog()
         let samplesAtEnd = configuration.settings.routesCustomers
         replayer.collector = EventCollector(
@@ -99,7 +99,7 @@ struct BacktestCommand {
         }
     }
 
-    /// Aligns the tables and wraps the paragraphs. Indented lines are configuration, and stay as they are.
+    /// Aligns the tables and wraps the paragraphs. Indented lines are configuration, and are left unchanged.
     private static func layOut(_ text: String) -> String {
         var (rest, lines) = (text.split(separator: "\n", omittingEmptySubsequences: false)[...], [String]())
         while let line = rest.first {

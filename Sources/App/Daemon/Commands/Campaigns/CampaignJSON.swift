@@ -1,8 +1,8 @@
-// Helpers for reading the JSON that the campaign routes of the cockpit (rfmd's web UI and query server) return.
+// Helpers for reading the JSON that the cockpit (rfmd's web UI and query server) returns from its campaign routes.
 import Intake
 
 extension Document {
-    /// Calls `body` with the root of a JSON text. Returns nil if the text is not JSON.
+    /// Parses `json` and calls `body` with the root node. Returns nil if the input is not valid JSON.
     static func reading<Result>(_ json: [UInt8], _ body: (Node) -> Result) -> Result? {
         if json.isEmpty { return nil }
         let document = Document()
@@ -12,13 +12,13 @@ extension Document {
 }
 
 extension Node {
-    /// A member that is a string or a number, as text that is safe to print at a terminal.
+    /// The value of a string or number member, escaped so that it is safe to print to a terminal.
     subscript(name: StaticString) -> String? {
         guard isObject, let member = member(name), member.isString || member.isNumber else { return nil }
         return DeadLetterText.escaped(String(decoding: member.bytes, as: UTF8.self))
     }
 
-    /// Returns the elements of a member that is an array, or the members of one that is an object.
+    /// Returns the children of the named member, which may be an array or an object.
     func elements(_ name: StaticString) -> [Node] {
         member(name).flatMap { $0.isContainer ? Array($0.children) : nil } ?? []
     }

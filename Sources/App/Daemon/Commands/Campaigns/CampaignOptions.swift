@@ -1,4 +1,4 @@
-// Parses the options of `rfmd campaigns` that describe a campaign and its list of recipients.
+// Parses the `rfmd campaigns` options that describe a campaign and its recipient list.
 import Analysis
 import Import
 import Model
@@ -12,7 +12,7 @@ struct CampaignOptions {
     private let invocation: Invocation
     private let days: Int64?
     private let margin: Decimal?
-    /// The costs are in major units.
+    /// Both costs are in major currency units.
     private let cost: Decimal?
     private let costPerOrder: Decimal?
 
@@ -51,7 +51,7 @@ struct CampaignOptions {
         Double("\(number.coefficient)e\(exponent - number.scale)") ?? 0
     }
 
-    /// The given settings as the cockpit's query parameters.
+    /// The settings from the command line, as query parameters for the cockpit.
     var parameters: [String: String] {
         ["days": days?.description, "margin": margin?.text, "cost": cost?.text, "cost_per_order": costPerOrder?.text]
             .compactMapValues(\.self)
@@ -68,8 +68,7 @@ struct CampaignOptions {
         return campaign
     }
 
-    /// Reads a file of recipients, and reports on standard error how it was interpreted. `zone` applies unless --zone
-    /// names another.
+    /// Reads a recipient file, and reports on standard error how it was interpreted. --zone overrides `zone`.
     func recipients(in file: DiskFile, zone shopZone: ZoneTable) throws(CommandExit) -> [ListedRecipient] {
         var zone = shopZone
         if let name = invocation.value("zone") {

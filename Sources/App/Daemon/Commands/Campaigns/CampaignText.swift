@@ -1,5 +1,5 @@
-// Lays out the JSON of campaign results for a terminal. A campaign's customers are split into arms (the variants that
-// are tested) and a holdout (the control group). The results can be broken down by rung (customer segment).
+// Formats JSON campaign results for a terminal. A campaign's customers are split into arms (the variants under test)
+// and a holdout (the control group). The results can be broken down by rung (customer segment).
 import Analysis
 import Codec
 import Intake
@@ -9,7 +9,7 @@ struct CampaignText {
     private let zone: ZoneTable
     private let currency: String
     private let showsRungs: Bool
-    /// The current time in ms. It is nil for results that were computed from files, because no later measurements
+    /// The current time in ms. Nil if the results were computed from files, because no further measurements will
     /// follow.
     private let now: Int64?
 
@@ -18,7 +18,7 @@ struct CampaignText {
         (zone, currency, self.showsRungs) = (version.zone, version.money.currency, showsRungs)
     }
 
-    /// Returns the text for each element of `campaigns`. It is empty if there is none.
+    /// Formats each element of the `campaigns` array in `json`. Returns an empty string if there are no campaigns.
     func text(_ json: [UInt8]) -> String {
         let campaigns = Document.reading(json) { root in
             root.elements("campaigns").map { lines($0).map { $0 + "\n" }.joined() }
@@ -78,18 +78,18 @@ struct CampaignText {
         switch (campaign["verdict"], campaign["problem"]) {
         case (_, "sample_ratio"):
             return
-                "The groups' sizes differ from the planned shares by more than chance explains, so they are not comparable."
+                "The group sizes differ from the planned split by more than chance can explain, so the groups are not comparable."
         case (_, "not_delivered"): return "Almost none of an arm's actions were delivered. Check 'rfmd deliver status'."
         case (_, "unknown_costs"): return "Its costs are unknown. Add the playbook to the cockpit's configuration file."
         case ("pays", _): return "At least one arm earned more than the holdout, after its costs."
         case ("costs", _): return "Every arm earned less than the holdout, after its costs."
         case (nil, _):
             return
-                "There is no control group, so the differences are not the campaign's effect: they include the season and the orders that would have come anyway."
+                "There is no control group, so the differences are not the campaign's effect: they include seasonal changes and orders that would have been placed anyway."
         default:
             if campaign["measured"] == "0" { return "No customer has been measured yet." }
             let needed = campaign["customers_needed"].map {
-                "If the present difference holds, a verdict takes about \($0) more measured customers."
+                "If the current difference holds, a verdict needs about \($0) more measured customers."
             }
             let lift = percent(campaign["detectable_lift"]).map {
                 " So far, the test could reveal a lift in conversion of \($0)."

@@ -1,5 +1,5 @@
 // `rfmd campaigns` shows the campaign results that the cockpit (rfmd's web UI and query server) has recorded. It also
-// adds and removes campaigns that were sent outside rfmd, and can measure such a campaign on exported order files.
+// adds and removes campaigns that were sent outside rfmd, and can measure such a campaign using exported order files.
 import Analysis
 import Cockpit
 import Codec
@@ -130,7 +130,7 @@ struct CampaignsCommand {
                 }
             } catch {
                 if added > 0 {
-                    printError("Added so far: \(added.counted("customer")). Run the command again to add the others.\n")
+                    printError("Added so far: \(added.counted("customer")). Run the command again to add the rest.\n")
                 }
                 throw error
             }
@@ -173,7 +173,7 @@ struct CampaignsCommand {
             exponent: version.money.exponent)
         let known = campaign.add(recipients, events, version: version, until: files.end)
         func date(_ time: Int64) -> String { CivilTime.text(day: version.zone.day(of: time)) }
-        let advice = "check the send date, or export the orders of that time"
+        let advice = "check the send date, or export the orders from that period"
         if let sent = campaign.firstEntryAt, files.end < sent {
             throw failure("the files end on \(date(files.end)), before the sending on \(date(sent)): \(advice)")
         }

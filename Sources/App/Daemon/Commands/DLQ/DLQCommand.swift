@@ -113,7 +113,7 @@ struct DLQCommand {
 
     // MARK: Kafka
 
-    /// Opens the dead-letter queue, and calls `body` with it and with the partition counts of all topics.
+    /// Opens the dead-letter queue, and calls `body` with the queue and every topic's partition count.
     private func withQueue(_ body: (DeadLetterQueue, [String: Int32]) throws(TransportFailure) -> Void) throws(Failure)
     {
         let topic = configuration.outputs.deadLetters
@@ -233,8 +233,8 @@ struct DLQCommand {
             throw failure(error)
         }
         defer { producer?.close() }
-        // The replay is created once the queue is open, which is after the producer has fenced any earlier replay.
-        // Otherwise dead letters that the earlier replay is still sending would be sent twice.
+        // Open the queue and create the replay only after the producer has fenced any earlier replay. Otherwise, dead
+        // letters that the earlier replay is still sending would be sent twice.
         var startedReplay: DeadLetterReplay?
         do throws(Failure) {
             try withQueue { (queue, topics) throws(TransportFailure) in
@@ -244,7 +244,7 @@ struct DLQCommand {
                     events: (configuration.outputs.events, configuration.topicForEvents), erased: erased,
                     isForced: invocation.flags.contains("force")
                 ) {
-                    // Do not list dead letters that need no action. There may be very many of them.
+                    // Do not list dead letters that need no action, because there may be a lot of them.
                     if ![.replayedBefore, .recounted, .otherDeadLetter].contains($1) {
                         printError("rfmd dlq: skipped \($0.id): \($1.rawValue)\n")
                     }

@@ -1,5 +1,5 @@
-// Reads the dead-letter topic, which holds dead letters and the markers of replays and recounts. A replay resends a
-// dead letter to its input. A recount (`rfmd recount`) deletes all state, so that the inputs are read again.
+// Reads the dead-letter topic, which holds dead letters and the markers that replays and recounts write. A replay
+// resends a dead letter to its input. A recount (`rfmd recount`) deletes all state, so that the inputs are read again.
 import Codec
 import KafkaTransport
 import Model
@@ -64,7 +64,7 @@ package struct StoredDeadLetter {
     var offset: Int64
     /// Whether the record has been resent to its input.
     var isReplayed: Bool
-    /// Set if the dead letter has not been replayed, but should not be, because rfmd has since read its record again.
+    /// Why the dead letter is obsolete, if rfmd has since read its record again. Always nil for a replayed dead letter.
     var supersededBy: Supersession.Cause?
 
     /// Returns nil if the record is not one of rfmd's dead letters.
@@ -94,16 +94,16 @@ package struct StoredDeadLetter {
     }
 }
 
-/// The contents of the dead-letter topic at the time it was opened. Reads wait for transactions that were open at that
-/// time.
+/// The contents of the dead-letter topic at the time it was opened. Reads block until any transactions that were open
+/// then have finished.
 final class DeadLetterQueue {
-    /// The header of a replay marker. Its value is the offset of the replayed dead letter, which is in the same
-    /// partition.
+    /// The header that identifies a replay marker. Its value is the offset of the replayed dead letter, which is in the
+    /// same partition.
     static let replayedHeader = DeadLetter.headerPrefix + "replayed"
 
     let topic: String
     private let reader: PartitionReader
-    /// Reads single records, which may be needed while `reader` is scanning dead letters.
+    /// A second reader, for looking up individual records while `reader` is scanning dead letters.
     private let lookupReader: PartitionReader
     /// The end offset of each partition.
     private var endOffsets: [Int64] = []
@@ -112,7 +112,7 @@ final class DeadLetterQueue {
     private let onWait: (String) -> Void
 
     /// Opens the topic and loads its markers. `topics` has the partition count of every visible topic. `onWait` is
-    /// called with a message when a read takes long.
+    /// called with a message when a read is slow.
     init(_ client: ClientOptions, _ outputs: OutputTopics, topics: [String: Int32], onWait: @escaping (String) -> Void)
         throws(TransportFailure)
     {
@@ -144,15 +144,15 @@ final class DeadLetterQueue {
         }
     }
 
-    /// How many offsets at the end of a journal are searched first for its last record.
-    private static let journalTail: Int64 = 100
+    /// The search for a journal's last record starts this many offsets before the end.
+    private static let journalLookback: Int64 = 100
 
-    /// Loads the input offsets that `rfmd run --rebuild` has read again. They are in the last record of this partition
-    /// of the journal, the topic that records each committed batch.
+    /// Loads the input offsets that `rfmd run --rebuild` has read again. They are stored in the journal partition's
+    /// last record. The journal is the topic that records each committed batch.
     private func loadRebuiltOffsets(_ journal: TopicPartition) throws(TransportFailure) {
         let end = try reader.range(of: journal).end
         var last: JournalRecord?
-        for start in [end - DeadLetterQueue.journalTail, 0] where last == nil {
+        for start in [end - DeadLetterQueue.journalLookback, 0] where last == nil {
             try read(reader, journal, from: start, end: end) { (_, record) throws(TransportFailure) in
                 last = record.value?.withUnsafeBytes { JournalRecord($0) } ?? last
             }
@@ -195,7 +195,7 @@ final class DeadLetterQueue {
         return deadLetter(record, at: id)
     }
 
-    /// Returns the record at an offset of any topic, or nil if it has been deleted.
+    /// Returns the record at the given offset, in any topic, or nil if it has been deleted.
     func record(of partition: TopicPartition, at offset: Int64) throws(TransportFailure) -> CopiedRecord? {
         var found: CopiedRecord?
         try read(lookupReader, partition, from: offset, end: offset + 1) { (at, record) throws(TransportFailure) in

@@ -1,8 +1,8 @@
-// Resends dead letters to their input topics, exactly once each.
+// Resends each dead letter to its input topic exactly once.
 //
 // One transaction writes the record to its input and a replay marker to the dead-letter topic. A replay first fences
-// the previous one, and only then reads the markers. So neither a killed replay nor two concurrent replays can send a
-// dead letter twice (docs/development/decisions/0014).
+// the previous one, and only then reads the markers. As a result, no dead letter is sent twice, even if a replay is
+// killed or two replays run concurrently (docs/development/decisions/0014).
 import Codec
 import Intake
 import KafkaTransport
@@ -13,7 +13,7 @@ final class DeadLetterReplay {
     enum Skipped: String, CaseIterable {
         case replayedBefore = "already replayed"
         case recounted = "superseded: a recount has read its record again"
-        case rebuilt = "superseded: a rebuild has read its record again; use --force if it was still rejected then"
+        case rebuilt = "superseded: a rebuild has read its record again; use --force if the rebuild rejected it too"
         case otherDeadLetter = "superseded: its record has another dead letter that was replayed or is newer"
         case notAnInput = "its topic is no longer a configured input"
         case noSuchPartition = "its partition no longer exists in the input"
@@ -23,10 +23,10 @@ final class DeadLetterReplay {
         case tooLarge = "it is too large for the input topic"
     }
 
-    /// The maximum number of dead letters, and of bytes, in one transaction.
+    /// The maximum number of dead letters per transaction. `maxBytes` limits their total size.
     private static let maxDeadLetters = 1_000
     private static let maxBytes = 8 << 20
-    /// The header on a resent record that holds the topic, partition and offset of its dead letter.
+    /// The header added to each resent record. It holds the dead letter's topic, partition and offset.
     private static let sourceHeader = "rfmd-replayed-from"
 
     private let producer: TransactionalProducer?
@@ -45,7 +45,7 @@ final class DeadLetterReplay {
     private(set) var skipped: [Skipped: Int] = [:]
     private let onSkip: (StoredDeadLetter, Skipped) -> Void
 
-    /// `queue` must be opened after `producer` is initialised, so that it has every marker that an earlier replay
+    /// `queue` must be opened after `producer` is initialised, so that it sees every marker that an earlier replay
     /// committed. Without a producer this is a dry run, which counts dead letters as if they were sent.
     init(
         _ producer: TransactionalProducer?, _ queue: DeadLetterQueue, inputs: [String: Int32], sources: [String],
@@ -62,7 +62,7 @@ final class DeadLetterReplay {
         self.onSkip = onSkip
     }
 
-    /// Creates this group's replay producer, which fences any earlier replay so that it can no longer commit.
+    /// Creates this group's replay producer. Doing so fences any earlier replay so that it can no longer commit.
     static func makeProducer(_ client: ClientOptions) throws(TransportFailure) -> TransactionalProducer {
         let producer = try TransactionalProducer(client, name: "dlq", messageBytes: DeadLetterReplay.messageBytes)
         var until = TrustedClock.monotonic() + DeadLetterReplay.timeoutMilliseconds
@@ -70,7 +70,7 @@ final class DeadLetterReplay {
             producer.close()
             throw error
         }
-        // The producer keeps the closure. Disable the timeout, which applies only to initialisation.
+        // The producer retains the closure, so disable the timeout now. It should apply only to initialisation.
         until = .max
         return producer
     }
@@ -86,8 +86,8 @@ final class DeadLetterReplay {
     }
 
     /// Returns the partition to resend a dead letter to. If `identity` or `erasure` is configured, a record from the
-    /// intake's events topic must go through the intake again, because its customer may have been merged or erased
-    /// since.
+    /// intake's events topic must go through the intake again, because its customer may have been merged or erased in
+    /// the meantime.
     private func destination(of deadLetter: StoredDeadLetter) -> TopicPartition {
         guard deadLetter.source.topic == events.topic, events.replacement != events.topic else {
             return deadLetter.source
@@ -127,7 +127,7 @@ final class DeadLetterReplay {
         }
         let location = "\(queue.topic)[\(deadLetter.id.partition)]@\(deadLetter.id.offset)"
         record.headers.append(RecordHeader(name: DeadLetterReplay.sourceHeader, value: Array(location.utf8)))
-        // A record that is replayed a second time already has this header.
+        // The header is already present if the record has been replayed before.
         let originalOffset = SourceRecord.originalOffsetHeader
         if sources.contains(deadLetter.source.topic) && record.header(originalOffset) == nil {
             record.headers.append(RecordHeader(name: originalOffset, value: Array(String(deadLetter.offset).utf8)))

@@ -17,7 +17,7 @@ package enum DeadLetterText {
         )
     }
 
-    /// Appends the last line of `rfmd dlq list`, which counts the dead letters by reason.
+    /// Appends the summary line of `rfmd dlq list`, with the number of dead letters for each reason.
     package static func appendTotals(_ counts: [String: Int], replayed: Int, to buffer: ByteBuffer) {
         let reasons = counts.sorted { ($1.value, $0.key) < ($0.value, $1.key) }.map { "\($0.value) \(escaped($0.key))" }
         let total = counts.values.reduce(0, +)
@@ -55,7 +55,8 @@ package enum DeadLetterText {
         buffer.append(contentsOf: "\n")
     }
 
-    /// Appends a dead letter as one line of JSON. The headers and the value are included only on request.
+    /// Appends a dead letter as one line of JSON. The headers and the value are included only if `includesContents` is
+    /// true.
     package static func appendJSON(_ deadLetter: StoredDeadLetter, includesContents: Bool, to buffer: ByteBuffer) {
         buffer.append(text: "{\"letter\":\"\(deadLetter.id)\",\"topic\":")
         buffer.appendJSON(deadLetter.source.topic)
@@ -83,7 +84,8 @@ package enum DeadLetterText {
         buffer.append(contentsOf: "}\n")
     }
 
-    /// Appends a JSON member. Valid UTF-8 becomes a string, and other bytes are written in hexadecimal under NAME_hex.
+    /// Appends a JSON member. Valid UTF-8 becomes a string, and other bytes are written in hexadecimal under the key
+    /// `NAME_hex`.
     private static func append(_ name: String, _ bytes: [UInt8]?, to buffer: ByteBuffer) {
         guard let bytes else { return buffer.append(text: ",\"\(name)\":null") }
         if let text = String(validating: bytes, as: UTF8.self) {

@@ -1,4 +1,5 @@
-// Recognises the dead letters of erased customers, which stay in the topic until its retention deletes them.
+// Recognises dead letters that belong to erased customers. These records stay in the topic until retention deletes
+// them.
 import Intake
 import Worker
 
@@ -6,7 +7,7 @@ struct ErasedDeadLetters {
     private let erased: ErasedList
     /// The topics whose keys are customer ids.
     private let keyedTopics: [String]
-    /// The prefixes that each source puts before its customer ids.
+    /// The prefixes that each source adds to its customer ids.
     private let prefixes: [String: Set<String>]
     private let document = Document()
 
@@ -42,8 +43,8 @@ struct ErasedDeadLetters {
             guard child.isString || child.isNumber, name.hasSuffix("id") || name.hasSuffix("mail"),
                 ErasedDeadLetters.customerWords.contains(where: { subject.contains($0) })
             else { return [] }
-            // Also match the forms that an input's mapping may produce. Mappings put email addresses in lower case, and
-            // take the last part of an id such as gid://shopify/Customer/17.
+            // Also match the forms that an input's mapping may produce. Mappings lowercase email addresses, and take
+            // the last component of an id such as `gid://shopify/Customer/17`.
             let text = child.asText
             return [text, text.lowercased(), String(text.split(separator: "/").last ?? "")].map { Array($0.utf8) }
         }

@@ -1,7 +1,7 @@
-// Decides which dead letters are superseded, because rfmd has read their records again since it rejected them.
-// Replaying such a dead letter could count its record twice (docs/development/decisions/0014). Records are read again
-// after `rfmd recount`, which deletes all state, and by `rfmd run --rebuild`, which rebuilds state that cannot be
-// recovered.
+// Decides which dead letters are superseded. A dead letter is superseded if rfmd has read its record again since
+// rejecting it. Replaying such a dead letter could count its record twice (docs/development/decisions/0014). Records
+// are read again after `rfmd recount`, which deletes all state, and by `rfmd run --rebuild`, which rebuilds state that
+// cannot be recovered.
 import KafkaTransport
 import Model
 import Worker
@@ -10,11 +10,11 @@ import Worker
 struct RecountMarker {
     static let headerName = DeadLetter.headerPrefix + "recounted"
 
-    /// The log start offset of each input partition whose oldest records had been deleted. The recount cannot read the
-    /// deleted records again.
+    /// The log start offset of each input partition that had already lost its oldest records. The recount cannot read
+    /// the deleted records again.
     var firstOffsets: [TopicPartition: Int64] = [:]
 
-    /// The marker's only header. Its value has a TOPIC:PARTITION:OFFSET for each of `firstOffsets`.
+    /// The marker's only header. Its value lists each entry of `firstOffsets` as `TOPIC:PARTITION:OFFSET`.
     var header: RecordHeader {
         let entries = firstOffsets.map { "\($0.key.topic):\($0.key.partition):\($0.value)" }.sorted()
         return RecordHeader(name: RecountMarker.headerName, value: Array(entries.joined(separator: " ").utf8))
@@ -39,19 +39,20 @@ struct Supersession {
     enum Cause {
         /// A recount read the record again, and either accepted it or wrote a new dead letter.
         case recount
-        /// A rebuild read the record again. It writes no new dead letter, so the record may still be missing.
+        /// A rebuild read the record again. A rebuild writes no new dead letters, so the record may still be missing.
         case rebuild
         /// The same record has another dead letter, which was replayed or is newer.
         case otherDeadLetter
     }
 
-    /// Identifies a rejected record. The timestamp distinguishes the records of a topic that was recreated.
+    /// Identifies a rejected record. The timestamp distinguishes records that have the same offset because the topic
+    /// was recreated.
     private struct Original: Hashable {
         var source: TopicPartition
         var offset: Int64
         var timestamp: Int64?
-        /// The offset of the last recount marker before the dead letter. It is set only if the record came from a topic
-        /// that each recount deletes, because that topic's offsets are then reused.
+        /// The offset of the last recount marker before the dead letter. Set only for records from topics that a
+        /// recount deletes, because offsets in those topics are reused.
         var recount: Int64?
     }
 

@@ -1,5 +1,5 @@
-// Runs the cockpit (rfmd's web UI) and the sender (which delivers events to a webhook) for `rfmd demo`. The cockpit
-// follows the simulation, and then shows the shop until the user stops it.
+// Runs the cockpit (rfmd's web UI) and the webhook sender for `rfmd demo`. The cockpit follows the simulation, and then
+// shows the shop until the user stops it.
 import Cockpit
 import Codec
 import Demo
@@ -17,14 +17,14 @@ struct DemoCockpit {
     private let sender: DeliveryService
     private let receiver: DemoReceiver
     private let ladders: [String]
-    /// How long to wait for the history before the link is shown without it.
+    /// How long to wait for the history before showing the link anyway.
     private static let maxWaitMilliseconds: Int64 = 30_000
-    /// The time between the simulated visits that keep the shop's event time current. The page shows that time to the
-    /// minute.
+    /// The interval between simulated visits. The visits keep the shop's event time current, and the page shows that
+    /// time to the minute.
     private static let visitIntervalMilliseconds: Int64 = 60_000
 
-    /// Starts a cockpit for `daemon`, which keeps running. `configuration` is the daemon's, and has `receiver` as its
-    /// destination.
+    /// Starts a cockpit for `daemon`, which keeps running. `configuration` is the daemon's configuration, and must list
+    /// `receiver` as a destination.
     init(_ configuration: Configuration, _ daemon: Service, _ page: PageServer, _ receiver: DemoReceiver)
         throws(CockpitFailure)
     {
@@ -56,15 +56,15 @@ struct DemoCockpit {
     /// Shows the shop as it is now, without a history. Call it a few times a second during the simulation.
     func follow() { service.follow() }
 
-    /// Polls the sender, and shows the webhook calls that the receiver has newly received. Call it a few times a second
-    /// during the simulation.
+    /// Polls the sender, and shows any webhook calls that have arrived since the last poll. Call it a few times a
+    /// second during the simulation.
     func pollSender(show: (String) -> Void) {
         sender.poll()
         receiver.takeReceipts().forEach(show)
     }
 
-    /// Starts recording the history, and runs until `shouldStop` returns true. Calls `onReady` once the page has
-    /// everything to show, because the page caches the first trend that it gets for several minutes.
+    /// Starts recording the history, and runs until `shouldStop` returns true. Calls `onReady` only when all of the
+    /// page's data is available, because the page caches its first trend response for several minutes.
     func run(_ shop: DemoShop, shouldStop: () -> Bool, show: (String) -> Void, onReady: () -> Void) throws(DemoFailure)
     {
         let startedAt = TrustedClock.monotonic()

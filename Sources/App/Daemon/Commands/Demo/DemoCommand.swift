@@ -40,13 +40,15 @@ final class DemoCommand {
         guard let duration = CommandLineParser.duration(invocation.value("duration") ?? "20s"), duration >= 1_000,
             duration <= 3_600_000
         else {
-            printError("rfmd demo: --duration: expected a time from 1s to 1h, such as 20s\n")
+            printError("rfmd demo: --duration: expected a duration from 1s to 1h, such as 20s\n")
             return ExitCode.usage
         }
         let isJSON = invocation.flags.contains("json")
         let hasAddress = invocation.value("listen") != nil
         if isJSON && hasAddress {
-            return CommandExit.usage(invocation, "--json serves no cockpit: leave out either --json or --listen").code
+            return CommandExit.usage(
+                invocation, "--json does not start the cockpit: leave out either --json or --listen"
+            ).code
         }
         if let problem = ProcessSetup.checkResourceLimits() { return fail(problem) }
         // A program that reads the summary waits for the process to exit, so the demo must not stay open.
@@ -73,7 +75,7 @@ final class DemoCommand {
         if !json { printOut(line + "\n") }
     }
 
-    /// Returns true once a stop signal has arrived or standard output has lost its reader.
+    /// Returns true once a stop signal has arrived or the reader of standard output has gone away.
     private func isCancelled() -> Bool {
         if !stopRequested && (signals.wait(milliseconds: 0) || hasOutputFailed) {
             stopRequested = true
@@ -112,7 +114,7 @@ final class DemoCommand {
         show(
             """
             The demo simulates one day every \(DemoShop.dayMilliseconds) ms for \(duration / 1_000) s, once rfmd has joined its group (about 4 s).
-            Its embedded broker has no real transactions, so it shows the data flow but not exactly-once.
+            Its embedded broker has no real transactions, so it shows the data flow but not exactly-once delivery.
             These are a few of the events that rfmd emits:
             """
         )
@@ -246,7 +248,7 @@ final class DemoCommand {
                 isCancelled: { service.hasFailed || fitFailure != nil || isCancelled() }, show: show,
                 afterDay: { records in
                     // Start following the daemon only once it has committed something. If the cockpit finds the
-                    // daemon's journal topic empty, it waits for seconds before it retries.
+                    // daemon's journal topic empty, it waits several seconds before retrying.
                     if shop.changes.tierChanges > 0 { cockpit?.follow() }
                     cockpit?.pollSender(show: show)
                     do throws(CommandFailure) { try fitter.endDay(records).map(show) } catch { fitFailure = error }
@@ -274,8 +276,8 @@ final class DemoCommand {
         return lag
     }
 
-    /// Returns the number of records that no committed batch has applied: the input end offsets minus the offsets in
-    /// the last journal records.
+    /// Returns the number of input records that have not been applied in a committed batch. For each partition, this is
+    /// the input's end offset minus the offset in the last journal record.
     private static func lag(_ reader: PartitionReader, _ shop: DemoShop, _ outputs: OutputTopics)
         throws(TransportFailure) -> Int64
     {
@@ -295,7 +297,7 @@ final class DemoCommand {
     }
 
     private func summarize(_ shop: DemoShop, _ service: Service, _ lag: Int64) throws(Failure) {
-        // Lets the subscriber read everything that was written.
+        // Let the subscriber read everything that was written.
         var previous = shop.changes
         repeat {
             previous = shop.changes
@@ -335,7 +337,7 @@ final class DemoCommand {
         }
     }
 
-    /// Summarises the rejected records. The demo sends an invalid record now and then on purpose.
+    /// Summarises the rejected records. The demo deliberately sends the occasional invalid record.
     private func rejections(_ counts: [RecordCounts]) -> String {
         let reasons = RejectionReason.allCases.map { reason in
             (reason.name, counts.map { $0.reasons[Int(reason.rawValue)] }.reduce(0, +))

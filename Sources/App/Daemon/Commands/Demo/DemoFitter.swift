@@ -1,5 +1,5 @@
-// Periodically computes and publishes a fit (a churn model and population statistics) from the demo's simulated
-// customers, as the systemd timer rfmd-fit.timer does for a real shop.
+// Periodically computes and publishes a fit from the demo's simulated customers, as the systemd timer `rfmd-fit.timer`
+// does for a real shop. A fit is a churn model plus population statistics.
 import Analysis
 import Codec
 import Demo
@@ -15,8 +15,8 @@ final class DemoFitter {
     private let engine: Engine
     private let applier: RecordApplier
     private var days: Int64 = 0
-    /// The actions of playbooks (automated campaigns) that became due in the copied state on the latest day. The copy
-    /// has no fit, so they equal the daemon's only for playbooks that need none.
+    /// The playbook actions that fell due in `engine` on the latest day. A playbook is an automated campaign. `engine`
+    /// has no fit, so these actions match the daemon's only for playbooks that do not need a fit.
     private(set) var dueActions: [(customer: String, playbook: String)] = []
 
     init(_ configuration: Configuration) {
@@ -25,8 +25,8 @@ final class DemoFitter {
         applier = RecordApplier(engine: engine, version: configuration.version)
     }
 
-    /// Applies the records of the next day. Publishes a fit if one is due. Returns a line to print for the first fit,
-    /// and otherwise nil.
+    /// Applies the next day's records, and publishes a fit if one is due. Returns a line to print if this is the first
+    /// fit, and nil otherwise.
     func endDay(_ records: [DemoRecord]) throws(CommandFailure) -> String? {
         for record in records {
             let context = RecordContext(input: 0, key: nil, timestamp: record.occurredAt, wallTime: record.occurredAt)

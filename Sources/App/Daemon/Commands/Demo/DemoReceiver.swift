@@ -5,7 +5,7 @@ import Intake
 import Synchronization
 import Worker
 
-/// Listens for as long as the instance lives.
+/// Listens until the instance is deallocated.
 final class DemoReceiver {
     private final class Handler: Sendable {
         let secret = Webhook.newSecret()
@@ -40,13 +40,13 @@ final class DemoReceiver {
         self.handler = handler
     }
 
-    /// The entry of `destinations` that sends all warnings here, in YAML.
+    /// A YAML entry for `destinations` that sends all warnings to this receiver.
     var destination: String {
         "{ name: demo-receiver, kind: webhook, url: '\(server.address)/', secrets: ['\(handler.secret.revealed())'], "
             + "events: [warnings], start: earliest, concurrency: 4 }"
     }
 
-    /// Returns the receipts that no earlier call has returned.
+    /// Returns the receipts collected since the previous call.
     func takeReceipts() -> [String] {
         handler.receipts.withLock { receipts in
             defer { receipts.unprinted = [] }

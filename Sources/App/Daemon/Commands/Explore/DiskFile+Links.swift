@@ -1,5 +1,5 @@
-// Finds out, without parsing an event file, whether it links or merges customer ids. Such a file needs the `identity`
-// feature of the configuration.
+// Checks whether an event file links or merges customer ids, without parsing the file. Such a file needs `identity` to
+// be enabled in the configuration.
 import Import
 
 extension DiskFile {

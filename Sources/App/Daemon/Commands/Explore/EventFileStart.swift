@@ -1,5 +1,5 @@
-// Looks at the beginning of a file, to distinguish NDJSON event files from a shop's exported tables, and to find what
-// their events contain.
+// Inspects the start of a file to tell NDJSON event files from a shop's exported tables, and to find out what the
+// events contain.
 import Import
 import Model
 
@@ -15,7 +15,7 @@ struct EventFileStart {
     }
 
     /// Whether the first line is JSON, possibly after a key and a tab. This is also true for JSON files that are not
-    /// NDJSON, because the reader of event files gives the better error message for them.
+    /// NDJSON, because the event file reader gives a better error message for them.
     var isJSON: Bool {
         let byteOrderMark: [UInt8] = [0xEF, 0xBB, 0xBF, 0xFE, 0xFF]
         let line = bytes.drop { $0 <= 0x20 || byteOrderMark.contains($0) }.prefix { $0 != 0x0A && $0 != 0x0D }
@@ -35,7 +35,7 @@ struct EventFileStart {
             actions: has("\"action\":") ? ["view", "cart", "share", "review"] : [])
     }
 
-    /// How often each currency is the value of a member called `currency`.
+    /// The number of times that each currency code appears in a `currency` member.
     var currencyCounts: [String: Int] {
         var counts: [String: Int] = [:]
         for key in bytes.ranges(of: "\"currency\"".utf8) {

@@ -1,5 +1,5 @@
 // `rfmd explore` shows a shop's exports or event files in the cockpit (rfmd's web UI). It needs no broker and writes no
-// file.
+// files.
 import Cockpit
 import Codec
 import Glibc
@@ -11,10 +11,10 @@ import Worker
 enum ExploreCommand {
     static func run(_ invocation: Invocation) -> Int32 {
         do throws(CommandExit) {
-            // There is nothing to save or to remove, so a signal can end the process at any time.
-            var none = sigset_t()
-            sigemptyset(&none)
-            pthread_sigmask(SIG_SETMASK, &none, nil)
+            // There is nothing to save or clean up, so a signal can end the process at any time.
+            var emptyMask = sigset_t()
+            sigemptyset(&emptyMask)
+            pthread_sigmask(SIG_SETMASK, &emptyMask, nil)
             let server = try PageServer(invocation)
             var files = try ExploredFiles(invocation, asking: Prompt())
             printOut(files.report)
@@ -32,7 +32,7 @@ enum ExploreCommand {
                 })
             // From here on, a signal is the normal way to stop.
             for number in [SIGINT, SIGTERM] { signal(number) { _ in _exit(ExitCode.success) } }
-            let zoneHint = files.locale.isZoneChosen ? "" : "If the shop's days begin in another zone, add --zone\n"
+            let zoneHint = files.locale.isZoneChosen ? "" : "If the shop is in another time zone, add --zone\n"
             printOut(shop.report + zoneHint + "\nOpen the cockpit: \(server.link)\nPress Ctrl-C to stop.\n")
             if hasOutputFailed { return ExitCode.failure }
             NextStep.print(nextStep(invocation, files))

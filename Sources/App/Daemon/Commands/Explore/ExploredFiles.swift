@@ -1,4 +1,4 @@
-// Reads the files of `rfmd explore` into events, and determines the currency and the time zone in which they are shown.
+// Converts the files given to `rfmd explore` into events, and determines which currency and time zone to show them in.
 import Analysis
 import Codec
 import Engine
@@ -17,11 +17,12 @@ struct ExploredFiles {
     let hasEventFiles: Bool
     /// Describes what was read and what was left out.
     private(set) var report = ""
-    /// The time at which the files end, in ms. It is the end of a day, unless that day is unfinished.
+    /// The time at which the files end, in ms. This is the end of the last day, unless the files cover only part of
+    /// that day.
     private(set) var end: Int64 = 0
-    /// The files and options with which `rfmd import` reads the same exports, or nil if there are only event files.
+    /// The arguments that make `rfmd import` read the same exports, or nil if there are only event files.
     private(set) var importArguments: String?
-    /// The exports in which `rfmd init` would find the attributes and dimensions that are shown.
+    /// The exports to pass to `rfmd init` so that it finds the same attributes and dimensions.
     private(set) var portraitExports: [String] = []
     private var events = EventLog()
 
@@ -38,8 +39,8 @@ struct ExploredFiles {
             exports.isEmpty && customers.isEmpty
             ? nil : try ImportedFiles.read(exports, unread: unread, invocation, given, asking: terminal)
         locale = try ShopLocale(invocation, given.settings, imported, eventFiles, asking: terminal)
-        // Enable `identity` only if the files link customer ids. It sends every event through the slower mapper of the
-        // intake (the mapping and repartition stage).
+        // Enable `identity` only if the files link customer ids. With `identity`, every event goes through the intake's
+        // mapper, which is slower. The intake is the mapping and repartition stage.
         let links =
             invocation.value("config") == nil
             && (imported?.importer.aliases.isEmpty == false || eventFiles.contains(where: \.mentionsLinks))
@@ -70,13 +71,16 @@ struct ExploredFiles {
             try add(eventFiles, invocation, aliases: imported?.importer.aliases ?? AliasTable())
         }
         events.applyDepartures()
-        if links { report += "The ids of one person count as one customer, as with 'identity' in a configuration\n" }
+        if links {
+            report +=
+                "Ids that belong to the same person count as one customer, as with 'identity' in a configuration\n"
+        }
         try determineEnd(
             invocation, imported?.importer,
             sources: min(1, exports.count) + eventFiles.count + invocation.all("input").count { $0.contains("=") })
     }
 
-    /// Hands the events over, so that their memory is free once they have been replayed.
+    /// Moves the events out, so that their memory can be freed once they have been replayed.
     mutating func takeEvents() -> EventLog {
         defer { events = EventLog() }
         return events
@@ -124,7 +128,7 @@ struct ExploredFiles {
         let applier = RecordApplier(
             engine: Engine(rules: configuration.rules, hashKey: Genesis.fixedHashKey), version: version)
         var context = RecordContext(input: 0, key: nil, timestamp: nil, wallTime: TrustedClock().now())
-        // As in a daemon, an imported profile must not overturn a refused consent.
+        // As in the daemon, an imported profile must not override a customer's opt-out.
         context.isBackfill = areProfiles
         var (log, counts) = (takeEvents(), RecordCounts())
         let collector = EventCollector(backdatesImportedOrders: false) { log.add($0) }
@@ -171,7 +175,7 @@ struct ExploredFiles {
                     "Their currency is not \(configuration.version.money.currency): give its rate in money.rates of a --config file"
                 case .erasureOff: "They ask to erase customers, who are still shown: add 'erasure' to a --config file"
                 case .tooFarInFuture: "They are dated in the future: check --zone and --dates"
-                default: "To list them, give the events to 'rfmd replay'"
+                default: "To list them, pass the events to 'rfmd replay'"
                 }
             report += "Left out: \(count.counted("event")) (\(reason.name)). \(advice)\n"
         }
@@ -186,24 +190,24 @@ struct ExploredFiles {
         if let first = strays.first {
             report +=
                 "Left out: \(strays.count.counted("event")) dated long after all others, from \(CivilTime.text(first)) on. "
-                + "If that is no mistake, add --exported with the time of the export\n"
+                + "If these dates are correct, add --exported with the time of the export\n"
         }
-        // Several files follow each other in the log, so they must be merged however small they are.
+        // Multiple files are concatenated in the log, so they must be sorted together even if they are small.
         if events.sortIfDisordered(tolerance: sources > 1 ? 0 : events.count / 100) && sources == 1 {
             report += "The events were not in time order, and have been sorted\n"
         }
-        // Add the customer profiles only after the events with outlying dates are removed, and no later than the last
-        // remaining event, so that they cannot change the end time.
+        // Add the customer profiles only after removing the outliers, and date them no later than the last remaining
+        // event. That way they cannot change the end time.
         if let importer, importer.profileCount > 0 {
             let limit = events.lastTime ?? .max
             add(areProfiles: true) { importer.forEachProfile(notAfter: limit, $0) }
         }
         guard let last = events.lastTime else {
-            printError("\(report)rfmd explore: the files contain no event that can be used\n")
+            printError("\(report)rfmd explore: the files contain no usable events\n")
             throw CommandExit(code: ExitCode.failure)
         }
         let zone = configuration.version.zone
-        // Ignore an export date in a file's name that is a week or more after the last event. Such an export covers an
+        // Ignore the export date in a file name if it is a week or more after the last event. Such an export covers an
         // earlier period.
         var stated =
             given ?? importer?.statedExportTime.flatMap { $0 - last < 7 * CivilTime.millisecondsPerDay ? $0 : nil }

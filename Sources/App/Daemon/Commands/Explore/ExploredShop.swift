@@ -1,6 +1,6 @@
-// Computes what `rfmd explore` shows: it computes a fit (a churn model and population statistics) from the events, and
-// then replays them with that fit while it records the history for the cockpit (rfmd's web UI). The result equals
-// `rfmd fit` followed by `rfmd replay --fit`.
+// Computes what `rfmd explore` shows. It first computes a fit (a churn model and population statistics) from the
+// events. It then replays the events with that fit, and records the history for the cockpit (rfmd's web UI). The result
+// is the same as running `rfmd fit` followed by `rfmd replay --fit`.
 import Analysis
 import Cockpit
 import Codec
@@ -12,9 +12,9 @@ import Rules
 import Worker
 
 struct ExploredShop {
-    /// The time as of which the shop is shown, in ms.
+    /// The point in time that the cockpit shows, in ms.
     let time: Int64
-    /// A description of what is shown, and with which fit.
+    /// Describes what is shown and which fit was used.
     private(set) var report = "\n"
     private var engines: [Engine] = []
     private var version: Version
@@ -22,10 +22,10 @@ struct ExploredShop {
 
     /// The number of days of history to keep.
     private static let historyDays: Int64 = 3_660
-    /// The number of changes that a thread collects before it writes them.
+    /// The number of changes that a thread buffers before writing them.
     private static let changesPerWrite = 20_000
 
-    /// The replay of some of the customers. Only one thread uses a part until that thread is joined.
+    /// The replay state for a subset of the customers. Each part is confined to one thread until that thread is joined.
     private final class Part: @unchecked Sendable {
         let engine: Engine
         var recorder: PastRecorder?
@@ -51,7 +51,8 @@ struct ExploredShop {
         }
     }
 
-    /// Replays the events on several processors, each with its own customers. Returns the parts that have customers.
+    /// Replays the events in parallel, splitting the customers among the threads. Returns the parts that have
+    /// customers.
     private func play(_ events: EventLog, _ version: Version, _ title: String, prepare: (Part) -> Void = { _ in })
         -> [Part]
     {
@@ -81,8 +82,8 @@ struct ExploredShop {
     }
 
     private mutating func fit(_ events: EventLog, _ configuration: Configuration) {
-        // Leave out the playbooks (automated campaigns), which the fit does not need, unless one of them makes the
-        // engine retain orders for longer.
+        // The fit does not need the playbooks (automated campaigns), so leave them out unless one of them extends order
+        // retention.
         let lean = version.withoutPlaybooks
         let retainsEnough = lean.ruleset(with: lean.fit).retentionDays == configuration.rules.retentionDays
         let fit = Fit(
@@ -108,8 +109,8 @@ struct ExploredShop {
         if let failure = parts.compactMap(\.failure).first { throw failure }
         let recorder = newRecorder(version.ruleset(with: version.fit))
         for other in parts.compactMap(\.recorder) { recorder.addCounts(of: other) }
-        // The last day has no stored counts, because reports take them from the state. Include it in the range of
-        // reconstructed days nevertheless.
+        // The last day has no stored counts, because reports compute them from the state. Include that day in the
+        // reconstructed range anyway.
         try recorder.finish(history, end: time + 1) { $0.lastDay = today }
         engines = parts.map(\.engine)
         describe(refused: parts.reduce(0) { $0 + $1.refused })
@@ -132,7 +133,7 @@ struct ExploredShop {
                 + "these orders grants no grace period, so it starts with fewer customers in the higher tiers (docs/past.md)\n"
         }
         if refused > 0 {
-            report += "Left out: \(refused.counted("event")) beyond a limit of the state (docs/limits.md)\n"
+            report += "Left out: \(refused.counted("event")) that exceeded a state limit (docs/limits.md)\n"
         }
     }
 

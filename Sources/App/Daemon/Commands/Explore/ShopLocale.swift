@@ -1,4 +1,4 @@
-// Chooses the currency, the exchange rates and the time zone of `rfmd explore`, where the configuration names none.
+// Chooses the currency, exchange rates and time zone for `rfmd explore` when the configuration does not set them.
 import Codec
 import Import
 import Model
@@ -9,7 +9,7 @@ struct ShopLocale {
     private var currency: String?
     private(set) var rates: [(currency: String, rate: String)] = []
     private var zone: String?
-    /// Whether the user named the zone. Otherwise it is only inferred from the files, and may not be the shop's.
+    /// Whether the user specified the zone. Otherwise it is only inferred from the files, and may not be the shop's.
     private(set) var isZoneChosen: Bool
 
     init(
@@ -24,8 +24,8 @@ struct ShopLocale {
         isZoneChosen = settings.time.zone.isExplicit || choices.zone != nil || isZoneAnswered
         if !settings.time.zone.isExplicit {
             zone = importer?.zoneName ?? choices.zone
-            // If the files have orders but no zone was inferred, their times have several UTC offsets, as they do
-            // across daylight saving time. Prompt for the zone.
+            // If the files have orders but no zone was inferred, their times have several UTC offsets, for example
+            // because of daylight saving time. Prompt for the zone.
             if zone == nil, importer?.eventCounts.orders ?? 0 > 0, let answer = terminal.flatMap(ShopLocale.askZone) {
                 (zone, isZoneChosen) = (answer, true)
             }
@@ -37,7 +37,7 @@ struct ShopLocale {
         for file in eventFiles { counts.merge(EventFileStart(file).currencyCounts, uniquingKeysWith: +) }
         let found = counts.sorted { ($1.value, $0.key) < ($0.value, $1.key) }.map(\.key)
         if !settings.money.currency.isExplicit {
-            // --currency is for amounts without a currency, so it only applies if there can be such amounts.
+            // --currency applies to amounts that state no currency, so ignore it if there cannot be any such amounts.
             let named = choices.currency.flatMap { found.isEmpty || found.contains($0) ? $0 : nil }
             currency = named ?? found.first ?? terminal.flatMap(ShopLocale.askCurrency)
         }
@@ -62,7 +62,7 @@ struct ShopLocale {
     }
 
     private static func askZone(_ terminal: Prompt) -> String? {
-        terminal.ask("In which time zone is the shop?", suggestion: ZoneLoader.machineZone) {
+        terminal.ask("What time zone is the shop in?", suggestion: ZoneLoader.machineZone) {
             ImportInterview.zoneName($0) == nil ? "Use a name such as Europe/Berlin." : nil
         }.flatMap(ImportInterview.zoneName)
     }
@@ -73,14 +73,14 @@ struct ShopLocale {
         }?.uppercased()
     }
 
-    /// Returns nil if the orders in this currency are to be left out.
+    /// Prompts for an exchange rate. Returns nil if the user chooses to leave out orders in this currency.
     private static func askRate(_ terminal: Prompt, of currency: String, in base: String) -> String? {
         let answer = terminal.ask(
             "Some orders are in \(currency). What is 1 \(currency) worth in \(base)?", suggestion: "leave them out"
         ) { text in
             let rate = try? Decimal(text.replacing(",", with: "."))
             let isValid = rate.map { $0.coefficient > 0 && abs($0.scale) <= 18 } ?? (text == "leave them out")
-            return isValid ? nil : "Type a number such as 1.15, or nothing to leave these orders out."
+            return isValid ? nil : "Type a number such as 1.15, or press Enter to leave these orders out."
         }
         return answer == "leave them out" ? nil : answer?.replacing(",", with: ".")
     }

@@ -1,4 +1,4 @@
-// Checks whether the daemon has caught up with its input topics before a scheduled `rfmd fit`. A model that is trained
+// Checks, before a scheduled `rfmd fit`, that the daemon has caught up with its input topics. A model that is trained
 // on a partly loaded order history would misrepresent the shop.
 import Codec
 import Glibc
@@ -7,10 +7,10 @@ import KafkaTransport
 import Worker
 
 enum BacklogCheck {
-    /// How long the daemon may take to process the records that the inputs hold when the check starts, in ms.
+    /// How long to wait for the daemon to process the existing backlog, in ms.
     private static let timeoutMilliseconds: Int64 = 10_000
 
-    /// Returns a partition whose records are not processed within the timeout, or nil if there is none.
+    /// Returns a partition that still has unprocessed records after the timeout, or nil if the daemon has caught up.
     static func partition(_ configuration: Configuration) throws(CommandFailure) -> TopicPartition? {
         let client = ClientOptions(configuration, instance: "fit")
         var intake = client
@@ -50,8 +50,8 @@ enum BacklogCheck {
         } catch { throw LiveTopics.failure(error, client.bootstrap) }
     }
 
-    /// Returns true if a record has one of these offsets. Lag alone does not prove that: an idle group does not commit
-    /// past transaction markers, and offsets may also belong to aborted or deleted records.
+    /// Returns true if the offset range contains a record. Lag alone does not prove that it does: an idle group does
+    /// not commit past transaction markers, and offsets may also belong to aborted or deleted records.
     private static func hasRecord(
         _ partition: TopicPartition, _ offsets: Range<Int64>, _ reader: PartitionReader
     ) throws(TransportFailure) -> Bool {

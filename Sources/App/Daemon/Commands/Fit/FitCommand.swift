@@ -1,5 +1,5 @@
-// `rfmd fit` computes a fit: the churn model and the population statistics that rules can refer to. It learns them from
-// event files, a state file or the running daemon's state.
+// `rfmd fit` computes a fit: the churn model and the population statistics that rules can refer to. It derives them
+// from event files, a state file or the running daemon's state.
 import Analysis
 import Cockpit
 import Codec
@@ -47,8 +47,8 @@ enum FitCommand {
         return NextStep("put the fit into force", command)
     }
 
-    /// Computes a fit from the data that the command line names. It opens the output file first, so that a long run
-    /// does not fail at its end.
+    /// Computes a fit from the data given on the command line. Opens the output file first, so that a bad path is
+    /// reported before a long run rather than after it.
     private static func fit(_ invocation: Invocation, output: String?) throws(CommandExit) -> (FitReport, AtomicFile?) {
         let state = invocation.value("state")
         let inputs =
@@ -65,7 +65,7 @@ enum FitCommand {
             return (try fitFiles(invocation, horizon: horizon), file)
         }
         if invocation.value("until") != nil {
-            throw .usage(invocation, "--until needs event files: a state is always fitted as it is now")
+            throw .usage(invocation, "--until needs event files: a fit from state always uses the latest data")
         }
         return (try fitState(invocation, horizon: horizon), file)
     }
@@ -101,8 +101,8 @@ enum FitCommand {
 }
 
 extension CustomerQueryRunner {
-    /// Computes a fit from the state. The fit has the statistics that `configuration` and the running rules need. If it
-    /// has no model, it includes the reason.
+    /// Computes a fit from the state. The fit includes the statistics needed by `configuration` or by the running
+    /// rules. If no model could be fitted, it includes the reason instead.
     ///
     /// The report counts the customers who would change segment if `configuration` and the fit were both applied. With
     /// `keepsRunningRules`, or without a configuration, it counts those who would change because of the fit alone.

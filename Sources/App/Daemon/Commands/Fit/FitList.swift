@@ -1,6 +1,6 @@
-// Formats the output of `rfmd fit --list`: the published fits (churn model and population statistics), newest first,
-// each with its status under the configured rules. A fit is "in force" while it is the active one. A scheduled fit is
-// "held back", that is published but not activated, if it would move too many customers to another segment.
+// Formats the output of `rfmd fit --list`: the published fits, newest first, each with its status under the configured
+// rules. A fit is a churn model plus population statistics. The active fit is "in force". A scheduled fit that would
+// move too many customers to another segment is "held back": it is published but not activated.
 import Codec
 import Model
 import Rules
@@ -47,7 +47,7 @@ struct FitList {
             .map { $0 + "\n" }.joined()
     }
 
-    /// One JSON object for each fit, each on its own line.
+    /// The fits as JSON, one object per line.
     var json: String {
         rows.map { record, status, _ in
             "{\"id\":\"\(record.fit.id)\",\"status\":\"\(status.rawValue)\",\"published_at\":\"\(CivilTime.text(record.publishedAt))\","

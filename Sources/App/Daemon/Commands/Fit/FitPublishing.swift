@@ -1,5 +1,5 @@
-// Implements --apply, --restore, --list and --scheduled of `rfmd fit`. A fit is a churn model plus population
-// statistics. It is published to a Kafka topic, from which every daemon of the consumer group loads it.
+// Implements the --apply, --restore, --list and --scheduled options of `rfmd fit`. A fit is a churn model plus
+// population statistics. It is published to a Kafka topic, and every daemon in the consumer group loads it from there.
 import Analysis
 import Codec
 import Glibc
@@ -13,12 +13,12 @@ struct FitPublishing {
     private let configuration: Configuration
     private let topic: FitTopic
 
-    /// The option that selects each action, and the options that go with it besides --config.
+    /// Pairs the option that selects each action with the other options that the action accepts, apart from --config.
     private static let actions = [
         ("apply", ["from", "horizon"]), ("restore", []), ("list", ["json"]), ("scheduled", []),
     ]
 
-    /// Runs the action that the command line selects. Returns false if it selects none.
+    /// Runs the action selected on the command line. Returns false if no action was selected.
     static func run(_ invocation: Invocation) throws(CommandExit) -> Bool {
         guard let action = try action(invocation) else { return false }
         let horizon = try invocation.horizon()
@@ -35,7 +35,8 @@ struct FitPublishing {
             return NextStep("write a configuration", invocation.suggestedCommand(["init", path], keeping: []))
         }
         try invocation.requireConfigurationFile()
-        // This check reads no secrets, so that the systemd timer needs no secrets unless the rules use a fit.
+        // Load the configuration without secrets for this check, so that the systemd timer needs secrets only if the
+        // rules use a fit.
         if action != "list", try !Configuration.required(path, isForKafka: false).rules.needsFit {
             printNothingToDo("no rule in \(path) needs a fit")
             return NextStep(
@@ -121,7 +122,7 @@ struct FitPublishing {
             throw CommandFailure(message: "the fit \(fit.id) was not applied: \(reason)")
         }
         try topic.publish(fit)
-        printOut("Published the fit \(fit.id). Every running daemon of the group loads it within seconds.\n")
+        printOut("Published the fit \(fit.id). Every running daemon in the group loads it within seconds.\n")
     }
 
     // MARK: Scheduled refits
@@ -151,7 +152,7 @@ struct FitPublishing {
             printOut(
                 report.text
                     + "\nThis refit is held back, because it would move more than \(configuration.settings.fit.maxMovedPercent) % "
-                    + "of the buyers, on a ladder or in their warnings (fit.max_moved).\nTo put it into force, run 'rfmd fit --restore \(report.fit.id)'.\n"
+                    + "of the buyers on a ladder, or change their warnings (fit.max_moved).\nTo put it into force, run 'rfmd fit --restore \(report.fit.id)'.\n"
             )
         }
     }

@@ -1,5 +1,5 @@
-// Formats the report of `rfmd fit` for a terminal. It describes the fit (churn model and population statistics), and
-// how many customers the fit would move between the segments of each ladder (segmentation).
+// Formats the report of `rfmd fit` for a terminal. The report describes the fit, which is a churn model plus population
+// statistics. It also shows how many customers would change segment on each ladder (segmentation).
 import Analysis
 import Codec
 import Model
@@ -27,7 +27,7 @@ extension FitReport {
         if fit.customers > Population.sampleSize {
             sentences.append("The model comes from a sample of about \(Population.sampleSize) customers.")
         }
-        sentences.append("For customers who spend the shop's mean per order, it is:")
+        sentences.append("For customers with the shop's average order value, the risk is:")
         let inactiveDays = [0, model.horizon, 2 * model.horizon]
         let gap = max(1, model.horizon / 2)
         let rows = [1, 2, 5].map { (days: Int64) in

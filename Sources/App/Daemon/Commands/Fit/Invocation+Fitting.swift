@@ -1,5 +1,5 @@
-// Parses the command-line options that `rfmd fit`, `rfmd backtest` and the other commands that analyse past orders
-// share.
+// Parses the command-line options shared by `rfmd fit`, `rfmd backtest` and the other commands that analyse past
+// orders.
 import Analysis
 import Glibc
 import Model
@@ -8,8 +8,8 @@ import Rules
 import Settings
 
 extension Invocation {
-    /// Returns the configuration for reading event files. If none is named and the default file does not exist, it
-    /// returns a built-in one that reads rfmd's native event format and uses the preset `adaptive`.
+    /// Returns the configuration for reading event files. If --config is not given and the default file does not exist,
+    /// returns a built-in configuration that reads rfmd's native event format and uses the preset `adaptive`.
     func configurationForFiles() throws(CommandExit) -> Configuration {
         let fallback = OptionTable.defaultConfig
         if let path = value("config") ?? (access(fallback, F_OK) == 0 || errno != ENOENT ? fallback : nil) {
@@ -18,7 +18,7 @@ extension Invocation {
         return .adaptive
     }
 
-    /// Returns the files to read, having checked that they are readable.
+    /// Returns the files to replay, after checking that they are readable.
     func replayPlan(_ configuration: Configuration) throws(CommandExit) -> ReplayPlan {
         let plan: ReplayPlan
         do throws(ReplayPlan.UsageError) { plan = try ReplayPlan(self, configuration) } catch {
@@ -48,7 +48,7 @@ extension Invocation {
         throw .usage(self, "--horizon cannot be '\(text)': \(ChurnModel.expectedHorizon)")
     }
 
-    /// Returns the time in ms that an option names. A date stands for the last millisecond of that day in `zone`.
+    /// Parses an option's value as a time in ms. A date stands for the last millisecond of that day in `zone`.
     func endOfDayOrTime(_ option: String, in zone: ZoneTable) throws(CommandExit) -> Int64? {
         guard let text = value(option) else { return nil }
         let endOfDay = CivilTime.parse(text + "T00:00:00Z").map {

@@ -20,9 +20,9 @@ struct RefitPolicy {
     /// The wall-clock time in ms.
     let now: Int64
 
-    /// How long to wait after a refit was held back before making another, in ms. The systemd timers of other machines
-    /// fire within this time.
-    private static let heldBackMilliseconds: Int64 = 12 * 3_600_000
+    /// How long to wait before refitting after a refit was held back, in ms. This is long enough for the systemd timers
+    /// on other machines to have fired.
+    private static let holdBackCooldownMilliseconds: Int64 = 12 * 3_600_000
 
     private var inForce: FitRecord? { fits.inForce(for: configuration.compiled) }
 
@@ -34,9 +34,9 @@ struct RefitPolicy {
         return Set(statistics + (configuration.rules.needsModel && fit.model == nil ? ["the model"] : []))
     }
 
-    /// The reason why no new fit is needed now, or nil if one is due.
+    /// Why no new fit is needed yet, or nil if one is due.
     var reasonToWait: String? {
-        if let held = fits.heldBack, now - held.publishedAt < RefitPolicy.heldBackMilliseconds {
+        if let held = fits.heldBack, now - held.publishedAt < RefitPolicy.holdBackCooldownMilliseconds {
             return "the refit \(held.fit.id) was held back a short while ago"
         }
         guard let inForce, isFresh, missingValues(in: inForce.fit).isEmpty else { return nil }
@@ -44,11 +44,11 @@ struct RefitPolicy {
         return "the fit \(inForce.fit.id) stays in force until \(CivilTime.text(dueAt))"
     }
 
-    /// Decides what to do with a new fit that would move at most `movedShare` (0 to 1) of the customers in any one
-    /// segmentation.
+    /// Decides what to do with a new fit. `movedShare` is the largest share of customers that it would move in any one
+    /// segmentation, from 0 to 1.
     func decision(for fit: Fit, movedShare: Double) -> Decision {
         if let reason = fit.reasonNotToApply(for: configuration.rules) { return .discard(reason: reason) }
-        // If no fit covers the configuration, the daemon may still be running earlier rules with the newest one.
+        // If no fit covers the configuration, the daemon may still be running earlier rules with the newest fit.
         guard
             let previous = inForce
                 ?? fits.records.first(where: { $0.heldBackShare == nil && $0.fit.currency == fit.currency })
@@ -57,19 +57,20 @@ struct RefitPolicy {
         // many customers.
         if !missingValues(in: previous.fit).isSubset(of: missingValues(in: fit)) { return .publish }
         if isFresh {
-            return .discard(reason: "a new fit has no more values than \(previous.fit.id), which is not due yet")
+            return .discard(reason: "a new fit would add no values to \(previous.fit.id), and a refit is not due yet")
         }
         return movedShare > Double(configuration.settings.fit.maxMovedPercent) / 100 ? .holdBack : .publish
     }
 }
 
 extension Fit {
-    /// Returns why this fit is of no use to `rules`, or nil if it is worth activating.
+    /// Returns the reason that `rules` cannot use this fit, or nil if the fit is worth activating.
     func reasonNotToApply(for rules: Ruleset) -> String? {
         if rules.needsModel {
             return missingModelReason.map { "the rules need a model, and there is none because \($0)" }
         }
         if rules.statistics.contains(where: { statistics[$0.name].flatMap(\.self) != nil }) { return nil }
-        return "none of the statistics that the rules need has a value, which takes \(Statistic.minCustomers) customers"
+        return
+            "none of the statistics that the rules need has a value yet: each needs \(Statistic.minCustomers) customers"
     }
 }

@@ -1,14 +1,14 @@
-// Searches an SQLite file for a customer id: every table, and also the raw bytes, which may still hold deleted rows.
+// Searches an SQLite file for a customer id. The search covers every table and also the file's raw bytes, which may
+// still hold deleted rows.
 import Glibc
 import History
 import Model
 
 struct DatabaseSearch {
     private let matcher: IDMatcher
-    /// The tables may hold longer ids that contain the id, as joann@example.com contains ann@example.com. This set has
-    /// the bytes that surround the id in each of them. A match in the raw bytes with the same surroundings is not
-    /// counted.
-    private var longerIDs: Set<Surroundings> = []
+    /// The bytes on either side of the id wherever it occurs inside a longer id in the tables. For example,
+    /// `joann@example.com` contains `ann@example.com`. A raw match with the same surrounding bytes is not counted.
+    private var longerIDSurroundings: Set<Surroundings> = []
 
     private struct Surroundings: Hashable {
         var before: [UInt8]
@@ -48,7 +48,7 @@ struct DatabaseSearch {
                 if isMatch { count += 1 }
             }
         }
-        longerIDs.formUnion(values)
+        longerIDSurroundings.formUnion(values)
         return count
     }
 
@@ -61,7 +61,7 @@ struct DatabaseSearch {
         }
     }
 
-    /// Returns how often the id's bytes occur in a file. Call `rows` for the database first.
+    /// Returns the number of times that the id's bytes occur in a file. Call `rows` on the database first.
     func occurrences(in path: String) throws(CommandFailure) -> Int {
         let file = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
         if file < 0 && errno == ENOENT { return 0 }
@@ -70,7 +70,7 @@ struct DatabaseSearch {
         let (piece, margin, buffer) = (1 << 20, DatabaseSearch.surroundingBytes, ByteBuffer())
         var (start, count) = (0, 0)
         while true {
-            // Each piece is read with the bytes around it, so that no match is cut in two.
+            // Read each piece with some overlap, so that a match that spans two pieces is still found.
             let lead = min(start, margin)
             let length = lead + piece + matcher.id.count + margin
             buffer.removeAll()
@@ -80,7 +80,7 @@ struct DatabaseSearch {
             let bytes = buffer.bytes
             for range in IDMatcher.ranges(of: matcher.id, in: bytes)
             where (lead..<lead + piece).contains(range.lowerBound) {
-                let isLongerID = longerIDs.contains {
+                let isLongerID = longerIDSurroundings.contains {
                     bytes[..<range.lowerBound].suffix($0.before.count).elementsEqual($0.before)
                         && bytes[range.upperBound...].starts(with: $0.after)
                 }

@@ -1,4 +1,5 @@
-// `rfmd erase ID` asks the daemon to erase a person, and `rfmd erase --verify ID` searches for what remains of them.
+// `rfmd erase ID` asks the daemon to erase a person, and `rfmd erase --verify ID` searches for any remaining data about
+// that person.
 import Intake
 import Model
 import Options
@@ -38,17 +39,17 @@ struct EraseCommand {
             try IdentityTopics(configuration)
         }
         defer { topics.close() }
-        let (aliases, before) = try CommandExit.reporting(invocation) { () throws(CommandFailure) in
+        let (aliases, alreadyErased) = try CommandExit.reporting(invocation) { () throws(CommandFailure) in
             (try topics.aliases(), try topics.erased())
         }
-        // Erase the lower-case spelling of an email address too. The input formats convert addresses to lower case, but
-        // a person who asks to be erased may have used upper-case letters.
+        // Also erase the lowercase form of an email address. The input formats lowercase addresses, but the person who
+        // asked to be erased may have typed capitals.
         let spellings = id.contains("@") && id != id.lowercased() ? [id.lowercased(), id] : [id]
         let survivors = spellings.map { aliases.survivor(of: Array($0.utf8)) }
         let survivor = survivors[0]
         var seen = Set<[UInt8]>()
         let ids = survivors.flatMap { [$0] + aliases.aliases(of: $0) }.filter { seen.insert($0).inserted }
-        if let earlier = before[survivor], earlier.returnedAt == nil {
+        if let earlier = alreadyErased[survivor], earlier.returnedAt == nil {
             printError("\(IDText.word(survivor)) was already erased at \(CivilTime.text(earlier.erasedAt)).\n")
         } else if ids.count == 1 {
             printError(noteAboutUnknownID)

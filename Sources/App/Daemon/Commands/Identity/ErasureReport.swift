@@ -1,4 +1,4 @@
-// The result of `rfmd erase --verify`: what each store still holds of an id, and what could not be searched.
+// The result of `rfmd erase --verify`: which stores still contain an id, and which could not be searched.
 import Model
 
 struct ErasureReport {
@@ -17,11 +17,11 @@ struct ErasureReport {
     }
 
     var id: String
-    /// When the id was erased. This and the following times are in ms.
+    /// When the id was erased, in ms.
     var erasedAt: Int64?
-    /// The time by which all copies must be gone.
+    /// The time by which all copies must be gone, in ms.
     var deadline: Int64?
-    /// When a later order started a new customer with the same id.
+    /// When a later order started a new customer with the same id, in ms.
     var returnedAt: Int64?
     var places: [Place] = []
     var notSearched: [String] = []

@@ -1,4 +1,4 @@
-// Searches every store that the configuration names, and that this machine can reach, for a customer id.
+// Searches for a customer id in every configured store that this machine can reach.
 import Codec
 import Engine
 import Glibc
@@ -42,7 +42,8 @@ struct ErasureSearch {
         }
         if !matcher.isDistinctive {
             report.notSearched.append(
-                "the raw bytes of databases, where an id of under \(IDMatcher.distinctiveBytes) bytes occurs by chance")
+                "the raw bytes of databases, where an id of under \(IDMatcher.distinctiveBytes) bytes can occur by chance"
+            )
         }
         report.notSearched += [
             "snapshots, databases and segment files on other machines",
@@ -51,8 +52,8 @@ struct ErasureSearch {
         return report
     }
 
-    /// Returns the sorted names in a folder. If the folder cannot be listed, it adds the reason to the report and
-    /// returns nil.
+    /// Returns the sorted names in a folder. If the folder cannot be listed, adds the reason to the report and returns
+    /// nil.
     private mutating func names(in folder: String, _ kind: ErasureReport.Place.Kind) -> [String]? {
         if let names = FileCalls.system.names(folder) { return names.sorted() }
         let code = errno
@@ -87,7 +88,7 @@ struct ErasureSearch {
         } catch { report.places.append(Place(kind: .snapshot, name: folder, failure: error.text)) }
     }
 
-    /// Adds the files that need attention, or one line for all files if none does.
+    /// Adds the files that had a match or an error to the report. If there are none, adds `summary` instead.
     private mutating func add(_ files: [Place], otherwise summary: Place) {
         let notable = files.filter { $0.hits > 0 || $0.failure != nil }
         report.places += notable.isEmpty ? [summary] : notable
@@ -123,7 +124,7 @@ struct ErasureSearch {
     private func matches(_ topic: String, key: UnsafeRawBufferPointer?, value: UnsafeRawBufferPointer?) -> Bool {
         switch topic {
         case outputs.intake: return IntakeStateSearch.ids(key: key, value: value).contains(matcher.id)
-        // These topics should hold no id, and their keys are not customers.
+        // These topics should not contain any customer ids, and are not keyed by customer.
         case outputs.journal, outputs.versions, outputs.erased, outputs.alerts:
             return value.map(matcher.isInBinary) ?? false
         case outputs.deadLetters:
@@ -160,7 +161,7 @@ struct ErasureSearch {
     // MARK: Databases
 
     /// Searches the SQLite files in a folder. `DatabaseSearch` must see a database before its WAL and its damaged
-    /// copies. The sorted order ensures that, because their names begin with the database's name.
+    /// copies. Sorting guarantees this order, because their names begin with the database's name.
     private mutating func searchDatabases(in folder: String) {
         var search = DatabaseSearch(matcher)
         for name in names(in: folder, .database) ?? [] where name.contains(".db") && !name.hasSuffix("-shm") {
@@ -183,8 +184,8 @@ struct ErasureSearch {
 
     // MARK: Segment files
 
-    /// Returns the topic of a broker's folder TOPIC-PARTITION. While a broker deletes or moves such a folder, its name ends
-    /// with .ID-delete, .ID-future or .ID-stray.
+    /// Returns the topic name from a broker's `TOPIC-PARTITION` folder name. While the broker is deleting or moving the
+    /// folder, the name ends in `.ID-delete`, `.ID-future` or `.ID-stray`.
     static func topic(ofFolder name: String) -> String? {
         var name = name[...]
         if ["-delete", "-future", "-stray"].contains(where: { name.hasSuffix($0) }), let dot = name.lastIndex(of: ".") {
@@ -205,7 +206,8 @@ struct ErasureSearch {
                 files.append(searchSegment("\(directory)/\(folder)/\(name)", of: topic))
             }
         }
-        let failure = files.isEmpty ? "it has no segment of rfmd's topics: name a folder of the broker's log.dirs" : nil
+        let failure =
+            files.isEmpty ? "it has no segments for rfmd's topics: use a folder from the broker's log.dirs" : nil
         add(
             files,
             otherwise: Place(kind: .segment, name: "\(files.count.counted("file")) in \(directory)", failure: failure))

@@ -1,5 +1,5 @@
 // Decides whether stored bytes contain a customer id. An id such as "7" must not match every amount and offset, so a
-// short id has to be a whole value. A long id is also found inside binary data.
+// short id matches only as a whole value. A long id is also found inside binary data.
 import Codec
 import Glibc
 import Model
@@ -11,7 +11,7 @@ struct IDMatcher {
 
     /// An id of at least this many bytes is assumed not to occur in other data by chance.
     static let distinctiveBytes = 8
-    /// What precedes an id in rfmd's JSON. The last two are for the elements of an array.
+    /// The strings that can precede an id in rfmd's JSON. The last two match array elements.
     private static let idPrefixes = ["customer_id\":", "\"into\":", "\"subject\":", "[", ","].map { Array($0.utf8) }
 
     init(_ id: String) { (self.id, quoted) = (Array(id.utf8), Array(id.asJSON.utf8)) }
@@ -54,7 +54,7 @@ struct IDMatcher {
     /// a path.
     func isInDeadLetter(_ bytes: UnsafeRawBufferPointer) -> Bool {
         if isInValue(bytes) || !IDMatcher.ranges(of: quoted, in: bytes).isEmpty { return true }
-        // Avro begins with a zero byte, and has no delimiters.
+        // An Avro record begins with a zero byte, and has no delimiters.
         if bytes.first == 0 { return isInBinary(bytes) }
         return bytes.map(IDMatcher.lowercased).withUnsafeBytes { text in
             IDMatcher.ranges(of: id.map(IDMatcher.lowercased), in: text).contains { range in

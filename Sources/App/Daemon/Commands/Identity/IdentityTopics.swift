@@ -18,7 +18,7 @@ final class IdentityTopics {
 
     /// How long to wait for the daemon, in ms.
     static let timeoutMilliseconds: Int64 = 30_000
-    /// The header by which a request is recognised in its dead letter.
+    /// The header that matches a rejected request to its dead letter.
     private static let tokenHeader = "rfmd-request"
 
     init(_ configuration: Configuration) throws(CommandFailure) {
@@ -57,7 +57,7 @@ final class IdentityTopics {
 
     func aliases() throws(CommandFailure) -> AliasTable { AliasTable(try aliasList()) }
 
-    /// Returns true if a dead letter with this reason has not been replayed.
+    /// Returns true if any dead letter with this reason is still waiting to be replayed.
     func hasDeadLetter(_ reason: RejectionReason) throws(CommandFailure) -> Bool {
         if partitions[outputs.deadLetters] == nil { return false }
         return try convertingFailure { () throws(TransportFailure) -> Bool in
@@ -85,7 +85,7 @@ final class IdentityTopics {
         }
     }
 
-    /// Calls `body` with each committed record of a topic, and its partition.
+    /// Calls `body` with each committed record in a topic and the record's partition.
     func forEachRecord(of topic: String, from starts: [Int64] = [], _ body: (RawRecord, Int32) -> Void)
         throws(CommandFailure)
     {

@@ -1,5 +1,5 @@
-// The command-line code that `rfmd erase` and `rfmd merge` share: it checks their operands, prompts for confirmation
-// and formats customer ids.
+// Command-line helpers shared by `rfmd erase` and `rfmd merge`. They check operands, prompt for confirmation and format
+// customer ids.
 import Codec
 import Model
 import Options
@@ -11,10 +11,10 @@ extension Invocation {
                 self, "a placeholder such as 0, undefined or deleted@site.invalid is never a customer")
         }
         if operands.allSatisfy({ (1...Limits.customerIDBytes).contains($0.utf8.count) }) { return }
-        throw CommandExit.usage(self, "a customer id has 1 to \(Limits.customerIDBytes) bytes")
+        throw CommandExit.usage(self, "a customer id must be 1 to \(Limits.customerIDBytes) bytes long")
     }
 
-    /// Ends the command because the configuration does not enable its feature.
+    /// Ends the command because the configuration does not enable the feature that it needs.
     func missingFeature(_ example: String) -> CommandExit {
         printError(
             "rfmd \(command): this is turned off. Add '\(example)' to \(configPath), and restart all instances.\n")

@@ -1,4 +1,4 @@
-// Looks a customer up in the daemon's current state, through the cockpit (rfmd's query server) on this machine.
+// Looks up a customer in the daemon's current state, through the cockpit (rfmd's query server) on this machine.
 import HTTPServer
 import Intake
 import Model
@@ -6,17 +6,17 @@ import Model
 struct LiveCustomer: Equatable {
     enum Lookup: Equatable {
         case found(LiveCustomer)
-        /// `similar` is the id of a customer whose id differs only in spelling.
+        /// No customer has this id. `similar` is an existing id that differs only in spelling.
         case absent(similar: String?)
         case unknown(reason: String)
     }
 
-    /// The customer's scalar fields, such as orders, spend and segments, as text by field name.
+    /// The customer's scalar fields as strings, keyed by field name. Examples are orders, spend and segments.
     var facts: [String: String] = [:]
     /// Whether each consent was granted or refused. Consents without a value are left out.
     var consents: [String: Bool] = [:]
 
-    /// Finds the customer who has this id, now or as a former id.
+    /// Finds a customer by their current id or a former one.
     static func find(_ id: String, _ cockpit: CockpitClient) -> Lookup {
         guard cockpit.isReachable else { return .unknown(reason: cockpit.unreachableReason) }
         do throws(CockpitFailure) {

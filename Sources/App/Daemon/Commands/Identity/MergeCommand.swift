@@ -38,7 +38,7 @@ struct MergeCommand {
         } catch { return error.code }
     }
 
-    /// Returns false if the two ids are one customer already.
+    /// Returns false if both ids already belong to the same customer.
     private func preview(_ policy: IdentityPolicy) throws(CommandFailure) -> Bool {
         let (aliases, erased) = (try topics.aliases(), try topics.erased())
         for id in [old, new] {
@@ -60,8 +60,8 @@ struct MergeCommand {
             throw CommandFailure(
                 message: "the customer would have \(total) ids, and identity.max_ids is \(policy.maxIDs)")
         }
-        for (named, survivor) in zip([old, new], survivors) where named != survivor {
-            printOut("\(IDText.word(named)) is a former id of \(IDText.word(survivor)).\n")
+        for (id, survivor) in zip([old, new], survivors) where id != survivor {
+            printOut("\(IDText.word(id)) is a former id of \(IDText.word(survivor)).\n")
         }
         let cockpit = CockpitClient(configuration)
         let sides = zip(survivors, idCounts).map { id, count in
@@ -92,7 +92,7 @@ struct MergeCommand {
             if TrustedClock.monotonic() > deadline {
                 throw CommandFailure(
                     message:
-                        "the merge has begun, and ends by itself once the old id's shard has caught up (see 'rfmd status')"
+                        "the merge has started, and will finish automatically once the old id's shard has caught up (see 'rfmd status')"
                 )
             }
             usleep(500_000)

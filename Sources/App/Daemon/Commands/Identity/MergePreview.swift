@@ -36,7 +36,7 @@ struct MergePreview {
         }
         if isKnown {
             rows += customerRows
-            notes.append("An order that both customers have counts only once.")
+            notes.append("An order that appears under both customers counts only once.")
         }
         notes.append("Later events for \(IDText.word(old.id)) count for \(IDText.word(new.id)). There is no unmerge.")
         return (TextTable.lines(rows) + [""] + notes).map { "\($0)\n" }.joined()
@@ -64,7 +64,7 @@ struct MergePreview {
 
     private static func word(_ consent: Bool?) -> String { consent.map { $0 ? "granted" : "refused" } ?? "-" }
 
-    /// Adds two decimal numbers exactly. Each is either 0 or has the currency's number of decimal places.
+    /// Adds two decimal numbers exactly. Each must either be 0 or have as many decimal places as the currency.
     private static func sum(_ one: String, _ other: String) -> String {
         let places = [one, other].map { $0.drop { $0 != "." }.dropFirst().count }.max() ?? 0
         let total = [one, other].reduce(Int128(0)) { $0 + (Int128($1.filter { $0 != "." }) ?? 0) }

@@ -9,8 +9,8 @@ struct RecountLosses {
     /// The erase requests that have not been carried out, according to the topic of erased ids.
     private var erasures: [(id: String, offset: Int64)] = []
     private var merges: [[String]] = []
-    /// True if an erase request was rejected because its id is an alias. A recount may lose that merge, and then accept
-    /// the request when it reads it again.
+    /// True if an erase request was rejected because its id is an alias. A recount may lose the merge that created the
+    /// alias, and would then accept the request on reading it again.
     private var mayEraseAlias = false
     /// Whether the requests and relay topics belong to this consumer group, so that a recount may delete them.
     private(set) var ownsTopics: Bool

@@ -11,8 +11,8 @@ final class DiskFile: ImportFile {
     /// Whether the contents came from standard input or a pipe, and so cannot be opened again by `name`.
     private let isCopy: Bool
 
-    /// Returns the importable files in a folder, or the path itself if it is not a folder. `unread` has the folder's
-    /// workbooks and compressed files in formats that cannot be imported.
+    /// Returns the importable files in a folder, or the path itself if it is not a folder. `unread` lists any workbooks
+    /// and compressed files in the folder whose format is not supported.
     static func paths(at path: String, alsoEndingWith suffixes: [String] = []) throws(CommandFailure) -> (
         tables: [String], unread: [String]
     ) {

@@ -1,10 +1,10 @@
-// Waits until records that are sent from now on will be evaluated with a published fit (a churn model and population
-// statistics).
+// Waits until any new record is guaranteed to be evaluated with a published fit. A fit is a churn model plus population
+// statistics.
 //
-// That holds in two cases. In the first, every partition of the journal (the topic that records each committed batch)
-// ends with a rules version that has a fit. A shard (one partition's customer state) records the switch there even if
-// it has no customers. In the second, the consumer group has no members. That is enough because a daemon reads the fits
-// after it joins.
+// The guarantee holds in two cases. In the first, the last record in every journal partition refers to a rules version
+// that has a fit. The journal is the topic that records each committed batch. A shard (one partition's customer state)
+// records a version change there even if it has no customers. In the second case, the consumer group has no members.
+// This is enough because a daemon reads the fits after it joins the group.
 import Codec
 import Glibc
 import KafkaTransport
@@ -15,8 +15,8 @@ import Worker
 struct FitAdoption {
     private let client: ClientOptions
     private let topics: OutputTopics
-    /// The timeout exceeds the default session timeout of 45 s, during which a stopped daemon remains a member of its
-    /// group.
+    /// Longer than the default session timeout of 45 s, because a stopped daemon remains a group member until its
+    /// session expires.
     private static let timeoutMilliseconds: Int64 = 90_000
     private static let noticeMilliseconds: Int64 = 5_000
 

@@ -37,7 +37,8 @@ enum ImportCommand {
         } catch { return error.code }
     }
 
-    /// Opens the output file along with the inputs, so that a long import does not fail at its end.
+    /// Opens the output file along with the inputs, so that a bad path is reported before a long import rather than
+    /// after it.
     private static func openFiles(_ invocation: Invocation) throws(CommandFailure) -> (
         [DiskFile], [String], AtomicFile?
     ) {
@@ -103,7 +104,8 @@ enum ImportCommand {
                 throw CommandFailure(message: "nothing was sent: \(undecided)")
             }
             try ImportSender(configuration, invocation).send(importer, report: printReport)
-            // The orders have been sent, so do not fail if this user may not read the published fits (churn models).
+            // The orders have been sent, so do not fail if this user lacks permission to read the published fits (churn
+            // models).
             return next.printAfterSending(isFitMissing: (try? ImportFitter(configuration).isFitMissing()) == true)
         }
         if target == nil { printReport("Nothing was written: add --output FILE or --send\n") }
@@ -112,7 +114,7 @@ enum ImportCommand {
 }
 
 extension Configuration {
-    /// The shops for which an import needs --shop, because otherwise its orders would not be attributed to them.
+    /// The shops that must be named with --shop. Without that option, imported orders would not be attributed to them.
     fileprivate var shopsThatMustBeNamed: [String] {
         let shops = Dictionary(grouping: inputSources, by: \.shop)
         return shops.filter {

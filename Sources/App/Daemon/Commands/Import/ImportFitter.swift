@@ -1,6 +1,6 @@
 // Implements `rfmd import --send --fit`: it publishes a consumer group's first fit (a churn model and population
-// statistics) before the orders are sent. A first fit that arrived after them would emit a tier change for most
-// customers.
+// statistics) before the orders are sent. If the first fit arrived after the orders, it would trigger a tier change for
+// most customers.
 import Analysis
 import Codec
 import Engine
@@ -21,8 +21,9 @@ struct ImportFitter {
         return try FitTopic(configuration)?.read().inForce(for: configuration.compiled) == nil
     }
 
-    /// Publishes a fit on the imported events if one is missing, and waits until the group has activated it. `input` is
-    /// the topic from which the shards will read the events. It passes what it has done to `report`.
+    /// If the group has no fit, computes one from the imported events and publishes it. Then waits until the group has
+    /// activated the fit. `input` is the topic from which the shards will read the events. Status messages are passed
+    /// to `report`.
     func activateFitIfMissing(
         _ importer: Importer, input: String, configOption: String, report: (String) -> Void
     ) throws(CommandFailure) {
@@ -34,7 +35,7 @@ struct ImportFitter {
             )
         }
         if let existing = try topic.read().inForce(for: configuration.compiled) {
-            report("The rules already have the fit \(existing.fit.id), and keep it\n")
+            report("The rules already have the fit \(existing.fit.id), which stays in force\n")
         } else {
             let fit = fit(on: importer, input: input)
             if let reason = fit.reasonNotToApply(for: configuration.rules) {
@@ -50,7 +51,7 @@ struct ImportFitter {
     private func fit(on importer: Importer, input: String) -> Fit {
         let version = configuration.version
         guard let index = version.mappings.firstIndex(where: { $0.topic == input }) else {
-            preconditionFailure("the import sends to a topic that is no input")
+            preconditionFailure("the import sends to a topic that is not an input")
         }
         let engine = Engine(rules: configuration.rules, hashKey: Genesis.fixedHashKey)
         let applier = RecordApplier(engine: engine, version: version)

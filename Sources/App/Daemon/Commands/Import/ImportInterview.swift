@@ -1,4 +1,4 @@
-// Asks at the terminal for the options that an import lacks.
+// Prompts the user for any options that an import is missing.
 import Glibc
 import Import
 import Model
@@ -6,17 +6,17 @@ import Model
 struct ImportInterview {
     private let terminal: Prompt
     private var asked: [Question] = []
-    /// The options that the answers have set.
+    /// The option values collected from the user's answers.
     private(set) var answers: [String: String] = [:]
 
     init(_ terminal: Prompt) { self.terminal = terminal }
 
-    /// Prompts for the missing options that made the import refuse the files. Returns false at end of input, or if
-    /// there is no new question. No question is asked twice, so an answer that does not help ends the interview.
-    mutating func settle(_ refusal: Refusal) -> Bool {
+    /// Prompts for the missing options that caused `refusal`. Returns false at end of input, or if there is no new
+    /// question. No question is asked twice, so an answer that does not help ends the interview.
+    mutating func promptForOptions(after refusal: Refusal) -> Bool {
         let questions = refusal.questions.filter { !asked.contains($0) }
         if questions.isEmpty { return false }
-        // A question about an option that already has an answer would be puzzling without the reason.
+        // When asking about an option a second time, show the reason first, or the question would be confusing.
         if questions.contains(where: { answers[$0.option] != nil }) { terminal.show("\(refusal.message)\n") }
         for question in questions {
             asked.append(question)
@@ -51,7 +51,8 @@ struct ImportInterview {
 
     private static let zoneFolder = "/usr/share/zoneinfo"
 
-    /// Returns the exact name of a zone that was typed in any case, with spaces, or as a city without its region.
+    /// Returns the canonical name of a time zone. `typed` is case-insensitive, and may contain spaces or omit the
+    /// region before a city.
     static func zoneName(_ typed: String) -> String? {
         let parts = typed.lowercased().split(separator: "/").map { $0.split(separator: " ").joined(separator: "_") }
         let regions = ["africa", "america", "asia", "atlantic", "australia", "europe", "indian", "pacific"]

@@ -3,7 +3,7 @@ import Import
 import Options
 
 extension Invocation {
-    /// The option --config as it was given, with a leading space, or an empty string if the default file applies.
+    /// The --config option as the user gave it, with a leading space. Empty if the default file is used.
     var configOption: String { value("config").map { " --config \($0.commandLineWord)" } ?? "" }
 }
 
@@ -17,7 +17,7 @@ struct ImportNextStep {
 
     private var exploreCommand: String {
         var words = invocation.operands.map(ImportNextStep.operand) + [ImportedFiles.commandLine(options)]
-        // Standard input cannot be read again, but the file that was written can.
+        // Standard input cannot be read again, but the output file can.
         if invocation.operands.contains("-"), !invocation.writesEventsToStandardOutput,
             let target = invocation.importTarget
         {
@@ -26,7 +26,7 @@ struct ImportNextStep {
         return "rfmd explore \(words.filter { !$0.isEmpty }.joined(separator: " "))\(invocation.configOption)"
     }
 
-    /// Keeps a file name that begins with a hyphen from being taken for an option.
+    /// Keeps a file name that begins with a hyphen from being mistaken for an option.
     private static func operand(_ path: String) -> String {
         (path.hasPrefix("-") && path != "-" ? "./\(path)" : path).commandLineWord
     }

@@ -1,6 +1,6 @@
-// Registers the owner of each imported order, that is the customer who placed it, with the intake (the stage that maps
-// source records and repartitions them by customer). Later updates, and refunds that carry only an order id, then go to
-// the same customer.
+// Registers each imported order's owner with the intake. The owner is the customer who placed the order, and the intake
+// is the stage that maps source records and repartitions them by customer. Later updates, and refunds that carry only
+// an order id, then go to the same customer.
 import Codec
 import Import
 import Intake
@@ -11,8 +11,8 @@ import Worker
 struct ImportOwnerRegistration {
     private let topic: String
     private let client: ClientOptions
-    /// The shop that the orders belong to. It is nil if no input looks up or changes the customer of an order, or if there are
-    /// several shops and none was named.
+    /// The shop that the orders belong to. Nil if there are several shops and none was specified. Also nil if no input
+    /// looks up or changes an order's owner, because there is then nothing to register.
     private let shop: String?
     private static let timeoutMilliseconds: Int64 = 30_000
     private static let messageBytes = 1 << 20
@@ -21,17 +21,17 @@ struct ImportOwnerRegistration {
     /// update time, so that an older update cannot move it.
     private let movesOrders: Bool
 
-    init(_ configuration: Configuration, shop named: String?, _ client: ClientOptions) {
+    init(_ configuration: Configuration, shop shopName: String?, _ client: ClientOptions) {
         self.client = client
         topic = configuration.outputs.intake
-        let sources = configuration.inputSources.filter { named == nil || $0.shop == named }
+        let sources = configuration.inputSources.filter { shopName == nil || $0.shop == shopName }
         movesOrders = sources.contains(where: \.movesOrders)
         let shops = Set(sources.map(\.shop))
         shop = shops.count == 1 && sources.contains(where: { $0.tracksOwners || $0.movesOrders }) ? shops.first : nil
     }
 
-    /// Writes the customer of each recent order to the intake's topic. Returns false if the user lacks the ACLs, in
-    /// which case the intake does not learn about the orders.
+    /// Writes each recent order's owner to the intake's topic. Returns false if the user lacks the ACLs, in which case
+    /// the intake does not learn about the orders.
     func register(_ importer: Importer) throws(TransportFailure) -> Bool {
         guard let shop else { return true }
         do throws(TransportFailure) {

@@ -1,7 +1,7 @@
 // Produces imported orders to a topic that a running rfmd reads in its native event format. The records are keyed by
 // customer id and marked as backfill, so they update state without emitting events. If the configuration has an intake
 // (the mapping and repartition stage), they go to the intake's output topic. With `identity` or `erasure` they go to
-// the topic of requests, so that the intake can link their customer ids and drop the orders of erased customers.
+// the requests topic, so that the intake can link their customer ids and drop the orders of erased customers.
 import Codec
 import Import
 import KafkaTransport
@@ -23,7 +23,7 @@ struct ImportSender {
         client = ClientOptions(configuration, instance: "import")
     }
 
-    /// Sends all events, and passes what it has done to `report`.
+    /// Sends all events. Status messages are passed to `report`.
     func send(_ importer: Importer, report: (String) -> Void) throws(CommandFailure) {
         let mappings = configuration.version.mappings
         // Prefer the intake's events topic, because its retention is unlimited.
@@ -42,7 +42,7 @@ struct ImportSender {
         if let (source, count) = try IntakeLag(configuration).unreadRecords(in: live) {
             throw CommandFailure(
                 message:
-                    "nothing was sent: the intake has not yet read \(count.counted("record, which is", "records, some of them")) in '\(source)', so the live customer ids are not known. "
+                    "nothing was sent: the intake has not yet read \(count.counted("record", "records, some of them")) in '\(source)', so the live customer ids are not known. "
                     + "Start rfmd, and send again when `rfmd status` shows no lag")
         }
         if configuration.settings.routesCustomers {
@@ -55,7 +55,7 @@ struct ImportSender {
         }
         progress.end()
         let joinReport = try scan.reconcile()
-        // The intake partitions the requests by itself, so any partitioner will do for them.
+        // The intake repartitions requests itself, so any partitioner will do.
         let found =
             configuration.settings.routesCustomers ? KeyPartitioner.allCases.first : scan.partitioner(among: partitions)
         guard let partitioner = found else {
@@ -128,9 +128,9 @@ struct ImportSender {
         try importer.forEachEvent { (event) throws(TransportFailure) in
             let key = Array(event.customer.utf8)
             let index = key.withUnsafeBytes { partitioner.partition(of: $0, among: partitions) }
-            // In the intake's output topic, use the event time as the Kafka timestamp. If backfill looked current, timers would fire
-            // before the live sources were read. Other topics get the current time, because their retention may delete
-            // old records.
+            // In the intake's output topic, use the event time as the Kafka timestamp. If backfill records carried the
+            // current time, timers would fire before the live sources were read. In other topics, use the current time,
+            // because retention may delete records with old timestamps.
             let timestamp = topic == configuration.outputs.events ? event.time : nil
             try producer.send(
                 to: TopicPartition(topic: topic, partition: index), key: key, value: event.json,

@@ -1,4 +1,4 @@
-// Reads a shop's exports as the command line says, for `rfmd import` and `rfmd explore`.
+// Reads a shop's exports according to the command-line options, for `rfmd import` and `rfmd explore`.
 import Codec
 import Import
 import Intake
@@ -9,12 +9,13 @@ import Worker
 
 struct ImportedFiles {
     let importer: Importer
-    /// The export options that were given or answered, as name and value (nil for a flag), for repeating the command.
+    /// The export options from the command line and from prompts, kept so that the command can be repeated. A flag has
+    /// a nil value.
     let options: [(name: String, value: String?)]
 
-    /// Reads `files`. Messages begin with the invocation's command. If `terminal` is not nil, it prompts there for
-    /// options that cannot be inferred from the files. If no row is a usable order, it prints the import report and
-    /// fails. Otherwise the caller prints the report.
+    /// Reads `files`. Messages are prefixed with the command name. If `terminal` is given, prompts for any options that
+    /// cannot be inferred from the files. If no row is a usable order, prints the import report and fails. Otherwise,
+    /// printing the report is left to the caller.
     static func read(
         _ files: [DiskFile], unread: [String], _ invocation: Invocation, _ configuration: Configuration?,
         asking terminal: Prompt?
@@ -41,7 +42,7 @@ struct ImportedFiles {
                 defer { progress.end() }
                 importer = try Importer(files, customers: customers, choices, environment)
             } catch {
-                guard interview?.settle(error) == true else {
+                guard interview?.promptForOptions(after: error) == true else {
                     let exit = failure(invocation, error.message)
                     if invocation.command == "import" && !error.questions.isEmpty {
                         ImportNextStep(invocation, exportOptions(of: invocation)).printAfterQuestions()
@@ -59,7 +60,7 @@ struct ImportedFiles {
                 invocation.printImportReport(importer.report)
                 throw failure(
                     invocation,
-                    "no row is an order that counts; the report lists the rows that were left out, and why\(importer.emptyHint)"
+                    "no row is a usable order; the report lists the rows that were left out, and why\(importer.emptyHint)"
                 )
             }
             return ImportedFiles(importer: importer, options: options)
@@ -83,7 +84,7 @@ struct ImportedFiles {
         do throws(Refusal) { return try parseChoices(invocation) } catch { throw .usage(invocation, error.message) }
     }
 
-    /// Returns the given options that `rfmd import` and `rfmd explore` share, except for --config.
+    /// Returns the options on the command line that both `rfmd import` and `rfmd explore` accept, except for --config.
     private static func exportOptions(of invocation: Invocation) -> [(name: String, value: String?)] {
         let names = { (command: String) in OptionTable.commands.first { $0.name == command }?.options.map(\.name) ?? []
         }
@@ -164,15 +165,15 @@ extension Invocation {
 
     var writesEventsToStandardOutput: Bool { importTarget == "-" || importTarget == "/dev/stdout" }
 
-    /// Prints to standard output, unless the events go there. It then prints to standard error.
+    /// Prints to standard output, or to standard error if the events are being written to standard output.
     func printImportReport(_ text: String) {
         if writesEventsToStandardOutput { printError(text) } else { printOut(text) }
     }
 }
 
 extension Configuration {
-    /// Passes the declared attributes, dimensions and actions to the import, and the time zone and the currency if they
-    /// are set explicitly. Their default values are not passed, because they may not match the shop's files.
+    /// Passes the declared attributes, dimensions and actions to the import. Also passes the time zone and currency,
+    /// but only if they are set explicitly, because the defaults may not match the shop's files.
     fileprivate func applyDefaults(_ environment: inout ImportEnvironment) {
         environment.schema = version.schema
         if settings.time.zone.isExplicit { environment.zone = version.zone }
@@ -181,6 +182,6 @@ extension Configuration {
 }
 
 extension Located {
-    /// Whether the configuration states this value. A default has the location of the file's start.
+    /// Whether this value is set explicitly in the configuration. Default values are located at line 1, column 1.
     var isExplicit: Bool { location != FileLocation(line: 1, column: 1) }
 }

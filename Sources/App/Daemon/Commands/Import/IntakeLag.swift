@@ -1,5 +1,5 @@
-// Checks the consumer lag of the intake (the mapping and repartition stage) before an import is sent. The import must
-// reuse the customer ids of the live topics, and those are not known until the intake has caught up.
+// Checks the intake's consumer lag before an import is sent. The intake is the mapping and repartition stage. The
+// import must reuse the customer ids from the live topics, and those ids are not known until the intake has caught up.
 import Glibc
 import Intake
 import KafkaTransport
@@ -14,8 +14,8 @@ struct IntakeLag {
 
     init(_ configuration: Configuration) { self.configuration = configuration }
 
-    /// Returns the total number of records that the intake has not read, and one input that has some. Returns nil if
-    /// there is no lag.
+    /// Returns the total number of records that the intake has not read, along with one of the lagging input topics.
+    /// Returns nil if there is no lag.
     func unreadRecords(in live: LiveTopics) throws(CommandFailure) -> (topic: String, count: Int64)? {
         do throws(TransportFailure) { return try waitForIntake(live) } catch {
             throw LiveTopics.failure(error, configuration.settings.kafka.bootstrap)

@@ -19,7 +19,7 @@ final class LiveTopicScan {
     private let records: LiveRecords
     private let movesOrders: Bool
     private var keys: [(id: [UInt8], partition: Int32)] = []
-    /// The live orders that are not in the files, with one order id for each.
+    /// The live orders that are not in the files. Maps each purchase to one of its order ids.
     private var liveOnlyOrders: [Purchase: String] = [:]
 
     /// The number of keys to sample per partition, which is enough to detect the producers' partitioner.
@@ -52,7 +52,7 @@ final class LiveTopicScan {
         if isTruncated { records.isTruncated = true }
     }
 
-    /// Scans the topic of requests for events of an earlier import, which the intake may not have passed on yet.
+    /// Scans the requests topic for events from an earlier import that the intake may not have forwarded yet.
     func readRequests(_ topic: String, of live: LiveTopics) throws(CommandFailure) {
         let decoder = RecordDecoder(.native(topic: topic), money: money)
         _ = try live.forEachRecord(of: topic) { record, _, headers in
@@ -74,8 +74,9 @@ final class LiveTopicScan {
             }
             return
         }
-        // When an order moves to another customer, the intake (the mapping and repartition stage) removes it from the
-        // previous one with an update whose amount is zero and whose event id is the order id.
+        // When an order moves to another customer, the intake (the mapping and repartition stage) emits an update that
+        // removes the order from the previous customer. That update has a zero amount, and its event id is the order
+        // id.
         let update = decoder.event.pointee
         if movesOrders && update.kind == .order && purchase.amount == 0 && update.event.elementsEqual(update.order) {
             return records.addRemoval(of: id, from: customer)
@@ -103,8 +104,8 @@ final class LiveTopicScan {
         return (Purchase(customer: customer, day: day, amount: amount), String(decoding: event.order, as: UTF8.self))
     }
 
-    /// Gives the customers in the files their live ids, and returns a report for the user. Throws if the import would
-    /// duplicate a customer or an order.
+    /// Switches the customers in the files to their live ids, and returns a report for the user. Throws if the import
+    /// would duplicate a customer or an order.
     func reconcile() throws(CommandFailure) -> String {
         let report: String
         do throws(Refusal) { report = try records.reconcile() } catch {
@@ -114,8 +115,8 @@ final class LiveTopicScan {
         return report
     }
 
-    /// Returns an error message if the live topics appear to hold the files' orders under different ids, and otherwise
-    /// nil.
+    /// Returns an error message if the live topics appear to hold the files' orders under different ids, and nil
+    /// otherwise.
     private func orderIDMismatch() -> String? {
         if liveOnlyOrders.isEmpty { return nil }
         let decoder = RecordDecoder(.native(topic: ""), money: money)

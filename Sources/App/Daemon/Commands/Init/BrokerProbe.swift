@@ -1,9 +1,9 @@
-// Detects a wrong broker address at once. The Kafka client would keep retrying until its request times out.
+// Fails fast on a wrong broker address. The Kafka client would otherwise keep retrying until its request times out.
 import Glibc
 
 enum BrokerProbe {
-    /// Returns the reason if every address in `bootstrap` is unknown or refuses connections. Returns nil if one accepts
-    /// a connection or is merely slow.
+    /// Returns an error message if every address in `bootstrap` fails to resolve or refuses connections. Returns nil if
+    /// any address accepts a connection or is merely slow.
     static func failure(_ bootstrap: String) -> String? {
         var reason: String?
         for address in bootstrap.split(separator: ",") {

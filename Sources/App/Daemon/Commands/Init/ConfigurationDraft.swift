@@ -1,4 +1,4 @@
-// The configuration that `rfmd init` writes, and its explanation of what it found in the topic.
+// The configuration that `rfmd init` writes, and the summary of what the command found in the topic.
 import Codec
 import Import
 import Model
@@ -10,16 +10,16 @@ struct ConfigurationDraft {
     var zone: String
     /// The value of --currency.
     var chosenCurrency: String?
-    /// Where rfmd keeps its state. It is nil for the defaults, which suit the systemd service.
+    /// Where rfmd keeps its state. Nil means the default paths, which suit the systemd service.
     var state: StatePaths?
     /// The path of the installed JSON Schema, if there is one.
     var schemaPath: String?
     /// What the topic holds. It is nil if no broker was contacted.
     var detection: FormatDetection?
     var isCompacted = false
-    /// The attributes and dimensions that the files of --export have. It is nil without that option.
+    /// The attributes and dimensions found in the --export files, or nil if that option was not given.
     var exportedNames: PortraitSchema?
-    /// The attributes, dimensions and actions that the topic's records have.
+    /// The attributes, dimensions and actions found in the topic's records.
     private var sampledNames: PortraitSchema { match?.schema ?? PortraitSchema() }
 
     private var schema: PortraitSchema { sampledNames.adding(exportedNames ?? PortraitSchema()) }
@@ -48,7 +48,7 @@ struct ConfigurationDraft {
         ]
         if case .needsRegistry? = detection {
             lines += [
-                "", "# The records need their schema registry.",
+                "", "# These records need a schema registry.",
                 "# schema_registry: { url: \"http://localhost:8081\" }",
             ]
         }
@@ -110,7 +110,8 @@ struct ConfigurationDraft {
 
     private var moneyLines: [String] {
         let note = "# The base currency cannot change after the first start."
-        // A guess is not written as a setting, because `rfmd import` would apply it to amounts without a currency.
+        // If the currency is only a guess, leave it commented out, because `rfmd import` would apply it to amounts
+        // without a currency.
         guard let currency else { return [note, "# money: { currency: USD }"] }
         let rates = foreignCurrencies.map { "\($0): RATE" }.joined(separator: ", ")
         return [note, "money:", "  currency: \(YAMLText.quoted(currency))"]
@@ -119,7 +120,7 @@ struct ConfigurationDraft {
 
     // MARK: The explanation
 
-    /// What was found, and what the user should check, as sentences.
+    /// Sentences that tell the user what was found and what to check.
     var findings: [String] {
         var findings = formatFindings
         if let currency {
@@ -159,7 +160,7 @@ struct ConfigurationDraft {
             ]
         case .unknown?:
             return [
-                "No built-in format reads the records in '\(topic)'. The file has a commented mapping. Fill it in "
+                "No built-in format can read the records in '\(topic)'. The file has a commented mapping. Fill it in "
                     + "before you start rfmd (docs/mapping.md)."
             ]
         case .found(let match)?: return findings(of: match)
@@ -179,7 +180,7 @@ struct ConfigurationDraft {
                 "The amounts at \($0) are base64 decimals. The file assumes two decimal places: check that."
             },
             trial.rejections.first.map {
-                "rfmd would reject \(trial.rejections.count.counted("record")) of the sample. The first reason is: \($0.message)"
+                "rfmd would reject \(trial.rejections.count.counted("record")) in the sample. The first rejection is: \($0.message)"
             },
             match.alternatives.isEmpty
                 ? nil

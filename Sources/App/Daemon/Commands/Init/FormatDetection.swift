@@ -1,5 +1,5 @@
-// Chooses the built-in format and the input settings that read a sample of a topic best. The intake is the stage that
-// maps source records and repartitions them by customer. A topic that does not need it is read directly.
+// Chooses the built-in format and input settings that best match a sample of a topic. The intake is the stage that maps
+// source records and repartitions them by customer. A topic that does not need the intake is read directly.
 import Codec
 import Intake
 import Model
@@ -11,31 +11,31 @@ enum FormatDetection {
     case empty
     /// The records were written with a schema registry, and are not JSON.
     case needsRegistry
-    /// No built-in format reads the records.
+    /// No built-in format can read the records.
     case unknown
     case found(Match)
 
     struct Match {
         var input: FormatTrial.Input
         var trial: FormatTrial
-        /// Why native events need the intake. It is nil for other formats, and if they are read directly.
+        /// Why native events need the intake. Nil if the events can be read directly, or are in another format.
         var intakeReason: String?
-        /// The formats of other specific systems that read the records too.
+        /// Other system-specific formats that can also read the records.
         var alternatives: [String] = []
         /// The well-known customer attributes, order dimensions and click actions that the format finds in the records.
         var schema = PortraitSchema()
 
-        /// The currencies of the records, the most frequent first.
+        /// The currencies in the records, most frequent first.
         var currencies: [String] { trial.currencies.sorted { ($1.value, $0.key) < ($0.value, $1.key) }.map(\.key) }
     }
 
-    /// The formats for database rows. They accept many names for each field, so they also read, wrongly, many records
-    /// of the other formats.
+    /// The formats for database rows. They accept many names for each field, so they also match many records that are
+    /// really in another format.
     private static let rowFormats = ["jdbc", "debezium", "debezium-mongodb"]
     /// The formats that win a tie. Adyen's two formats tie if there is a capture for each payment.
     private static let preferredFormats = ["native", "cloudevents", "adyen-captures"]
 
-    /// `currency` and `zone` are the shop's. They apply to amounts and times that do not state their own.
+    /// `currency` and `zone` are the shop's defaults for amounts without a currency and times without a zone.
     init(_ sample: TopicSample, currency: String, zone: String) throws(CommandFailure) {
         let values = sample.records.filter { $0.value?.isEmpty == false }
         if values.isEmpty {
@@ -48,13 +48,14 @@ enum FormatDetection {
             }.filter(\.fits)
         }
         let listed = FormatDetection.preferredFormats + FormatDetection.rowFormats + BuiltInFormats.aliases.keys
-        let named = try trials(FormatDetection.preferredFormats + BuiltInFormats.names.filter { !listed.contains($0) })
+        let systemTrials = try trials(
+            FormatDetection.preferredFormats + BuiltInFormats.names.filter { !listed.contains($0) })
         let rowTrials = try trials(FormatDetection.rowFormats)
         let debezium = try FormatDetection.debeziumFormat(of: sample)
         let rows = rowTrials.first { $0.input.format == debezium } ?? FormatTrial.best(rowTrials)
-        // The format of a specific system, such as Shopify, skips some records on purpose. It therefore wins over a
-        // format for database rows even if it understands only half as many.
-        let leading = FormatTrial.best(named.filter { 2 * $0.understood >= rows?.understood ?? 0 })
+        // A system-specific format such as Shopify's skips some records on purpose. It therefore beats a database row
+        // format even if it understands only half as many records.
+        let leading = FormatTrial.best(systemTrials.filter { 2 * $0.understood >= rows?.understood ?? 0 })
         guard let trial = leading ?? rows else {
             self = 2 * values.count(where: FormatDetection.needsRegistry) > values.count ? .needsRegistry : .unknown
             return
@@ -65,13 +66,13 @@ enum FormatDetection {
             match.input.usesIntake = match.intakeReason != nil
         } else {
             // Some other formats could be read directly, but `rfmd import --send` would then have no topic to write to.
-            match.alternatives = named.filter { $0.events > 0 && $0.input != trial.input }.map(\.input.format)
+            match.alternatives = systemTrials.filter { $0.events > 0 && $0.input != trial.input }.map(\.input.format)
         }
         match.schema = try FormatTrial.wellKnownNames(match.input, sample, currency: currency)
         self = .found(match)
     }
 
-    /// Tries a format, and adds each extra setting that makes it read more records.
+    /// Tries a format, and keeps any extra setting that lets it read more records.
     private static func trial(
         of format: String, _ sample: TopicSample, currency: String, zone: String
     ) throws(CommandFailure) -> FormatTrial {
@@ -82,8 +83,8 @@ enum FormatDetection {
             let trial = try FormatTrial(input, sample, currency: currency)
             if trial.understood > best.understood { best = trial }
         }
-        // The zone is kept even if no more records are read with it, because it may reveal the next reason why they are
-        // rejected.
+        // Keep the zone even if it does not make more records readable, because it may expose the next reason for
+        // rejection.
         if best.rejections.contains(where: { $0.message.contains("zone") }) {
             var input = best.input
             input.zone = zone
@@ -92,14 +93,14 @@ enum FormatDetection {
         }
         for path in best.binaryAmountPaths where best.input.binaryAmountPath == nil {
             try attempt { $0.binaryAmountPath = path }
-            // A record is rejected only for its first problem, so a missing zone and a base64 amount can hide each
+            // A rejection reports only the record's first problem, so a missing zone and a base64 amount can hide each
             // other. Try both settings together.
             if best.input.zone == nil { try attempt { ($0.binaryAmountPath, $0.zone) = (path, zone) } }
         }
         return best
     }
 
-    /// Returns the Debezium format that the records' metadata points to, if any. The formats for database rows often read
+    /// Returns the Debezium format that the records' metadata points to, if any. The database row formats often accept
     /// the same records, so counts alone cannot tell them apart.
     private static func debeziumFormat(of sample: TopicSample) throws(CommandFailure) -> String? {
         let finder = PointerFinder()
@@ -116,7 +117,7 @@ enum FormatDetection {
         return format
     }
 
-    /// Returns why native events cannot be read directly, or nil if they can.
+    /// Returns the reason that native events need the intake, or nil if they can be read directly.
     private static func intakeReason(
         _ trial: FormatTrial, _ sample: TopicSample, currency: String
     ) throws(CommandFailure) -> String? {
@@ -134,7 +135,7 @@ enum FormatDetection {
 
     private static func needsRegistry(_ record: TopicSample.Record) -> Bool {
         guard let value = record.value else { return false }
-        // A serializer names the schema in a header, or in five bytes before the value, of which the first is zero.
+        // A serializer identifies the schema either in a header or in a five-byte prefix that starts with a zero byte.
         let hasHeader = record.headers.contains { $0.name == "__value_schema_id" }
         guard hasHeader || (value.count > 5 && value[0] == 0) else { return false }
         return !value.dropFirst(hasHeader ? 0 : 5).starts(with: "{\"".utf8)

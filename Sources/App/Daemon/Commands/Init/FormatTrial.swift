@@ -1,5 +1,5 @@
-// Reads sampled records with one built-in format through the intake (the mapping and repartition stage), and counts the
-// outcomes.
+// Runs sampled records through the intake's mapper with one built-in format, and counts the outcomes. The intake is the
+// mapping and repartition stage.
 import Codec
 import Import
 import Intake
@@ -8,13 +8,14 @@ import Settings
 import Worker
 
 struct FormatTrial {
-    /// The settings of an input that decide how its records are read.
+    /// The input settings that control how records are read.
     struct Input: Equatable {
         var format = "native"
         var usesIntake = true
-        /// The time zone of times that have none.
+        /// The time zone to assume for timestamps that do not specify one.
         var zone: String?
-        /// The path of an amount that is a base64 decimal. The records do not say its scale, so it is assumed to be 2.
+        /// The path to an amount encoded as a base64 decimal. The records do not include the scale, so it is assumed to
+        /// be 2.
         var binaryAmountPath: String?
 
         /// The settings as YAML, one key per line.
@@ -25,8 +26,8 @@ struct FormatTrial {
             ].compactMap(\.self)
         }
 
-        /// Returns a configuration with this input alone. It accepts every currency, so that none is a reason to reject
-        /// a record.
+        /// Returns a configuration with only this input. It accepts every currency, so that no record is rejected
+        /// because of its currency.
         func configuration(currency: String) throws(CommandFailure) -> Configuration {
             let rates = FormatTrial.currencyCodes.filter { $0 != currency }.map { "\($0): 1" }
             let text = """
@@ -48,7 +49,7 @@ struct FormatTrial {
     private(set) var rejections: [Rejection] = []
     /// The number of events in each currency.
     private(set) var currencies: [String: Int] = [:]
-    /// The paths at which the format looked for an amount that it then rejected as a base64 decimal.
+    /// The paths where the format looked for an amount, if it rejected that amount for being a base64 decimal.
     private(set) var binaryAmountPaths: [String] = []
 
     var understood: Int { events + uncounted }
@@ -91,7 +92,7 @@ struct FormatTrial {
     private mutating func count(_ rejection: Rejection) {
         // A refund may refer to an order that precedes the sample. That says nothing about the format.
         if rejection.expected?.hasPrefix(RecordMapper.unknownOrderPrefix) == true { return }
-        // The format has understood an erase request.
+        // This rejection means that the format recognised an erase request.
         if rejection.reason == .erasureOff {
             uncounted += 1
             return
@@ -103,8 +104,8 @@ struct FormatTrial {
         }
     }
 
-    /// The well-known customer attributes, order dimensions and click actions, for which the built-in formats know
-    /// paths.
+    /// The well-known customer attributes, order dimensions and click actions. The built-in formats define paths for
+    /// these.
     private static let wellKnownSchema = PortraitSchema.usual.adding(
         PortraitSchema(actions: ["view", "cart", "share", "review"]))
 

@@ -1,4 +1,5 @@
-// `rfmd init` writes a first configuration. Given brokers, it samples the topic to choose the format and the currency.
+// `rfmd init` writes an initial configuration. With --brokers, it samples the topic to choose the format and the
+// currency.
 import Glibc
 import Import
 import Model
@@ -49,13 +50,13 @@ enum InitCommand {
             (createdTopic ? ["Created the topic '\(draft.topic)'."] : []) + draft.findings
             + (file.path.map { ["Wrote \($0)."] } ?? [])
         let report = sentences.map { TextTable.wrapped(DeadLetterText.escaped($0), indent: 0) + "\n" }.joined()
-        // If the configuration went to standard output, the report must not mix with it.
+        // If the configuration went to standard output, print the report to standard error to keep them apart.
         if file.path == nil { printError(report) } else { printOut(report) }
         NextStep.print(nextSteps(draft, path: file.path ?? NewConfigurationFile.defaultName))
     }
 
-    /// Returns the well-known customer attributes and order dimensions that these files or folders have, or nil if
-    /// there are no paths.
+    /// Returns the well-known customer attributes and order dimensions found in these files or folders, or nil if there
+    /// are no paths.
     private static func names(inExports paths: [String]) throws(CommandFailure) -> PortraitSchema? {
         var schema = PortraitSchema()
         for path in paths {
@@ -69,7 +70,7 @@ enum InitCommand {
         return paths.isEmpty ? nil : schema
     }
 
-    /// Loads a draft, and reports each of its problems as a mistake in the option that caused it.
+    /// Loads a draft, and reports each of its problems as a usage error for the option that caused it.
     private static func load(_ draft: ConfigurationDraft, _ invocation: Invocation) throws(CommandExit) -> Configuration
     {
         let options = [

@@ -1,4 +1,4 @@
-// The file that `rfmd init` creates, and the paths next to it at which rfmd will keep its state.
+// The file that `rfmd init` creates, and the paths next to it where rfmd will keep its state.
 import Glibc
 import Model
 import Options
@@ -11,19 +11,19 @@ struct StatePaths {
     /// The longest path that fits in a Unix socket address, in bytes.
     private static let maxSocketBytes = 107
 
-    /// `folder` is the absolute path of the folder with the configuration file `name`. Returns nil if that is the
-    /// service's folder, for which the default paths apply.
+    /// `folder` is the absolute path of the folder that contains the configuration file, and `name` is the file's name.
+    /// Returns nil for the systemd service's folder, where the default paths apply.
     init?(folder: String, name: String) {
         let prefix = folder.hasSuffix("/") ? folder : folder + "/"
         if prefix.hasPrefix(NewConfigurationFile.split(OptionTable.defaultConfig).folder) { return nil }
         let stem = prefix + name[..<(name.dropFirst().lastIndex(of: ".") ?? name.endIndex)]
-        // The state folders are all directly in `folder`, because the cockpit (rfmd's web UI) creates no parent
+        // The state folders are all directly in `folder`, because the cockpit (rfmd's web UI) does not create parent
         // folders.
         (snapshots, cockpit, deliver) = ("\(stem)-snapshots", "\(stem)-cockpit", "\(stem)-deliver")
-        let beside = "\(cockpit).socket"
+        let adjacentSocket = "\(cockpit).socket"
         socket =
-            beside.utf8.count <= StatePaths.maxSocketBytes
-            ? beside : "/tmp/rfmd-cockpit-\(String(UInt64.random(in: 0...UInt64.max), radix: 16)).socket"
+            adjacentSocket.utf8.count <= StatePaths.maxSocketBytes
+            ? adjacentSocket : "/tmp/rfmd-cockpit-\(String(UInt64.random(in: 0...UInt64.max), radix: 16)).socket"
     }
 }
 
@@ -33,7 +33,7 @@ struct NewConfigurationFile {
     let path: String?
     let state: StatePaths?
 
-    /// Checks that the file can be created, and creates its folder if that is missing. `-` is standard output.
+    /// Checks that the file can be created, and creates its folder if needed. `-` means standard output.
     init(_ operand: String) throws(CommandFailure) {
         path = operand == "-" ? nil : operand
         let (folder, name) = NewConfigurationFile.split(path ?? NewConfigurationFile.defaultName)
@@ -82,7 +82,8 @@ struct NewConfigurationFile {
     }
 }
 
-/// Returns the absolute path of an existing file without symbolic links, or nil with `errno` set.
+/// Returns the absolute path of an existing file, with symbolic links resolved. On failure, returns nil and sets
+/// `errno`.
 func resolvedPath(_ path: String) -> String? {
     guard let resolved = realpath(path, nil) else { return nil }
     defer { free(resolved) }

@@ -41,7 +41,7 @@ struct TopicSample {
         }
     }
 
-    /// Samples the configuration's first input. With `createsTopic`, a missing topic is created.
+    /// Samples the configuration's first input. If `createsTopic` is true, creates the topic if it is missing.
     static func read(_ configuration: Configuration, createsTopic: Bool) throws(CommandFailure) -> TopicSample {
         let (topic, brokers) = (configuration.inputTopics[0], configuration.settings.kafka.bootstrap)
         if let reason = BrokerProbe.failure(brokers) {
@@ -84,7 +84,7 @@ struct TopicSample {
             name: topic, partitions: TopicPreparation.defaultPartitions,
             configuration: [("cleanup.policy", "delete"), ("retention.ms", "-1")])
         try admin.create([TopicPreparation.withDurableReplication(specification, admin.brokerConfiguration() ?? [:])])
-        // The next command must find the topic in the brokers' metadata.
+        // Wait until the topic appears in the brokers' metadata, so that the next command finds it.
         let deadline = TrustedClock.monotonic() + maxMilliseconds
         while try admin.topics()[topic] == nil, TrustedClock.monotonic() < deadline { usleep(100_000) }
     }
@@ -118,7 +118,7 @@ struct TopicSample {
                 }
             }
         } catch {
-            // A limit or a slow broker ends the sample. What was read until then is enough.
+            // Sampling stops early if a limit is reached or a broker is slow. The records read so far are enough.
             guard case .retriable = error, !records.isEmpty else { throw error }
         }
         // A refund must follow its order, even if the two are in different partitions.

@@ -1,4 +1,4 @@
-// Sends HTTP requests to the cockpit (rfmd's web UI and query server) on this machine through its Unix socket.
+// Sends HTTP requests over a Unix socket to the local cockpit (rfmd's web UI and query server).
 import Cockpit
 import HTTPClient
 import HTTPServer
@@ -23,7 +23,7 @@ struct CockpitClient {
 
     private let configuration: Configuration
     private static let maxResponseBytes = 1 << 30
-    /// The timeout of one request, in milliseconds.
+    /// The per-request timeout, in milliseconds.
     private static let timeoutMilliseconds = 120_000
 
     init(_ configuration: Configuration) { self.configuration = configuration }

@@ -15,9 +15,9 @@ final class CustomerQueryRunner {
     /// The cockpit client and the configuration, or nil when a state file is queried.
     private let live: (client: CockpitClient, configuration: Configuration)?
     private var local: (shards: FollowedShards, cockpit: Cockpit)?
-    /// The time of the state file's clock in ms, or nil when a daemon's state is queried.
+    /// The time that the state file has reached, in ms, or nil when a daemon's state is queried.
     private(set) var stateTime: Int64?
-    /// The caveats of all responses so far, without repeats.
+    /// The caveats of all responses so far, without duplicates.
     private var caveats: [String] = []
     private static let progressIntervalMilliseconds: Int64 = 2_000
     /// How long a problem may block loading before the query fails, in milliseconds.
@@ -68,7 +68,8 @@ final class CustomerQueryRunner {
         }
     }
 
-    /// Warns if the results are stale, or lack shards, orders or a model. They would otherwise look current and complete.
+    /// Warns if the results are stale, or if shards, orders or the model are missing. Without a warning, the results
+    /// would look current and complete.
     func printWarnings() {
         for caveat in caveats { printError(caveat + "\n") }
         guard local != nil || live?.client.isReachable == true, let status = try? send(HTTPRequest("/v1/status")).text

@@ -49,8 +49,8 @@ extension Invocation {
         return replayer
     }
 
-    /// Whether the path names a regular file of JSON that is not a dump of customers. Pipes are excluded, because they
-    /// cannot be read twice.
+    /// Whether `path` is a regular file that contains JSON events, as opposed to a customer dump. Pipes are excluded,
+    /// because they cannot be read twice.
     private static func holdsEvents(_ path: String) -> Bool {
         var status = stat()
         guard stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFREG, let file = try? DiskFile(path) else {

@@ -25,8 +25,8 @@ struct ListDelivery {
         return destinations
     }
 
-    /// The file name. It contains the date in the machine's time zone, because recipients of a daily list expect their
-    /// local date.
+    /// The file name, which includes today's date in the machine's time zone, because recipients of a daily list expect
+    /// their local date.
     private var fileName: String {
         var (now, local) = (time(nil), tm())
         localtime_r(&now, &local)
@@ -64,8 +64,8 @@ struct ListDelivery {
 
     // MARK: Mail
 
-    /// Builds the MIME message. Its headers contain no customer data, only the list name and the addresses, which were
-    /// validated with the configuration.
+    /// Builds the MIME message. Its headers contain no customer data, only the list name and the addresses. Both were
+    /// validated when the configuration was loaded.
     private func message(to addresses: [String]) -> [UInt8] {
         let boundary = "rfmd-\(Digest(of: table).description)"
         let head = [

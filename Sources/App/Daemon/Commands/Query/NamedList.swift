@@ -23,7 +23,7 @@ struct NamedList {
         self.list = list
     }
 
-    /// Adds the list's rule, order and limit to the parameters. Values from the command line take precedence.
+    /// Adds the list's filter, sort order and limit to the parameters. Values from the command line take precedence.
     func fill(_ parameters: inout [String: String]) {
         parameters["where"] = parameters["where"] ?? list.condition?.value
         parameters["sort"] = parameters["sort"] ?? list.order?.value
@@ -32,7 +32,7 @@ struct NamedList {
 
     func deliver(_ parameters: [String: String], from runner: CustomerQueryRunner) -> Int32 {
         guard list.folder != nil || !list.mail.isEmpty else {
-            printError("rfmd query: the list '\(list.name)' has neither folder nor mail in the configuration\n")
+            printError("rfmd query: the list '\(list.name)' has neither 'folder' nor 'mail' set in the configuration\n")
             return ExitCode.configuration
         }
         defer { runner.printWarnings() }
