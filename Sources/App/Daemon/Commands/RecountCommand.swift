@@ -1,5 +1,5 @@
-// `rfmd recount` deletes all state, so that the next start rebuilds it from the inputs as backfill, without emitting
-// events.
+// `rfmd recount` deletes all state, so that the daemon rebuilds it from the inputs on its next start. The rebuild
+// counts as backfill and emits no events.
 import Codec
 import Glibc
 import KafkaTransport
@@ -47,8 +47,8 @@ struct RecountCommand {
         do throws(TransportFailure) {
             let admin = try KafkaAdmin(client)
             defer { admin.close() }
-            // Delete the groups first: Kafka refuses while they have members, which protects a running daemon. If a
-            // later step fails, the command can safely be run again.
+            // Delete the groups first: Kafka refuses to delete a group that has members, which protects a running
+            // daemon. If a later step fails, the command can safely be run again.
             try deleteConsumerGroups(admin)
             printOut(losses.commands(invocation))
             try deleteTopics(admin, includingRequests: losses.ownsTopics)
@@ -146,8 +146,8 @@ struct RecountCommand {
         for topic in topics { printOut("deleted: the topic '\(topic)'\n") }
     }
 
-    /// Marks the existing dead letters as superseded, because the next start reads their records again. This step comes
-    /// last, because a start after an interrupted recount may continue with the old state.
+    /// Marks the existing dead letters as superseded, because the daemon rereads their source records on its next
+    /// start. This step comes last, because the daemon may resume from the old state if the recount is interrupted.
     private func supersedeDeadLetters() throws(TransportFailure) {
         let admin = try KafkaAdmin(client)
         defer { admin.close() }

@@ -1,11 +1,11 @@
-// `rfmd reload` makes a running daemon and a running sender (`rfmd deliver`) apply their changed configuration file. It
-// exits once they have applied or rejected it.
+// `rfmd reload` makes a running daemon and a running sender (`rfmd deliver`) apply their changed configuration file.
+// The command exits once they have applied or rejected the file.
 import Glibc
 import Options
 import Telemetry
 import Worker
 
-/// The daemon's response to the process that sent it SIGHUP, which reports the result of the reload.
+/// The result of a reload, which the daemon reports to the process that sent it SIGHUP.
 enum ReloadResponse {
     /// The first line of the response to a successful reload. Each further line describes a change.
     static let applied = "taken"
@@ -13,15 +13,15 @@ enum ReloadResponse {
 
     static func address(of process: pid_t) -> String { "@rfmd-reload-\(process)" }
 
-    /// Sends the response. It is dropped if the signal came from a program that is not listening, such as kill.
+    /// Sends the response. It is dropped if the signal came from a program that is not listening, such as `kill`.
     static func send(_ text: String, to process: pid_t) {
         _ = LocalDatagram.send(String(decoding: text.utf8.prefix(maxBytes), as: UTF8.self), to: address(of: process))
     }
 }
 
 enum ReloadCommand {
-    /// The timeout in milliseconds. It is longer than the daemon's timeout for brokers, and shorter than systemd's
-    /// timeout for this command.
+    /// The timeout in milliseconds. It is longer than the daemon's broker timeout, and shorter than systemd's timeout
+    /// for this command.
     private static let timeoutMilliseconds: Int64 = 50_000
 
     static func run(_ invocation: Invocation) -> Int32 {
@@ -37,8 +37,8 @@ enum ReloadCommand {
             NextStep("watch the deliveries", invocation.suggestedCommand(["deliver", "status"]))
                 .show(afterMachineOutput: !invocation.operands.isEmpty)
         } else if let path = invocation.value("config") ?? RunningService(process)?.configurationPath {
-            // A process id suggests that systemd is the caller and logs the output, so in that case the step is shown
-            // only at a terminal.
+            // If a process id was given, the caller is probably systemd, which logs the output. In that case, show the
+            // step only at a terminal.
             NextStep(
                 "list the customers under the new rules",
                 invocation.suggestedCommand(["query", "--config", path], keeping: [])
@@ -49,8 +49,8 @@ enum ReloadCommand {
 
     private static func role(of process: pid_t) -> RunningService.Role { RunningService(process)?.role ?? .daemon }
 
-    /// Returns the processes that the command line names, either by an id or by their configuration file. The daemon
-    /// comes first, so that a sender does not apply a file that the daemon rejects.
+    /// Returns the processes to reload, selected either by process id or by configuration file. The daemon comes first,
+    /// so that a sender does not apply a file that the daemon rejects.
     private static func targets(_ invocation: Invocation) throws(CommandExit) -> [pid_t] {
         let path = invocation.configPath
         if let operand = invocation.operands.first {

@@ -1,4 +1,4 @@
-// `rfmd cockpit user` manages the user accounts of the cockpit (rfmd's web UI). It sends each change to the running
+// `rfmd cockpit user` manages the user accounts of rfmd's web UI, the cockpit. It sends each change to the running
 // cockpit, so that a new password takes effect at once.
 import Codec
 import Glibc
@@ -42,7 +42,7 @@ enum UserCommand {
         }
     }
 
-    /// Reads a password. On a terminal it prompts twice without echo, and otherwise it reads the first line of standard
+    /// Reads a password. At a terminal, it prompts twice with echo off. Otherwise it reads the first line of standard
     /// input. On failure it prints an error and returns nil.
     private static func password(for name: String) -> String? {
         guard isatty(STDIN_FILENO) == 1 else { return readLine() ?? reportMissingPassword() }

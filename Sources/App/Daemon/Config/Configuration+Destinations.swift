@@ -15,7 +15,8 @@ struct ConfiguredDestination: Equatable {
 }
 
 extension Configuration {
-    /// A problem with a secret or a file. `isUnavailable` means that this process cannot read it, though another might.
+    /// A problem with a secret or a file. `isUnavailable` means that this process cannot read the secret or file,
+    /// though another process might be able to.
     typealias DestinationProblem = (problem: SettingsProblem, isUnavailable: Bool)
 
     /// Returns the destinations with their secrets, which only `rfmd deliver` needs. If `name` is given, only that
@@ -36,7 +37,7 @@ extension Configuration {
         return problems
     }
 
-    /// The topics of a destination, without reading secrets. It is nil if there is no such destination.
+    /// Returns a destination's topics without reading its secrets, or nil if there is no such destination.
     func topics(ofDestination name: String) -> DestinationTopics? {
         settings.destinations.first { $0.name.value == name }.map(topics(of:))
     }
@@ -54,7 +55,7 @@ extension Configuration {
             actions: chosen.routes.isEmpty ? nil : outputs.actions)
     }
 
-    /// Warns of each destination that would wait for alerts that nobody publishes.
+    /// Warns about each destination that subscribes to alerts when no cockpit publishes them.
     var unpublishedAlertWarnings: [(location: FileLocation, key: String, message: String)] {
         if settings.cockpit.publishesAlerts { return [] }
         let message = "no cockpit publishes alerts with this configuration: set 'cockpit.alerts: true' for one cockpit"
@@ -65,7 +66,7 @@ extension Configuration {
 
     private var cockpitLink: String {
         if let url = settings.deliver.cockpitURL { return url.value }
-        // A browser cannot open the address that stands for all interfaces.
+        // A browser cannot open a wildcard address.
         let listen = settings.cockpit.listen.value
         guard let port = listen.wholeMatch(of: /(?:0\.0\.0\.0|\[::\]):(\d+)/)?.1 else { return "http://\(listen)" }
         return "http://\(settings.cockpit.hostNames.first?.value ?? Configuration.hostName()):\(port)"

@@ -1,6 +1,6 @@
-// The parts of a configuration that concern the merging and the erasure of customers. Both features are carried out by
-// the intake (the mapping and repartition stage), which also reads the merge and erase requests that commands write to
-// a requests topic.
+// The parts of a configuration that deal with merging and erasing customers. Both are done by the intake, which is the
+// mapping and repartition stage. Commands write merge and erase requests to a requests topic, which the intake also
+// reads.
 import Codec
 import Intake
 import Model
@@ -49,13 +49,13 @@ extension Configuration {
         return source
     }
 
-    /// The topic to which commands write native events if there is an intake.
+    /// The topic that commands write native events to when the intake is in use.
     var topicForEvents: String { settings.requestsTopic ?? outputs.events }
 
-    /// The sources that `inputs` lists, which excludes the requests topic.
+    /// The sources listed under `inputs`. The requests topic is not included.
     var inputSources: [SourceMapping] { settings.routesCustomers ? Array(sources.dropLast()) : sources }
 
-    /// The first topic that is read directly in rfmd's native event format, with no changes to the mapping.
+    /// The first directly read topic that uses rfmd's native event format with the default mapping.
     var directNativeInput: String? {
         version.mappings.first { mapping in
             let native = Mapping.native(topic: mapping.topic).readingNativePortraits(version.schema)
@@ -74,7 +74,7 @@ extension SourceMapping {
         source.movesOrders =
             settings.identity != nil && topic != settings.requestsTopic && events.contains { $0.kind == .order }
         guard settings.schema.dimensions.contains("also") else { return source }
-        // The configuration declares a dimension named `also`. A record's member `also` therefore holds that dimension,
+        // The configuration declares a dimension named `also`. A record's `also` member therefore holds that dimension,
         // and must not be read as additional customer ids.
         for index in events.indices where events[index].kind != .erase {
             source.events[index].also.removeAll { also in
@@ -87,9 +87,9 @@ extension SourceMapping {
 }
 
 extension Mapping {
-    /// Makes this mapping of a directly read input recognise the format's event type for erase requests, so that such a
-    /// request is rejected instead of skipped. The mapping stays unchanged if the input uses that type name for another
-    /// kind of event, or has its own names for erase requests.
+    /// Returns a mapping that recognises the format's event type for erase requests, so that a directly read input
+    /// rejects them instead of skipping them. The mapping is unchanged if the input uses that type name for another
+    /// kind of event, or defines its own names for erase requests.
     func rejectingErasures(of input: InputSettings) -> Mapping {
         var mapping = self
         if [.native, .cloudevents].contains(input.format), input.kinds["erase"] == nil, kinds["erase"] == nil {

@@ -1,6 +1,6 @@
 // The parts of a configuration that concern the intake, the stage that converts records from source topics to rfmd's
-// native events and repartitions them by customer. The shards, which each hold one partition's customer state, read its
-// output along with any inputs that need no conversion.
+// native events and repartitions them by customer. The shards read the intake's output along with any inputs that need
+// no conversion. Each shard holds one partition's customer state.
 import Codec
 import Intake
 import Model
@@ -25,9 +25,8 @@ extension Configuration {
     }
 
     /// Groups the sources into shops. Orders and refunds may arrive in separate topics, so the sources of one shop
-    /// share the index of which customer placed which order. That customer is the order's owner. Each source also gets
-    /// the declared attributes, dimensions and actions, and skips campaign feedback events unless `campaigns.feedback`
-    /// is set.
+    /// share an index that maps each order to its owner, the customer who placed it. Each source also gets the declared
+    /// attributes, dimensions and actions, and skips campaign feedback events unless `campaigns.feedback` is set.
     static func connectShops(_ sources: [SourceMapping], _ settings: Settings, _ problems: Problems) -> [SourceMapping]
     {
         let sources = sources.map { $0.routingCustomers(settings) }
@@ -35,8 +34,8 @@ extension Configuration {
         let shopsTrackingOwners = Set(sources.filter(\.tracksOwners).map(\.shop))
         let shopsFindingCustomersByOrder = Set(sources.filter(\.findsCustomersByOrder).map(\.shop))
         var unnamedShops: Set<String> = []
-        // Several inputs may share a format that uses the index only so that an order stays with its customer, or
-        // moves to another. Each of them becomes a separate shop, because their order ids may overlap.
+        // Some formats use the index only to keep an order with its customer or to move it to another customer. If
+        // several inputs share such a format, each input becomes a separate shop, because their order ids may overlap.
         var standaloneTopics: Set<String> = []
         for (index, input) in settings.inputs.enumerated() {
             guard let intake = input.intake, (intake.inlineMapping.shop ?? intake.format?.shop) == nil,
@@ -81,10 +80,11 @@ extension Configuration {
     /// The topics that shards read directly, without the intake.
     var directInputs: [String] { settings.inputs.filter { $0.intake == nil }.map(\.topic.value) }
 
-    /// The topics that shards or the intake read. A dead letter is replayed to whichever of them its record came from.
+    /// The topics that shards or the intake read. A dead letter is replayed to the topic that its record came from,
+    /// which is one of these.
     var topicsRead: Set<String> { Set(version.mappings.map(\.topic) + sources.map(\.topic)) }
 
-    /// The partition count of the intake's events topic. It applies only if no directly read input determines the
+    /// The partition count of the intake's events topic. It is ignored if a directly read input already determines the
     /// count.
     var eventPartitions: Int32? { settings.partitions.map { Int32($0) } }
 }

@@ -1,6 +1,6 @@
-// Warns of playbooks that are valid, but may contact the wrong customers or give results that cannot be trusted. A
-// playbook is an automated campaign: when its trigger fires for a customer, rfmd assigns the customer to one of its
-// arms (variants) or to its holdout (control group).
+// Warns about playbooks that are valid but may contact the wrong customers or produce unreliable results. A playbook is
+// an automated campaign: when its trigger fires for a customer, rfmd assigns the customer to one of its arms (variants)
+// or to its holdout (control group).
 import Codec
 import Delivery
 import Model

@@ -42,7 +42,7 @@ extension ContactPolicy {
 }
 
 extension Configuration {
-    /// The margins, costs and defaults by which campaigns are measured.
+    /// The margins, costs and defaults used to measure campaigns.
     var campaigns: CampaignSettings {
         let exponent = version.money.exponent
         // Shifting the decimal point in the text keeps an amount such as 0.07 exact.

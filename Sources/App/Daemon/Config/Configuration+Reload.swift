@@ -6,10 +6,10 @@ import Settings
 import Worker
 
 extension Configuration {
-    /// Returns the keys whose values differ from `running` and that cannot change without a restart. Rules and input
-    /// mappings can be reloaded. The sections `cockpit`, `deliver` and `destinations` are not compared, because
-    /// other processes read them. `started` has the topic names with which the process started, if an earlier reload
-    /// may have renamed a topic that was not in use.
+    /// Returns the keys that differ from `running` and require a restart. Rules and input mappings can be reloaded. The
+    /// sections `cockpit`, `deliver` and `destinations` are not compared, because other processes read them. `started`
+    /// holds the topic names that the process started with. Pass it if an earlier reload may have renamed an unused
+    /// topic.
     func keysRequiringRestart(after running: Configuration, writingTo started: OutputTopics? = nil) -> [String] {
         var keys: [String] = []
         func compare<Value: Equatable>(_ key: String, _ value: (Configuration) -> Value) {
@@ -32,7 +32,7 @@ extension Configuration {
         }
         compare("identity (whether it is set)") { $0.identity != nil }
         // The retention settings of rfmd's topics depend on `erasure.within`.
-        compare("erasure (whether it is set, and its key within)") { $0.erasure?.within }
+        compare("erasure (whether it is set, and erasure.within)") { $0.erasure?.within }
         let ladders = version.ladders + running.version.ladders
         // Compare the optional topics of both configurations, because removing the last tag or playbook still emits
         // events to its topic.

@@ -60,7 +60,7 @@ extension ScoreSettings {
 }
 
 extension Configuration {
-    /// A built-in configuration that reads native events with the preset `adaptive`, and names no brokers.
+    /// A built-in configuration that reads native events, uses the `adaptive` preset and has no brokers.
     static var adaptive: Configuration {
         guard let configuration = try? load(text: Array("preset: adaptive".utf8), file: "", isForKafka: false) else {
             preconditionFailure("the built-in configuration is invalid")
@@ -68,6 +68,6 @@ extension Configuration {
         return configuration
     }
 
-    /// The configured prediction horizon of the churn model in days, or nil if `rfmd fit` derives it from the data.
+    /// The churn model's configured prediction horizon in days, or nil if `rfmd fit` derives it from the data.
     var fitHorizon: Int64? { settings.fit.horizon.map { Int64($0) } }
 }

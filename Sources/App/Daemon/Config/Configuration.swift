@@ -17,23 +17,23 @@ import Worker
 
 /// A validated configuration that is ready to run.
 package struct Configuration {
-    /// The instance name, which is part of this process's names in Kafka. It defaults to the host name.
+    /// The instance name, which is part of the names that identify this process to Kafka. It defaults to the host name.
     var instance: String
     var settings: Settings
     package private(set) var version: Version
     var rules: Ruleset
     /// The inputs that the intake (the mapping and repartition stage) converts to native events. The inputs in
-    /// `version` are read directly. With `identity` or `erasure`, the last source is the requests topic.
+    /// `version` are read directly. If `identity` or `erasure` is configured, the last source is the requests topic.
     package let sources: [SourceMapping]
     /// The policy for merging customer ids. If this or `erasure` is set, every input goes through the intake.
     package private(set) var identity: IdentityPolicy?
     package private(set) var erasure: ErasurePolicy?
-    /// The time from which events are emitted, in milliseconds. It is `.min` for "earliest" and nil for "first-start".
+    /// The time from which events are emitted, in milliseconds. It is `.min` for `earliest` and nil for `first-start`.
     var emitFrom: Int64?
 
     /// Loads and validates the file at `path`. Commands that use neither brokers nor snapshots pass false for
-    /// `isForKafka`, which skips the secrets and the checks for those. The file then needs no `kafka` and no `inputs`.
-    /// `adjust` may fill in what the file leaves open, before it is validated.
+    /// `isForKafka`, which skips reading secrets and checking the broker and snapshot settings. The file may then omit
+    /// `kafka` and `inputs`. `adjust` runs before validation and can fill in settings that the file omits.
     static func load(
         _ path: String, isForKafka: Bool = true, secrets: SecretReading = .all,
         adjusting adjust: (Settings) -> Settings = { $0 }
@@ -130,7 +130,7 @@ package struct Configuration {
 
     var compiled: VersionCompatibility.CompiledVersion { (version, rules) }
 
-    /// Makes `fit`, a churn model with population statistics, part of the rules version.
+    /// Adds `fit` to the rules version. A fit is a churn model with population statistics.
     package mutating func use(_ fit: Fit) {
         version.fit = fit
         do throws(RulesetProblem) { rules = try version.ruleset() } catch {
@@ -156,8 +156,8 @@ package struct Configuration {
         return problems.list.isEmpty
     }
 
-    /// The settings that are valid but questionable, for example because they weaken a guarantee or may fail for
-    /// another user.
+    /// Warnings about settings that are valid but questionable. For example, a setting may weaken a guarantee, or fail
+    /// when rfmd runs as another user.
     var validationWarnings: [(location: FileLocation, key: String, message: String)] {
         let clientWarnings = ClientOptions.warnings(settings.kafka.properties.map { ($0.name, $0.value.value) })
             .compactMap {
@@ -189,7 +189,7 @@ package struct Configuration {
             + EnvironmentCheck.warnings(settings.snapshots.folder)
     }
 
-    /// The options of the schema registry, or nil if none is configured.
+    /// The schema registry options, or nil if no registry is configured.
     var registry: RegistryOptions? {
         settings.schemaRegistry.map {
             RegistryOptions(
@@ -244,7 +244,8 @@ package struct Configuration {
         let named = input.kinds.keys.compactMap { Mapping.Kind(name: $0) }
         var kinds = mapping.kinds.filter { !named.contains($0.value) }
         for (name, values) in input.kinds {
-            // Segment's names are always compared loosely, so another spelling replaces the format's.
+            // Segment's names are always compared loosely, so a configured name replaces the format's name even if it
+            // is spelled differently.
             for value in values {
                 kinds[isSegment ? mapping.normalisedKind(value.value) : value.value] = Mapping.Kind(name: name)
             }

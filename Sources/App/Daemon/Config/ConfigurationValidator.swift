@@ -1,4 +1,4 @@
-// Finds the problems of a configuration that the Settings target cannot detect by itself. A ladder is a segmentation of
+// Finds the configuration problems that the Settings target cannot detect by itself. A ladder is a segmentation of
 // customers, and its rungs are the segments.
 import Codec
 import Model
@@ -107,8 +107,8 @@ struct ConfigurationValidator {
 
     func topics(_ settings: Settings, _ ladders: [LadderSource]) {
         // These keys of `outputs.topics` belong to optional features: the intake, grace periods, tags, playbooks,
-        // alerts, identity and erasure. While its feature is off, such a key may name a ladder's topic. It is harmless,
-        // and is not reported, if no such ladder exists.
+        // alerts, identity and erasure. While a feature is off, its key may name a ladder's topic instead. If there is
+        // no such ladder, the key is harmless and is not reported.
         let optionalKeys = [
             "events", "intake", "downgrades", "tags", "actions", "trials", "alerts", "identity", "requests", "relay",
             "erased",
@@ -152,8 +152,8 @@ struct ConfigurationValidator {
         }
     }
 
-    /// Reports a ladder whose name is also a key that these rules add to `outputs.topics` or to exported customer
-    /// state. If the rules do not add that key, the name stays allowed, as it was in earlier releases.
+    /// Reports ladder names that clash with a key that these rules add to `outputs.topics` or to exported customer
+    /// state. If the rules do not add that key, the name is still allowed, as it was in earlier releases.
     func ladderNames(_ settings: Settings, _ rules: Ruleset) {
         var owners: [String: String] = [:]
         if rules.scorer != nil || rules.needsFit { owners["scores"] = "the scores in a customer's state" }
@@ -170,7 +170,7 @@ struct ConfigurationValidator {
         }
     }
 
-    /// Reports duplicate names, and too many ladders, warnings, tags or rungs.
+    /// Reports duplicate names, and checks the limits on the number of ladders, warnings, tags and rungs.
     func names(_ settings: Settings) {
         let (ladderCount, warningCount) = (settings.ladders.count, settings.warnings.count)
         func reportDuplicates(_ names: [Located<String>], _ what: String) {

@@ -14,7 +14,8 @@ struct ChosenEvents {
     var hasTags = false
     var hasAlerts = false
     var hasIdentity = false
-    /// The arms (variants) of playbooks (automated campaigns) whose actions the destination receives.
+    /// The playbook arms that send their actions to this destination. A playbook is an automated campaign, and its arms
+    /// are its variants.
     var routes: Set<ActionPolicy.Route>
 
     init(_ destination: DestinationSettings, _ settings: Settings) {
@@ -37,7 +38,7 @@ struct ChosenEvents {
 }
 
 extension Settings {
-    /// Whether the topic of alerts is written or read.
+    /// Whether anything reads or writes the alerts topic.
     var usesAlerts: Bool {
         cockpit.publishesAlerts || destinations.contains { $0.events.contains { $0.value == "alerts" } }
     }
@@ -78,8 +79,8 @@ struct DestinationCheck {
         if settings.destinations.contains(where: \.kind.isMarketing) { checkLadderNames() }
     }
 
-    /// Reports each ladder whose name clashes with a name under which tags or consents are sent to a marketing system,
-    /// either as a profile property or by `rfmd deliver sync`.
+    /// Reports ladder names that clash with the names used for tags or consents in marketing systems. Those names are
+    /// sent as profile properties or by `rfmd deliver sync`.
     private func checkLadderNames() {
         var taken = tagNames.map { "tag_\($0)" }
         if !settings.schema.fields(of: .consent).isEmpty { taken.append("consents") }
@@ -90,7 +91,7 @@ struct DestinationCheck {
 
     private func add(_ text: Located<String>, _ message: String) { problems.add(text.location, text.key, message) }
 
-    /// Reports the values that are not among `known`, and returns whether there are none.
+    /// Reports each value that is not in `known`. Returns true if all values are known.
     private func check(_ values: [Located<String>]?, are what: String, among known: [String]) -> Bool {
         let unknown = (values ?? []).filter { !known.contains($0.value) }
         var seen: Set<String> = []
@@ -146,7 +147,7 @@ struct DestinationCheck {
         return !results.contains(false)
     }
 
-    /// Reports each filter value that no event of the destination can have.
+    /// Reports each filter value that can never match any of the destination's events.
     private func checkMatches(_ destination: DestinationSettings) {
         func values(_ filter: DestinationSettings.Filter) -> [Located<String>] { destination.filters[filter] ?? [] }
         func allows(_ filter: DestinationSettings.Filter, _ candidates: [String]) -> Bool {

@@ -1,5 +1,5 @@
-// Checks a destination's `kind`, such as webhook or klaviyo, and the keys whose meaning depends on it. A destination is
-// a webhook, chat or marketing system to which the sender (`rfmd deliver`) passes events.
+// Checks a destination's `kind`, such as `webhook` or `klaviyo`, and the keys whose meaning depends on the kind. A
+// destination is a webhook, chat or marketing system to which the sender (`rfmd deliver`) passes events.
 import Delivery
 import Model
 import Settings
@@ -9,8 +9,8 @@ extension DestinationSettings {
     /// lets the remaining checks run.
     var kind: KindName { kindName.flatMap { KindName(rawValue: $0.value) } ?? .webhook }
 
-    /// Returns the contact attribute, such as an email address, to look up through the cockpit's socket, if there is
-    /// one.
+    /// Returns the contact attribute to look up through the cockpit's socket, such as an email address. Returns nil if
+    /// none is configured.
     func contact(socket: String) -> Destination.Contact? { contact.map { .init($0.value, socket: socket) } }
 }
 
@@ -32,7 +32,7 @@ enum DestinationKindCheck {
             check(destination.contact) { contact in
                 kind.identifiers.contains(contact)
                     ? nil
-                    : "set id_is to say which of the identifiers of \(kind.rawValue) this contact is: "
+                    : "set id_is to say which \(kind.rawValue) identifier this contact is: "
                         + kind.identifiers.joined(separator: ", ")
             }
         }
@@ -48,13 +48,14 @@ enum DestinationKindCheck {
         guard let rate = Double(text), (0.001...1_000_000).contains(rate) else {
             return "expected requests per second from 0.001 to 1000000, such as 50 or 0.2"
         }
-        // A marketing system's limit depends on the shop's contract with it, so only a chat's limit is enforced.
+        // Enforce rate limits only for chats. A marketing system's limit depends on the shop's contract with the
+        // vendor.
         guard let kind, kind.isChat, let limit = kind.implementation.traits.rate, rate > limit else { return nil }
         return "\(kind.rawValue) allows at most \((limit * 100).rounded(.down) / 100) requests per second: "
             + "lower the rate, or remove it"
     }
 
-    /// Reports the keys that `kind` does not use, and those that it needs but lacks.
+    /// Reports keys that do not apply to `kind`, and required keys that are missing.
     private static func checkKeys(_ entry: Located<[String: FileLocation]>, of kind: KindName, _ problems: Problems) {
         let (chats, marketing) = (KindName.allCases.filter(\.isChat), KindName.allCases.filter(\.isMarketing))
         let users: [(String, [KindName])] = [

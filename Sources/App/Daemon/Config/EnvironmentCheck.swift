@@ -27,8 +27,8 @@ struct EnvironmentCheck {
             guard let property = settings.properties.first(where: { $0.name == name }) else { continue }
             problems.add(property.value.location, "kafka.properties.\(name)", message)
         }
-        // Properties that are each valid may still conflict, so this creates a trial client. It is skipped if a secret
-        // was not read, because the client would fail for that reason alone.
+        // Properties that are each valid may still conflict, so try creating a client. Skip this check if a secret was
+        // not read, because the client would fail for that reason alone.
         guard invalid.isEmpty, problems.list.isEmpty, settings.unreadCredentials.isEmpty,
             let message = ClientOptions.clientCreationError(properties)
         else { return }

@@ -1,5 +1,5 @@
-// Computes and checks the topic settings that make Kafka delete all records of an erased customer within the time that
-// `erasure.within` allows.
+// Computes and checks the topic settings that make Kafka delete all of an erased customer's records within the
+// `erasure.within` deadline.
 import Intake
 import KafkaTransport
 import Model
@@ -10,11 +10,11 @@ struct ErasureRetention: Sendable {
     private let policy: ErasurePolicy
     private let outputs: OutputTopics
     private let bootstrap: String
-    /// How long a record stays in the events topic before rfmd deletes it and a later no-op record lets the broker
-    /// close its segment, in ms.
+    /// How long a record stays in the events topic, in ms. This covers the time until rfmd deletes the record and a
+    /// later no-op record lets the broker close the segment.
     private let trimDelay: Int64
 
-    /// Returns nil without `erasure`.
+    /// Returns nil if `erasure` is not configured.
     init?(_ configuration: Configuration) {
         guard let policy = configuration.erasure else { return nil }
         let snapshots = configuration.settings.snapshots
@@ -24,7 +24,7 @@ struct ErasureRetention: Sendable {
         trimDelay = Int64(snapshots.keep + 3) * max(policy.period, snapshots.interval)
     }
 
-    /// Returns the settings for one of rfmd's own topics. There are none for a topic that holds no ids.
+    /// Returns the settings for one of rfmd's own topics. The result is empty for topics that hold no ids.
     private func settings(of topic: String) -> [(String, String)] {
         if [outputs.journal, outputs.versions, outputs.erased].contains(topic) { return [] }
         let (period, day) = (policy.period, CivilTime.millisecondsPerDay)
@@ -46,8 +46,8 @@ struct ErasureRetention: Sendable {
         return result
     }
 
-    /// Returns why existing topics keep an erased id for too long, or nil if none does. `configurations` has each
-    /// topic's configuration by topic name.
+    /// Returns an error message if any existing topic would keep an erased id for too long. `configurations` maps topic
+    /// names to their configurations.
     func problem(_ configurations: [String: [String: String]]) -> String? {
         let topics = configurations.filter { keepsTooLong($0.key, $0.value) }.keys.sorted()
         if topics.isEmpty { return nil }
@@ -57,7 +57,7 @@ struct ErasureRetention: Sendable {
                 + "--entity-name \(topic) --add-config \(values)"
         }
         let names = topics.map { "'\($0)'" }.joined(separator: ", ")
-        return "\(names) would keep an erased id for longer than erasure.within. Raise that, or run: "
+        return "\(names) would keep an erased id for longer than erasure.within. Raise that setting, or run: "
             + commands.joined(separator: " && ")
     }
 

@@ -1,5 +1,5 @@
-// Reads and writes a fit (the churn model and population statistics from `rfmd fit`) as YAML that a person can edit
-// (docs/risk.md). A round trip yields exactly the same fit.
+// Reads and writes a fit as human-editable YAML (docs/risk.md). A fit is the churn model and population statistics from
+// `rfmd fit`. A round trip yields exactly the same fit.
 import Analysis
 import Codec
 import Model
@@ -34,7 +34,8 @@ enum FitFile {
         return lines.joined(separator: "\n") + "\n"
     }
 
-    /// Loads a fit for `configuration`. It must be in the same currency and have every statistic that the rules need.
+    /// Loads a fit for `configuration`. The fit must use the configured currency and contain every statistic that the
+    /// rules need.
     static func load(_ path: String, for configuration: Configuration) throws(SettingsProblems) -> Fit {
         try FitDocument.load(path: path) { document, problems in
             let currency = configuration.version.money.currency
@@ -98,7 +99,7 @@ enum FitFile {
                     "expected null, or a number such as 123.45 with at most \(Fit.statisticScales.upperBound) decimal places"
                         + (decimalMarkHint(text.value) ?? ""))
             }
-            // No feature is negative, so only an expression with a minus sign can be.
+            // Features are never negative, so a statistic can be negative only if its expression contains a minus sign.
             if let text, let value, value.coefficient < 0, !name.contains("-") {
                 problems.add(text.location, text.key, "expected 0 or more: no customer has a negative value")
             }
@@ -110,14 +111,14 @@ enum FitFile {
 
     private struct Percentile {
         var name: String
-        /// The name up to its comma, which all percentiles of one expression share.
+        /// The part of the name before the comma. It is the same for all percentiles of one expression.
         var series: String
         var percent: Double
         var value: Double
         var text: Located<String>
     }
 
-    /// Reports each percentile that is less than the next lower one of the same expression.
+    /// Reports each percentile whose value is below that of the preceding percentile of the same expression.
     private static func checkPercentileOrder(_ document: FitDocument, _ problems: Problems) {
         var percentiles: [Percentile] = []
         for (name, text) in document.statistics where name.hasPrefix("percentile(") {

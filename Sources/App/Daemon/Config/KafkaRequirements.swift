@@ -1,5 +1,5 @@
-// Describes what a configuration requires in Kafka, using its actual names: the topics that rfmd creates, and the ACLs
-// that its user needs.
+// Describes a configuration's Kafka requirements, using the configured names: the topics that rfmd creates, and the
+// ACLs that rfmd's Kafka user needs.
 import Codec
 import Delivery
 import KafkaTransport
@@ -62,7 +62,7 @@ struct KafkaRequirements {
         if configuration.settings.routesCustomers { intakeTopics.append(outputs.requests) }
         if configuration.identity != nil { intakeTopics.append(outputs.relay) }
         let erased = configuration.erasure == nil ? [] : [outputs.erased]
-        // This defines a shell function and not a variable, because the shell does not interpret quotes in a variable's
+        // Define a shell function rather than a variable, because the shell does not interpret quotes in a variable's
         // value.
         let program = "kafka-acls.sh --bootstrap-server \(server) --add --allow-principal \(principal)"
         var commands = KafkaRequirements.wrapped(["acls() {", program, "\"$@\"; }"])
@@ -78,11 +78,11 @@ struct KafkaRequirements {
         add(["Write"], "transactional-id", ["\(kafka.group)/"], "--resource-pattern-type prefixed")
         commands += KafkaRequirements.wrapped(["acls", "--operation DescribeConfigs", "--cluster", "  # optional"])
         if configuration.settings.routesCustomers {
-            commands.append("# rfmd cockpit and rfmd deliver read who has been merged or erased")
+            commands.append("# rfmd cockpit and rfmd deliver read the merged and erased customer ids")
             add(["Read"], "topic", [outputs.identity] + erased)
         }
         if configuration.settings.cockpit.publishesAlerts {
-            commands.append("# rfmd cockpit creates the topic of alerts and publishes to it")
+            commands.append("# rfmd cockpit creates the alerts topic and publishes to it")
             add(["Create", "Write", "DescribeConfigs"], "topic", [outputs.alerts])
         }
         // After `rfmd deliver sync`, a destination may read every ladder's topic. Chats cannot be synced.

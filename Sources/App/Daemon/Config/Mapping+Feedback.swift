@@ -1,12 +1,12 @@
-// Completes the mapping of a directly read input with the names and the paths of feedback events. A feedback event
-// reports what happened to a campaign message: it was sent, opened or clicked, or the customer unsubscribed.
+// Adds the names and paths of feedback events to the mapping of a directly read input. A feedback event reports what
+// happened to a campaign message: it was sent, opened or clicked, or the customer unsubscribed.
 import Codec
 import Model
 import Settings
 
 extension Mapping {
-    /// Returns this mapping of `input` extended to read feedback events. If `isEnabled` is false, the result reads
-    /// none.
+    /// Returns a copy of this mapping that also reads the feedback events of `input`. If `isEnabled` is false, the copy
+    /// reads no feedback events.
     func readingFeedback(of input: InputSettings, isEnabled: Bool) -> Mapping {
         var mapping = self
         var (feedback, names) = (FeedbackMapping(), ["feedback"])
@@ -17,7 +17,8 @@ extension Mapping {
         case .mapped: names = []
         case .segment, .rudderstack: (feedback, names) = (.segment, Array(FeedbackMapping.segment.words.keys))
         }
-        // The input's own names replace those of the format. A name that stands for another kind keeps its meaning.
+        // The input's own names replace those of the format. A name that is already used for another kind keeps its
+        // meaning.
         for name in names where input.kinds["feedback"] == nil && kinds[name] == nil { mapping.kinds[name] = .feedback }
         guard isEnabled, mapping.kinds.values.contains(.feedback) else {
             mapping.kinds = mapping.kinds.filter { $0.value != .feedback }

@@ -1,11 +1,12 @@
-// Completes the mapping of a directly read input with the JSON paths of its portrait data: the declared customer
-// attributes, order dimensions and click actions.
+// Adds the JSON paths of portrait data to the mapping of a directly read input. Portrait data consists of the declared
+// customer attributes, order dimensions and click actions.
 import Codec
 import Model
 import Settings
 
 extension Mapping {
-    /// Returns this mapping of `input` with its portrait data. It reads nothing more if `schema` is empty.
+    /// Returns a copy of this mapping that also reads the portrait data of `input`. If `schema` is empty, no extra
+    /// fields are read.
     func readingPortraits(_ schema: PortraitSchema, of input: InputSettings) -> Mapping {
         var mapping = self
         var profileName: String? = "profile"
@@ -35,7 +36,7 @@ extension Mapping {
 }
 
 extension PortraitMapping {
-    /// The traits and properties of Segment's specification whose names differ from rfmd's.
+    /// The traits and properties that Segment's specification names differently from rfmd.
     private static let segmentTraits = [
         "region": "address/state", "city": "address/city", "country": "address/country", "born": "birthday",
         "joined": "createdAt",
@@ -65,7 +66,7 @@ extension PortraitMapping {
         return mapping
     }
 
-    /// Replaces the format's sources with those that the input's `fields` give for declared names.
+    /// For each declared name that appears in the input's `fields`, replaces the format's source with the input's.
     fileprivate mutating func override(_ schema: PortraitSchema, with fields: [String: InputSettings.FieldSource]) {
         func source(_ key: String) -> Mapping.Source? {
             switch fields[key] {

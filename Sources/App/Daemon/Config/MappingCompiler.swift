@@ -14,15 +14,16 @@ final class MappingCompiler {
     private let format: Written?
     private let problems: Problems
     private let key: String
-    /// Whether the format has rfmd's own field names.
+    /// Whether the format uses rfmd's native field names.
     private let isNative: Bool
-    /// Zone tables cached by name, because building one takes a moment.
+    /// Zone tables cached by name, because they are slow to build.
     private var zones: [String: ZoneTable] = [:]
     private var zone: ZoneTable? { (own.zone ?? format?.zone).flatMap(zone) }
-    /// The `zone` value that refers to the input's zone. Numeric times are then also read as local times in that zone.
+    /// The `zone` value that refers to the input's zone. With this value, numeric times are also read as local times in
+    /// that zone.
     private static let inputZoneKeyword = "input"
 
-    /// Compiles the mapping of one input. Returns nil if it has any problem.
+    /// Compiles the mapping of one input. Returns nil if any problem is found.
     static func mapping(
         _ input: InputSettings, _ intake: IntakeSettings, _ key: String, _ money: MoneyRules, calendar: ZoneTable,
         _ problems: Problems
@@ -97,9 +98,10 @@ final class MappingCompiler {
         return event
     }
 
-    /// Builds a format's event for customer records. The input's own fields were written for orders, so their
-    /// `occurred_at` must not replace the format's time at which the customer changed. If the input identifies
-    /// customers in its own way, the format's ids would create a second customer, so they are not used.
+    /// Builds a format's event for customer records. The input's own fields were written for orders, so the input's
+    /// `occurred_at` must not override the format's, which gives the time when the customer changed. If the input
+    /// identifies customers in its own way, the format's ids are ignored, because they would create a duplicate
+    /// customer.
     private func profile(_ written: Written.Event, of format: Written) -> SourceMapping.Event {
         let (time, customer) = (Field.occurredAt.name, Field.customerID.name)
         var layers = [own.fields, written.fields, format.fields]
@@ -134,7 +136,7 @@ final class MappingCompiler {
         }
     }
 
-    /// Builds the event of an input whose records are all of one kind.
+    /// Builds the event for an input whose records are all of the same kind.
     private func constantKind(_ name: Located<String>, isOwn: Bool) -> [SourceMapping.Event] {
         guard isOwn == (own.constantKind != nil) else { return [] }
         guard let kind = SourceMapping.Kind(rawValue: name.value) else {
@@ -145,8 +147,8 @@ final class MappingCompiler {
         return [makeEvent(kind, [], layers(of: name.value), name.location, name.key)]
     }
 
-    /// Returns the field layers for a kind in the short form. They include the fields of the format's event of that
-    /// kind.
+    /// Returns the field layers for a kind in the short form. The layers include the fields that the format defines for
+    /// that kind.
     private func layers(of kind: String) -> [[String: [Written.Source]]] {
         let formatFields = format?.events.first { $0.kind == kind }?.fields ?? [:]
         return [own.fields, formatFields, format?.fields ?? [:]]
@@ -193,8 +195,8 @@ final class MappingCompiler {
     // MARK: Fields
 
     /// Adds the identity fields: `also` (other ids of the same customer), `into` (the target of a merge) and `person`
-    /// (whether to erase all of a person's ids). A format's paths for these ids match the format's own customer ids.
-    /// They are therefore not used to link or merge if the input identifies customers in another way.
+    /// (whether to erase all of a person's ids). The ids at a format's paths are compatible only with the format's own
+    /// customer ids. If the input identifies customers in another way, those paths are not used to link or merge.
     private func addingIDs(
         to event: SourceMapping.Event, _ layers: [[String: [Written.Source]]], _ location: FileLocation, _ key: String
     ) -> SourceMapping.Event {
@@ -235,8 +237,8 @@ final class MappingCompiler {
         return sources
     }
 
-    /// Returns one layer's sources of portrait data (customer attributes, order dimensions and click actions). Sources
-    /// for a specific name precede the catch-all ones.
+    /// Returns one layer's portrait sources, which supply customer attributes, order dimensions and click actions.
+    /// Sources for a specific name precede the catch-all ones.
     private func portraitSources(_ layer: [String: [Written.Source]]) -> [SourceMapping.PortraitSource] {
         let general = [Written.anyAttributeField, Written.anyDimensionField]
         let keys =
@@ -258,8 +260,8 @@ final class MappingCompiler {
         }
     }
 
-    /// Handles a source without a unit, which probably has the unit of its related field. `updated_at` inherits the
-    /// unit of `occurred_at`. `returned` must state its unit if `amount` is in minor units.
+    /// Handles a source that specifies no unit. Such a source probably uses the same unit as its related field.
+    /// `updated_at` inherits the unit of `occurred_at`. `returned` must state its unit if `amount` is in minor units.
     private func resolvingUnit(_ written: Written.Source, _ field: Field, _ layer: [String: [Written.Source]])
         -> Written.Source
     {

@@ -1,6 +1,6 @@
 // The topics that rfmd creates for itself, and their settings. Besides the output and dead-letter topics, these are the
-// journal (a record of each committed batch), the topic of rules versions, the two topics of the intake (the
-// mapping and repartition stage), and those that `identity` and `erasure` need.
+// journal, the rules versions topic, the intake's two topics, and the topics that `identity` and `erasure` need. The
+// journal records each committed batch. The intake is the mapping and repartition stage.
 import KafkaTransport
 import Model
 import Rules
@@ -14,8 +14,8 @@ struct OwnTopics {
     let hasIntake: Bool
     var retention: ErasureRetention?
 
-    /// Returns the topics to create. The settings that `TopicPreparation.ownTopicProblem` checks are explicit, so they
-    /// do not depend on the brokers' defaults.
+    /// Returns the topics to create. Every setting that `TopicPreparation.ownTopicProblem` checks is set explicitly, so
+    /// that it does not depend on the brokers' defaults.
     func specifications(
         partitions: Int32, maxInputMessageBytes: Int, _ brokers: [String: String]
     ) -> [TopicSpecification] {
@@ -61,7 +61,7 @@ struct OwnTopics {
                     ("retention.bytes", "-1"),
                 ] + bounds.map { ($0, String(Int64.max)) }),
             // The intake overwrites keys in this topic a few times a second, so these settings make compaction run
-            // soon.
+            // frequently.
             TopicSpecification(
                 name: outputs.intake, partitions: 1,
                 configuration: [

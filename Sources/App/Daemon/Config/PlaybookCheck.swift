@@ -1,6 +1,6 @@
-// Checks the names that playbooks and the contact policy refer to against what the configuration declares. A playbook
-// is an automated campaign: when its trigger fires for a customer, rfmd assigns the customer to one of its arms
-// (variants) or to its holdout (control group).
+// Checks that every name used by a playbook or the contact policy is declared in the configuration. A playbook is an
+// automated campaign: when its trigger fires for a customer, rfmd assigns the customer to one of its arms (variants) or
+// to its holdout (control group).
 import Model
 import Settings
 

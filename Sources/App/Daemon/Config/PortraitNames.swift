@@ -1,8 +1,9 @@
-// The names that a rules version declares (customer attributes, order dimensions, click actions, tags and playbooks),
-// and how they differ from those of another version. A playbook is an automated campaign.
+// Tracks the names that a rules version declares, and how they change between versions. These are the names of customer
+// attributes, order dimensions, click actions, tags and playbooks. A playbook is an automated campaign.
 //
-// The daemon saves them in a text file beside its snapshots. Without contacting a broker, `rfmd validate` and the next
-// start can then warn that a configuration deletes stored values. No decision about a customer depends on the file.
+// The daemon saves the names in a text file next to its snapshots. `rfmd validate` reads this file, as does the daemon
+// on its next start. Both can then warn that a configuration deletes stored values, and neither has to contact a
+// broker. No decision about a customer depends on the file.
 import Codec
 import Glibc
 import Model
@@ -38,14 +39,14 @@ struct PortraitNames: Equatable {
         entries += version.playbooks.map { Entry(kind: .playbook, name: $0.name, type: $0.phase) }
     }
 
-    /// The optional output topics to which events are emitted when these names are removed.
+    /// The optional output topics that would receive events if these names were removed.
     var optionalOutputs: OptionalOutputs {
         OptionalOutputs(
             hasTags: entries.contains { $0.kind == .tag }, hasPlaybooks: entries.contains { $0.kind == .playbook },
             readsFeedback: false)
     }
 
-    /// Returns what was removed or has another type, followed by what was added.
+    /// Returns the changes since `old`. Removals and type changes come first, followed by additions.
     func changes(since old: PortraitNames) -> [Change] {
         func match(_ entry: Entry, in names: PortraitNames) -> Entry? {
             names.entries.first { $0.kind == entry.kind && $0.name == entry.name }
@@ -73,7 +74,7 @@ struct PortraitNames: Equatable {
 
     // MARK: The file
 
-    /// Returns nil if the file cannot be read. Each line has a kind, a name and perhaps a type or a phase.
+    /// Returns nil if the file cannot be read. Each line has a kind, a name and an optional type or phase.
     init?(file path: String) {
         guard let text = MemoryLimit.contents(of: path) else { return nil }
         entries = text.split(separator: "\n").compactMap { line in
@@ -98,20 +99,21 @@ struct PortraitNames: Equatable {
 }
 
 extension Configuration {
-    /// The file of this consumer group's `PortraitNames`.
+    /// The path of the file that stores this consumer group's `PortraitNames`.
     var portraitNamesPath: String {
         "\(settings.snapshots.folder.value)/portraits.\(Digest(of: Array(settings.kafka.group.utf8)).short).names"
     }
 
-    /// The names with which a daemon of this group last ran, or nil if it had none or they cannot be read.
+    /// The names that a daemon in this group last ran with. This is nil if there were none or the file cannot be read.
     private var savedPortraitNames: PortraitNames? {
         settings.kafka.bootstrap.isEmpty ? nil : PortraitNames(file: portraitNamesPath)
     }
 
-    /// What this configuration changes in the names with which the daemon last ran, as far as they are known.
+    /// The name changes since the daemon's last run. The list is empty if the previous names are unknown.
     var portraitChanges: [PortraitNames.Change] { savedPortraitNames.map(PortraitNames(version).changes) ?? [] }
 
-    /// The optional outputs of these rules, and those of the tags and playbooks that this configuration removes.
+    /// The optional outputs that these rules use, plus the outputs for any tags and playbooks that this configuration
+    /// removes.
     var optionalOutputs: OptionalOutputs { version.optionalOutputs.union(savedPortraitNames?.optionalOutputs ?? []) }
 
     var deletionWarnings: [(location: FileLocation, key: String, message: String)] {

@@ -67,7 +67,7 @@ enum ZoneLoader {
 }
 
 extension ZoneLoader {
-    /// The name of this machine's time zone, or UTC if it has none that rfmd knows.
+    /// The name of this machine's time zone, or UTC if the zone is unset or unrecognised.
     static var machineZone: String {
         var target = [UInt8](repeating: 0, count: 1_024)
         let count = target.withUnsafeMutableBytes { bytes in

@@ -1,6 +1,6 @@
-// `rfmd deliver status` reads the message counts from each destination's queue, and fetches pauses and lag from the
-// sender if it is running. A destination is a webhook, chat or marketing system to which the sender (`rfmd deliver`)
-// passes events.
+// `rfmd deliver status` reads the message counts from each destination's queue, and, if the sender is running, asks it
+// for each destination's pause state and lag. A destination is a webhook, chat or marketing system to which the sender
+// (`rfmd deliver`) passes events.
 import Delivery
 import HTTPClient
 import History
@@ -78,7 +78,7 @@ extension DeliverCommand {
             for index in statuses.indices {
                 let name = statuses[index].name
                 guard let node = destinations.children.first(where: { $0.text(of: "name") == name }) else {
-                    statuses[index].reason = "the sender does not know this destination yet: reload it"
+                    statuses[index].reason = "the sender has not loaded this destination yet: reload the sender"
                     continue
                 }
                 statuses[index].state = node.text(of: "state") ?? "unknown"

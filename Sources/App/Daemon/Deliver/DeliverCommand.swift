@@ -11,7 +11,7 @@ struct DeliverCommand {
     let invocation: Invocation
     let configuration: Configuration
 
-    /// The operands of each subcommand, how many it takes, and its options apart from --config.
+    /// Each subcommand's operand syntax, allowed operand count, and options other than `--config`.
     private static let subcommands: [String: (operands: String, count: ClosedRange<Int>, options: Set<String>)] = [
         "test": ("NAME", 1...1, []), "sync": ("NAME", 1...1, []), "status": ("", 0...0, ["json"]),
         "list": ("[NAME]", 0...1, ["all", "json", "state", "since"]), "show": ("NAME NUMBER", 2...2, ["json"]),
@@ -103,7 +103,7 @@ struct DeliverCommand {
         senderStep.show()
     }
 
-    /// Explains the verdict and throws, unless the receiver has accepted the sample.
+    /// Returns normally if the receiver accepted the sample. Otherwise it explains the verdict and throws.
     private func check(_ verdict: Verdict, from destination: Destination, type: String) throws(CommandExit) {
         let name = destination.name
         let (reason, advice): (String, String)
@@ -113,7 +113,7 @@ struct DeliverCommand {
         case .refused(let text): (reason, advice) = (text, "Check that the receiver accepts the type \(type)")
         case .slowDown: (reason, advice) = ("the receiver asks for a pause", "Try again later")
         case .unavailable(let text): (reason, advice) = (text, "Check that the receiver is running and can be reached")
-        case .unknown(let text): (reason, advice) = (text, "The sample may have arrived: look at the receiver")
+        case .unknown(let text): (reason, advice) = (text, "The sample may have arrived: check the receiver")
         case .misconfigured(let text): (reason, advice) = (text, "Check the destination's URL and secrets")
         case .gone(let text): (reason, advice) = (text, "The receiver has retired this URL: configure a new one")
         }

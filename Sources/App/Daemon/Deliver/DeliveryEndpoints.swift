@@ -1,12 +1,12 @@
 // The HTTP endpoints of the sender (`rfmd deliver`), which passes events on to webhooks, chats and marketing systems.
-// The metrics' names are a public interface, listed in docs/metrics.md.
+// The metric names are a public interface, listed in docs/metrics.md.
 import Delivery
 import HTTPServer
 import Telemetry
 
 struct DeliveryEndpoints {
     var statuses: [DestinationStatus]
-    /// Whether every running destination has stored the offsets from which it reads.
+    /// Whether every running destination has stored its starting offsets.
     var hasStartingOffsets: Bool
 
     func respond(_ request: HTTPRequest) -> HTTPResponse {
@@ -62,7 +62,7 @@ struct DeliveryEndpoints {
             "rfmd_deliver_paused", .gauge, "1 while the destination is paused for this reason.", by: "reason",
             ["throttled", "failing", "misconfigured", "gone"]
         ) { $0.state == $1 ? 1 : 0 }
-        add("rfmd_deliver_stalled", .gauge, "1 while Kafka, the queue or the lookup of contacts cannot be used.") {
+        add("rfmd_deliver_stalled", .gauge, "1 while Kafka, the queue or the contact lookup is unavailable.") {
             $0.state == "stalled" ? 1 : 0
         }
         add("rfmd_deliver_oldest_waiting_seconds", .gauge, "Age of the oldest waiting message, or 0.") {

@@ -15,11 +15,13 @@ final class DeliveryService: Sendable {
         var configured: ConfiguredDestination
         let log: DestinationLog
         var running: RunningDestination?
-        /// Whether `running` has been asked to stop. The slot is then started again, unless it is removed.
+        /// Whether `running` has been asked to stop. Once it has stopped, the slot is restarted unless `isRemoved` is
+        /// set.
         var isStopping = false
         var isRemoved = false
-        /// Why the queue could not be opened, and the monotonic time of the next attempt.
+        /// Why the queue could not be opened.
         var openingProblem: String?
+        /// The monotonic time of the next attempt to open the queue.
         var opensAt: Int64 = 0
 
         var name: String { configured.destination.name }
@@ -36,11 +38,12 @@ final class DeliveryService: Sendable {
     private let lock: SenderLock
     /// The values of the keys that are read only at start-up.
     private let startupKeys: [String: [String]]
-    /// Follows the topic of erased customer ids. This is nil unless erasure is configured.
+    /// Follows the topic of erased customer ids. It is set only if erasure is configured.
     private let watch: ErasureWatch?
     private let slots = Mutex<[Slot]>([])
 
-    /// The delay before another attempt to open a queue, and the time limit for stopping, in ms.
+    /// `reopeningDelay` is the wait between attempts to open a queue. `stopTimeout` limits how long `stop` waits. Both
+    /// are in ms.
     private static let (reopeningDelay, stopTimeout): (Int64, Int64) = (10_000, 20_000)
 
     convenience init(_ configuration: Configuration, _ logger: Logger) throws(CommandFailure) {
@@ -82,7 +85,7 @@ final class DeliveryService: Sendable {
         let changed = DeliveryService.startupKeys(configuration).filter { startupKeys[$0.key] != $0.value }.keys
         guard changed.isEmpty else {
             throw CommandFailure(
-                message: "a change of \(changed.sorted().joined(separator: ", ")) needs a restart of the sender")
+                message: "changing \(changed.sorted().joined(separator: ", ")) needs a restart of the sender")
         }
         do throws(SettingsProblems) { apply(try configuration.destinations()) } catch {
             throw CommandFailure(message: error.problems.map(\.description).joined(separator: "\n"))
@@ -156,14 +159,14 @@ final class DeliveryService: Sendable {
         } catch {
             let problem = error.advice(forQueueAt: path)
             slot.openingProblem = problem
-            // Do not reopen a damaged file until the next reload. Otherwise a new one could be created while a person
-            // is restoring it.
+            // Do not reopen a damaged file until the next reload. Otherwise a new file could be created while an
+            // operator is restoring the old one.
             slot.opensAt = error.isCorrupt ? .max : TrustedClock.monotonic() + DeliveryService.reopeningDelay
             log.record(.stalled(problem))
         }
     }
 
-    /// Whether every destination that could open its queue has stored the offsets from which it reads.
+    /// Whether every destination with an open queue has stored its starting offsets.
     var hasStartingOffsets: Bool {
         slots.withLock { $0 }.allSatisfy { $0.isRemoved || $0.running == nil || $0.running?.status.lag != nil }
     }
@@ -193,7 +196,8 @@ final class DeliveryService: Sendable {
 
     var statusJSON: String { DestinationStatus.json(statuses) }
 
-    /// Waits until the outcomes of the requests in flight are stored. It does not wait for the brokers.
+    /// Stops the destinations and waits until the outcomes of all in-flight requests are stored. It does not wait for
+    /// the brokers.
     func stop() {
         watch?.stop()
         let running = slots.withLock { $0 }.compactMap(\.running)
@@ -204,7 +208,7 @@ final class DeliveryService: Sendable {
 }
 
 extension DatabaseFailure {
-    /// Returns what is wrong with a queue's file, and what to do about it.
+    /// Describes the problem with a queue file and how to fix it.
     func advice(forQueueAt path: String) -> String {
         isCorrupt
             ? "\(path) is damaged (\(text)): stop the sender, and restore the file from a backup, or move it away "

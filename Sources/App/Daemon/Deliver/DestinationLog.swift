@@ -12,7 +12,7 @@ final class DestinationLog: Sendable {
 
     init(_ name: String, _ logger: Logger) { (self.name, self.logger) = (name, logger) }
 
-    /// The number of responses by the name of their verdict.
+    /// The response counts, keyed by verdict name.
     var responses: [String: Int64] { counts.withLock { $0 } }
 
     func record(_ event: DeliveryEvent) {
@@ -21,7 +21,7 @@ final class DestinationLog: Sendable {
         case .response(let verdict): counts.withLock { $0[verdict.name, default: 0] += 1 }
         case .beginsTopic(let topic, let atEnd):
             logger.notice(
-                .destinationBeginsTopic, "a destination reads a topic for the first time",
+                .destinationBeginsTopic, "a destination is reading a topic for the first time",
                 [destination, ("topic", topic), ("from", atEnd ? "end" : "beginning")])
         case .lost(let partition, let count):
             logger.log(

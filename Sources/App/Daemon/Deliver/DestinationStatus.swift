@@ -25,7 +25,7 @@ struct DestinationStatus: Sendable {
 
     var isFull: Bool { fill >= queueLimit }
 
-    /// Describes a state that needs attention. Throttling needs none, because it ends by itself.
+    /// Describes the state if it needs attention. Throttling is not a problem, because it ends on its own.
     var problem: String? { ["ok", "throttled"].contains(state) ? nil : state + (reason.map { ": \($0)" } ?? "") }
 
     static func json(_ statuses: [DestinationStatus]) -> String {

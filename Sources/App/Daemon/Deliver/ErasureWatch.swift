@@ -1,5 +1,5 @@
-// Follows the topic of erased customer ids for the sender (`rfmd deliver`). It also sweeps each delivery queue that no
-// running destination has open. A sweep removes the erased customers' data from a queue.
+// Follows the topic of erased customer ids for the sender (`rfmd deliver`). It also sweeps idle delivery queues, which
+// no running destination has open. A sweep removes the erased customers' data from a queue.
 import Delivery
 import History
 import Intake
@@ -13,7 +13,7 @@ final class ErasureWatch: Sendable {
     private let logger: Logger
     private let clock = TrustedClock()
     private let state: Mutex<KnownErasures>
-    /// The destinations that sweep their own queues. The lock is held while another queue is swept.
+    /// The running destinations, which sweep their own queues. The lock is held while an idle queue is being swept.
     private let running = Mutex<Set<String>>([])
     private let isStopping = Atomic(false)
 
@@ -45,8 +45,8 @@ final class ErasureWatch: Sendable {
 
     func stop() { isStopping.store(true, ordering: .relaxed) }
 
-    /// Records which destinations are running or about to start, so that their queues are not swept here. During a
-    /// sweep, it records nothing and returns false.
+    /// Records which destinations are running or about to start, so that their queues are not swept here. If a sweep is
+    /// in progress, this method does nothing and returns false.
     func setActiveDestinations(_ names: Set<String>) -> Bool { running.withLockIfAvailable { $0 = names } != nil }
 
     private var shouldRun: Bool { !isStopping.load(ordering: .relaxed) }
@@ -78,8 +78,8 @@ final class ErasureWatch: Sendable {
         }
     }
 
-    /// Sweeps the queues that no destination has open. A queue is recognised by its lock file, because the folder may
-    /// also hold other databases.
+    /// Sweeps the idle queues. A queue is recognised by its lock file, because the folder may also hold other
+    /// databases.
     func sweepIdleQueues(_ known: KnownErasures, now: Int64) {
         let files = Set(DiskFile.names(inFolder: folder) ?? [])
         for file in files where file.hasSuffix(".db") && files.contains("\(file).lock") {

@@ -1,5 +1,5 @@
-// Turns an export of all customers into profile events, and adds them to the queue of a destination (a webhook or
-// marketing system), for `rfmd deliver sync`.
+// Implements `rfmd deliver sync` by turning an export of all customers into profile events and adding them to a
+// destination's queue. The destination is a webhook or a marketing system.
 import Codec
 import Delivery
 import History
@@ -13,11 +13,12 @@ struct ProfileSync {
     var topics: [String]
     /// The current time in ms since the Unix epoch.
     var now: Int64
-    /// Whether customers who have refused consent are left out, and whether the destination looks up a contact.
+    /// Whether to skip customers who have refused consent.
     var respectsConsent = false
+    /// Whether the destination looks up a contact attribute for each customer.
     var looksUpContact = false
     private let document = Document()
-    /// A random part of the event ids, which makes the ids of two syncs differ regardless of the clock.
+    /// A random component of the event ids. It keeps the ids unique across syncs without relying on the clock.
     private let nonce = String(UInt64.random(in: 0...UInt64.max), radix: 16)
 
     private static let profilesPerTransaction = 2_000
@@ -26,8 +27,9 @@ struct ProfileSync {
         (self.ladders, self.topics, self.now) = (ladders, topics, now)
     }
 
-    /// Queues the profiles, and returns how many it queued and left out. `export` starts with its offsets and ends with
-    /// an end marker line. Reading from Kafka into the queue must have been paused since before the export began.
+    /// Queues the profiles, and returns how many were queued and skipped. `export` starts with an offsets line and ends
+    /// with an end marker line. The caller must pause reading from Kafka into the queue before starting the export, and
+    /// keep it paused during this call.
     func add(_ export: [UInt8], to queue: DeliveryQueue) throws(CommandFailure) -> (queued: Int, skipped: Int) {
         let lines = export.split(separator: 0x0A)
         guard let first = lines.first, let offsets = offsets(in: first),
@@ -61,8 +63,8 @@ struct ProfileSync {
         return (queued, lines.count - 2 - queued)
     }
 
-    /// Discards the refused profiles of earlier syncs, which the new profiles replace. Otherwise each sync would add
-    /// another refused message for every customer who lacks the contact attribute.
+    /// Discards the profiles that were refused in earlier syncs, because the new profiles replace them. Otherwise each
+    /// sync would add another refused message for every customer who lacks the contact attribute.
     private func discardRefusedProfiles(in queue: DeliveryQueue) throws(CommandFailure) {
         try queue.explainingFailure { () throws(DatabaseFailure) in
             var numbers: [Int64] = []

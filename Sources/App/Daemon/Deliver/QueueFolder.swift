@@ -9,8 +9,8 @@ struct QueueFolder {
     let path: String
     private let hasErasure: Bool
 
-    /// Switches the process to the sender's user if root runs the command. SQLite creates files next to a queue, and
-    /// the sender could not open them if they belonged to root. Secrets must be read before this call, while the
+    /// If the command runs as root, switches the process to the sender's user. SQLite creates files next to a queue,
+    /// and the sender could not open them if they belonged to root. Secrets must be read before this call, while the
     /// process is still root.
     init(_ configuration: Configuration) throws(CommandFailure) {
         path = configuration.settings.deliver.folder.value
@@ -18,8 +18,8 @@ struct QueueFolder {
         var owner = stat()
         guard geteuid() == 0, stat(SenderLock.path(in: path), &owner) == 0 || stat(path, &owner) == 0, owner.st_uid != 0
         else { return }
-        // Ignore a failure to drop the supplementary groups, which a user namespace may forbid. They do not affect who
-        // owns a new file.
+        // A user namespace may forbid dropping the supplementary groups. Ignore that failure, because these groups do
+        // not affect who owns a new file.
         _ = setgroups(0, nil)
         guard setgid(owner.st_gid) == 0, setuid(owner.st_uid) == 0 else {
             throw CommandFailure(message: "cannot become the owner of \(path): run this command as that user")
@@ -55,7 +55,7 @@ struct QueueFolder {
 }
 
 extension DeliveryQueue {
-    /// Runs `body`, and turns its failure into advice.
+    /// Runs `body`, and rethrows a database error with advice on how to fix it.
     func explainingFailure<Result>(_ body: () throws(DatabaseFailure) -> Result) throws(CommandFailure) -> Result {
         do { return try body() } catch { throw CommandFailure(message: error.advice(forQueueAt: path)) }
     }

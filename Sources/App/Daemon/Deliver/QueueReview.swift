@@ -1,5 +1,6 @@
-// `rfmd deliver list`, `show`, `retry` and `discard` let a person inspect the messages in a destination's queue, and
-// resend or discard those that were refused or are in doubt (may or may not have arrived).
+// `rfmd deliver list`, `show`, `retry` and `discard` let an operator inspect the messages in a destination's queue.
+// Messages that were refused or are in doubt can be resent or discarded. A message is in doubt if it may or may not
+// have arrived.
 import Codec
 import Delivery
 import History
@@ -32,7 +33,7 @@ struct QueueReview {
             throw .usage(invocation, "give either numbers or --\(option)")
         }
         if subcommand == "discard" && numbers.isEmpty && !invocation.flags.contains("all") {
-            throw .usage(invocation, "discard needs the messages' numbers, or --all")
+            throw .usage(invocation, "discard needs message numbers or --all")
         }
         let states = (subcommand == "list" ? ["waiting", "sending"] : []) + ["refused", "in_doubt"]
         if let state = invocation.value("state"), !states.contains(state) {
@@ -98,7 +99,7 @@ struct QueueReview {
                     (count, first) = (count + 1, first ?? (name, message.number))
                 }
             } catch {
-                // One damaged queue does not hide the others.
+                // Keep going, so that one damaged queue does not hide the others.
                 printError("rfmd deliver: \(error.message)\n")
                 hasFailed = true
             }

@@ -1,4 +1,4 @@
-// Keeps a second sender (`rfmd deliver`) out of a folder of delivery queues, where it would send every message again.
+// Prevents two senders (`rfmd deliver`) from sharing a folder of delivery queues. They would send every message twice.
 import Glibc
 
 final class SenderLock: Sendable {
@@ -18,7 +18,8 @@ final class SenderLock: Sendable {
             attempts += 1
             if attempts == 10 {
                 close(descriptor)
-                throw CommandFailure(message: "another sender uses \(folder): only one may run for a deliver.folder")
+                throw CommandFailure(
+                    message: "another sender uses \(folder): only one sender can run per deliver.folder")
             }
             usleep(20_000)
         }
@@ -27,7 +28,7 @@ final class SenderLock: Sendable {
 
     deinit { close(descriptor) }
 
-    /// Creates the folder and its parents, unless they exist.
+    /// Creates the folder and any missing parents.
     static func createFolder(_ folder: String) throws(CommandFailure) {
         for end in folder.indices.dropFirst() where folder[end] == "/" { mkdir(String(folder[..<end]), 0o755) }
         if mkdir(folder, 0o750) != 0 && errno != EEXIST { throw unwritable(folder) }

@@ -1,5 +1,5 @@
-// `rfmd deliver` without a subcommand runs the sender: it delivers events to destinations (webhooks, chats and
-// marketing systems) until it is stopped, and reloads on SIGHUP.
+// `rfmd deliver` without a subcommand runs the sender, which delivers events to webhooks, chats and marketing systems.
+// The sender runs until it is stopped, and reloads on SIGHUP.
 import Delivery
 import Glibc
 import HTTPServer

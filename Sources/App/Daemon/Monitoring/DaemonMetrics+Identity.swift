@@ -1,18 +1,18 @@
-// The daemon's Prometheus metrics for merges and erasures. Each exists only if its feature is configured.
+// The daemon's Prometheus metrics for merges and erasures. Each metric is exported only if its feature is configured.
 import Intake
 import Telemetry
 import Worker
 
 extension DaemonMetrics {
-    /// Adds the merge and erasure metrics. Only the process that runs the intake (the mapping and repartition stage)
-    /// reports the gauges.
+    /// Adds the merge and erasure metrics. The gauges are reported only by the process that runs the intake (the
+    /// mapping and repartition stage).
     func addIdentity(to metrics: inout MetricsText) {
         let status = intake?.intake ?? IntakeStatus()
         let counts = status.identity ?? CustomerRouter.Counts()
         if settings.mergesCustomers {
             metrics.add("rfmd_identity_merges_total", .counter, "Merge requests carried out.", Double(counts.merges))
             metrics.add(
-                "rfmd_identity_links_total", .counter, "Links from a further id to a customer, by result.",
+                "rfmd_identity_links_total", .counter, "Links from an additional id to a customer, by result.",
                 [([("result", "made")], Double(counts.links)), ([("result", "refused")], Double(counts.refusedLinks))])
             metrics.add(
                 "rfmd_identity_moved_orders_total", .counter, "Orders that moved to another customer.",

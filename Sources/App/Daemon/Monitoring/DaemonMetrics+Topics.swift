@@ -1,5 +1,5 @@
-// The daemon's Prometheus metrics for records read, labelled by topic, and for events emitted, labelled by type, tier
-// or severity (docs/development/decisions/0039).
+// The daemon's Prometheus metrics for records read and events emitted. Record metrics are labelled by topic, and event
+// metrics by type, tier or severity (docs/development/decisions/0039).
 import Codec
 import Model
 import Rules
@@ -26,12 +26,13 @@ private struct Series {
 }
 
 extension DaemonMetrics {
-    /// The label value for the type of a record that is not an event, and for the previous tier of a new customer.
+    /// The label value for "not applicable". It is used as the type of a record that is not an event, and as a new
+    /// customer's previous tier.
     private static let none = "none"
     private static let sink = "kafka"
 
-    /// Adds the input metrics. Records that pass through the intake (the mapping and repartition stage) are counted
-    /// only when a worker reads its output, so that nothing is counted twice.
+    /// Adds the input metrics. The intake is the mapping and repartition stage. Records that pass through it are
+    /// counted only when a worker reads the intake's output, so that nothing is counted twice.
     func addInputs(to metrics: inout MetricsText) {
         let lags = lags
         var topics = Dictionary(lags.map { ($0.partition.topic, TopicRecordCounts()) }) { $1 }
@@ -76,8 +77,8 @@ extension DaemonMetrics {
         }
     }
 
-    /// The lag of every partition. A partition with no fetched record takes the lag time of the shard or intake that
-    /// reads it.
+    /// The lag of every partition. If no record has been fetched from a partition, its lag time comes from the shard or
+    /// intake that reads it.
     private var lags: [PartitionLag] {
         var readers = workers.flatMap(\.shards).sorted { $0.index < $1.index }.map { ($0.inputs, $0.waitingSince) }
         if let intake = intake?.intake, intake.isLocal {
@@ -97,8 +98,8 @@ extension DaemonMetrics {
         let shards = workers.flatMap(\.shards)
         var customers = Series("tier")
         for (tier, count) in shards.flatMap({ $0.tiers ?? [:] }) { customers.add(count, to: tier) }
-        // Omit the metric until every shard (one partition's customer state) has its counts. A partial sum would look
-        // as if customers had left.
+        // Omit the metric until every shard has its counts, because a partial sum would look as if customers had left.
+        // A shard is one partition's customer state.
         if shards.allSatisfy({ $0.tiers != nil }) {
             metrics.add("rfmd_tier_customers", .gauge, "Customers in this process, by tier.", customers.samples)
         }

@@ -33,7 +33,8 @@ struct DaemonMetrics {
     var intake: WorkerStatus?
     var isReady: Bool
     var settings: Settings
-    /// The status of the published fits (churn model and population statistics), or nil if the rules need none.
+    /// The status of the published fits, or nil if the rules do not need one. A fit is a churn model with population
+    /// statistics.
     var fits: FitStatus?
     /// The wall-clock time in milliseconds since the Unix epoch. Intervals use the monotonic time below.
     var now = TrustedClock.systemClocks().real

@@ -7,7 +7,7 @@ import Options
 import Settings
 
 enum QueryCommand {
-    /// Creates the query runner, either for the file given by --state or for the daemon's state.
+    /// Creates a query runner for the `--state` file, or for the daemon's state if no file is given.
     private static func makeRunner(_ invocation: Invocation) throws(CommandExit) -> CustomerQueryRunner {
         guard let path = invocation.value("state") else {
             try invocation.requireConfigurationFile()
@@ -101,14 +101,14 @@ enum QueryCommand {
     }
 
     private static func stepAfterTable(_ invocation: Invocation, ids: [String]) -> NextStep {
-        // The table shows a control character as a space, so a cell with a space may differ from the id.
+        // The table shows a control character as a space, so a cell that contains a space may not be the exact id.
         guard let id = ids.first(where: { !$0.contains(" ") }) ?? ids.first else { return invocation.topCustomersStep }
         return NextStep(
             "see why a customer is in their segment",
             invocation.suggestedCommand(["explain"], keeping: ["config", "state"], operands: [id]))
     }
 
-    /// Runs `requests`, and then prints its failure and the runner's warnings. Returns the exit code.
+    /// Runs `requests`, then prints any error and the runner's warnings. Returns the exit code.
     private static func send(
         _ invocation: Invocation, to runner: CustomerQueryRunner, _ requests: () throws(CockpitFailure) -> Int32
     ) -> Int32 {
@@ -131,7 +131,7 @@ enum QueryCommand {
             let response = try runner.send(HTTPRequest("/v1/customer", parameters))
             if response.status == 200 { step = invocation.topCustomersStep }
             if response.status == 404 {
-                step = NextStep("see how the customers' ids are written", invocation.topCustomersStep.command)
+                step = NextStep("see what the customer ids look like", invocation.topCustomersStep.command)
             }
             return show(response, newLine: isJSON)
         }
@@ -153,8 +153,8 @@ enum QueryCommand {
             let response = try runner.send(request)
             if isJSON || response.status != 200 { return show(response, newLine: isJSON) }
             let lines = response.text.split(separator: "\n").map { $0.split(separator: "\t").map { String($0) } }
-            // Lines with several cells are table rows that count customers who change segment. The note on the model,
-            // the summary and the lines on playbooks have one cell each.
+            // A line with several cells is a table row that counts the customers who change segment. The model note,
+            // the summary and the playbook lines have one cell each.
             let (moves, sentences) = (lines.filter { $0.count > 1 }, lines.filter { $0.count == 1 }.joined())
             for line in TextTable.lines(moves) + sentences { printOut(line + "\n") }
             return ExitCode.success
@@ -176,7 +176,7 @@ enum QueryCommand {
             invocation.suggestedCommand(["reload"]))
     }
 
-    /// Prints the result or the error in a response, and returns the exit code.
+    /// Prints a response's result or error, and returns the exit code.
     private static func show(_ response: CockpitClient.Response, newLine: Bool = false) -> Int32 {
         if response.status == 200 {
             printOut(response.text + (newLine ? "\n" : ""))

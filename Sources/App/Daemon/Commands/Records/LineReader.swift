@@ -1,5 +1,4 @@
-// Reads a file line by line, with a limit on line length. A read error is thrown, and never mistaken for the end of the
-// file.
+// Reads a file line by line, with a limit on line length. Read errors are thrown rather than treated as end of file.
 import Glibc
 import Model
 
@@ -14,17 +13,17 @@ final class LineReader {
     /// The range of `bytes` that has been read from the file but not yet returned.
     private var unread = 0..<0
     private var isAtEnd = false
-    /// Whether any bytes have been read, and whether a non-empty line has been returned.
+    /// `hasStarted` is set by the first read. `hasText` is set once a non-empty line has been returned.
     private var (hasStarted, hasText) = (false, false)
     /// The transcoder, if the file is in UTF-16.
     private var utf16: UTF16Text?
-    /// The number of the line that was returned last, starting at 1.
+    /// The 1-based number of the last line returned.
     private(set) var number = 0
 
     private static let chunkBytes = 1 << 18
 
-    /// Opens a file, or standard input if `path` is `-`. `command` is the command line that error messages suggest for
-    /// reading a converted file, and `config` is the path of its configuration.
+    /// Opens a file, or standard input if `path` is `-`. If the file is in the wrong format, the error message suggests
+    /// converting it and piping the result to `command`. `config` is the configuration path to use in that suggestion.
     init(_ path: String, allowsArrays: Bool, command: String, config: String?) throws(CommandFailure) {
         (self.path, self.allowsArrays, self.command, self.config) = (path, allowsArrays, command, config)
         descriptor = path == "-" ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC)
@@ -60,8 +59,8 @@ final class LineReader {
         }
     }
 
-    /// Finds the end of the first line, which is LF, CR or CRLF. Returns the length of the line without and with its
-    /// terminator, or nil if more input is needed.
+    /// Finds the first line terminator (LF, CR or CRLF). Returns the line's length and the number of bytes consumed,
+    /// including the terminator. Returns nil if more input is needed.
     private func end(of rest: UnsafeRawBufferPointer, from: Int) -> (length: Int, consumed: Int)? {
         guard let base = rest.baseAddress else { return nil }
         func first(_ byte: Int32, before end: Int) -> Int? {
@@ -150,7 +149,7 @@ final class LineReader {
         unread = unread.lowerBound..<unread.upperBound + count
     }
 
-    /// Reads less than `free` can hold, because converting UTF-16 to UTF-8 can make the text 50% longer.
+    /// Leaves part of `free` unused, because converting UTF-16 to UTF-8 can make the text 50% longer.
     private func read(into free: UnsafeMutableRawBufferPointer) throws(CommandFailure) -> Int {
         let limit = min(free.count, LineReader.chunkBytes / 2)
         var count = Glibc.read(descriptor, free.baseAddress, limit)

@@ -12,8 +12,8 @@ final class OfflineInput {
     let topic: String
     /// The intake's mapping, if the input's records must first be converted to native events.
     let source: SourceMapping?
-    /// The index of the input's mapping in the rules version. If `source` is set, this is the mapping of the intake's
-    /// events topic.
+    /// The index of the input's mapping in the rules version. If `source` is set, the index refers to the mapping of
+    /// the intake's events topic.
     let mappingIndex: Int
     /// The mapper for `source`. It is nil until the command that reads the records creates it.
     var mapper: OfflineMapper?
@@ -40,7 +40,7 @@ final class OfflineMapper {
     let mapper: RecordMapper
     /// The latest acceptable event time, in ms. The caller must reject records with later events.
     var latestEventTime = Int64.max
-    /// The `updated_at` to give to order updates that have none, in ms. If this is nil, they stay without one.
+    /// The default `updated_at` for order updates that lack one, in ms. If nil, no default is applied.
     var defaultUpdateTime: Int64?
     private let bytes = ByteBuffer(capacity: 1_024)
     /// How long to wait for a schema registry, in milliseconds.

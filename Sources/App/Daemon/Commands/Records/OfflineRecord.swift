@@ -6,11 +6,11 @@ import Worker
 
 /// A record whose bytes are borrowed from its reader, together with its location.
 struct OfflineRecord {
-    /// The file or partition that a record comes from. All records from there share one instance.
+    /// The file or partition that a record comes from. All records with the same origin share one instance.
     final class Origin {
         /// The path of the file, or nil if the record comes from a topic.
         let file: String?
-        /// The partition of the record. For a file, this is partition 0 of the input whose mapping is used.
+        /// The partition of the record. For a file, this is partition 0 of the input that supplies the mapping.
         let partition: TopicPartition
 
         init(file: String? = nil, _ partition: TopicPartition) { (self.file, self.partition) = (file, partition) }
@@ -50,8 +50,9 @@ final class FileRecords: OfflineRecords {
     /// The total number of lines in the earlier files.
     private var linesBefore = 0
 
-    /// The records are meant for the mapping of `input`. `command` is the command line that error messages suggest for
-    /// reading a converted file, and `config` is the path of its configuration.
+    /// The records will be decoded with the mapping of `input`. If a file is in the wrong format, the error message
+    /// suggests converting it and piping the result to `command`. `config` is the configuration path to use in that
+    /// suggestion.
     init(_ files: [String], _ input: OfflineInput, command: String, config: String?) {
         (self.files, self.command, self.config) = (files[...], command, config)
         allowsArrays = input.source?.readsArrays == true
@@ -94,7 +95,7 @@ final class FileRecords: OfflineRecords {
         return record
     }
 
-    /// Returns the index where the value starts after a key, or nil if the line has no key.
+    /// Returns the start index of the value that follows the key, or nil if the line has no key.
     private static func valueStart(_ line: UnsafeRawBufferPointer) -> Int? {
         guard let base = line.baseAddress, memchr(base, 0x09, line.count) != nil else { return nil }
         var at = 0

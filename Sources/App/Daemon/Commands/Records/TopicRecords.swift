@@ -32,7 +32,8 @@ final class LiveTopics {
 
     func partitions(of topic: String) -> Int32? { partitions[topic] }
 
-    /// Returns the erased ids. There are none without `erasure`, or before the daemon has created their topic.
+    /// Returns the erased ids. The list is empty if `erasure` is not configured or the daemon has not yet created the
+    /// erased-ids topic.
     func erasedList(_ configuration: Configuration) throws(CommandFailure) -> ErasedList {
         var topic = ErasedTopic(configuration.outputs.erased)
         guard configuration.erasure != nil, partitions[configuration.outputs.erased] != nil else { return topic.list }
@@ -145,8 +146,8 @@ final class PartitionRecords: OfflineRecords {
     private let reader: PartitionReader
     private let origin: OfflineRecord.Origin
     private let bootstrap: String
-    /// Whether the range starts after offset 0. For a read from the beginning, this means that records have been
-    /// deleted.
+    /// Whether the range starts after offset 0. When reading from the beginning, this means that older records have
+    /// been deleted.
     let isTruncated: Bool
     /// The offsets that have not been fetched yet.
     private var remaining: Range<Int64>

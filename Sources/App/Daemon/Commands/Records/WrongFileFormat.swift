@@ -3,7 +3,8 @@ import Model
 
 struct WrongFileFormat {
     private let formatName: String
-    /// A shell command that reads `FILE` and prints NDJSON, or `importCommand`, which still lacks its arguments.
+    /// A shell command that reads `FILE` and prints NDJSON. It may also be `importCommand`, whose arguments are added
+    /// later.
     private let converter: String
 
     private init(_ formatName: String, _ converter: String) {
@@ -38,7 +39,8 @@ struct WrongFileFormat {
         }
     }
 
-    /// Says how to read the file at `path`. `command` reads the converted file, with the configuration `config`.
+    /// Returns advice on converting the file at `path` and piping the result to `command`. `config` is the
+    /// configuration path to use in that advice.
     func advice(_ path: String, command: String, config: String?) -> String {
         let file = path == "-" ? "FILE" : ShellText.word(path)
         let problem = "'\(path)' is \(formatName), not NDJSON (one event per line). Convert it: "
@@ -52,7 +54,7 @@ struct WrongFileFormat {
 
     private static let importCommand = "rfmd import -o -"
 
-    /// An XLSX workbook is a ZIP archive whose first entry starts with one of these names.
+    /// An XLSX workbook is a ZIP archive whose first entry's name starts with one of these prefixes.
     private static let workbookNames = ["[Content_Types].xml", "_rels/", "xl/", "docProps/"]
 
     private static let zip = Array("PK\u{3}\u{4}".utf8)

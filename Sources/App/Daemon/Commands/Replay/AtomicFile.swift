@@ -1,14 +1,15 @@
-// Writes an output file, such as that of `--state`, atomically: it is either complete or left unchanged.
+// Writes an output file, such as the `--state` file, atomically. The file is either written completely or left
+// unchanged.
 import Glibc
 import Model
 
 struct AtomicFile {
     private let path: String
-    /// The temporary file next to `path`, which is renamed to `path` at the end. It is nil if `path` is not a regular
-    /// file, such as /dev/stdout or a pipe.
+    /// A temporary file in the same folder, which is renamed to `path` when complete. It is nil if `path` is
+    /// /dev/stdout, a pipe or anything else that is not a regular file.
     private let temporary: String?
 
-    /// Checks at once that the file can be written, so that a long run does not fail at its end.
+    /// Checks up front that the file is writable, so that a long run does not fail at the very end.
     init(_ path: String) throws(CommandFailure) {
         self.path = path
         var status = stat()
@@ -21,8 +22,8 @@ struct AtomicFile {
         if let temporary { unlink(temporary) }
     }
 
-    /// Works like `init(_:)`, but refuses to replace one of the command's input files. `option` is the command-line
-    /// option that gave `path`, for the error message.
+    /// Works like `init(_:)`, but refuses to replace one of the command's input files. `option` names the command-line
+    /// option that supplied `path`. It appears in the error message.
     init(_ path: String, option: String, inputs: [String]) throws(CommandFailure) {
         if inputs.contains(where: { $0 != "-" && AtomicFile.isSame(path, $0) }) {
             throw CommandFailure(message: "\(option) '\(path)' is also an input file, and would be overwritten")

@@ -1,5 +1,5 @@
-// Stops a command early if no currency is configured and its event files are not in the default one. Every order would
-// be rejected otherwise.
+// Stops a command early if no currency is configured and the event files use a currency other than the default.
+// Otherwise every order would be rejected.
 import Intake
 import Model
 import Settings
@@ -9,8 +9,8 @@ struct DefaultCurrencyCheck {
     /// The value of --config.
     private let path: String?
 
-    /// Returns nil unless the configuration is meant only for reading files (it names no brokers and sets up no input
-    /// mapping), and leaves `money` at its default.
+    /// The check applies only to a configuration that is meant for reading files: one with no brokers, no input mapping
+    /// and the default `money` settings. Returns nil for any other configuration.
     init?(_ configuration: Configuration, path: String?) {
         let money = configuration.settings.money
         guard configuration.settings.kafka.bootstrap.isEmpty,
@@ -35,10 +35,11 @@ struct DefaultCurrencyCheck {
         private let records: any OfflineRecords
         private let check: DefaultCurrencyCheck
         private let finder = PointerFinder()
-        /// How many more records to examine. The number is limited, because each is parsed a second time.
+        /// The number of records left to examine. There is a limit because each one has to be parsed twice.
         private var remainingRecords = 10_000
         private var foreignCurrencies: [String] = []
-        /// The check fails after this many amounts in other currencies, unless it has seen one in the default currency.
+        /// The check fails after this many amounts in other currencies, unless it first sees an amount in the default
+        /// currency.
         private static let maxForeignAmounts = 20
 
         init(_ records: any OfflineRecords, _ check: DefaultCurrencyCheck) {

@@ -5,8 +5,8 @@ import Model
 import Registry
 import Worker
 
-/// Merges sources while keeping the order within each. All customers share one clock, so if the sources were read one
-/// after another, the customers of a later source would appear to have been inactive.
+/// Merges sources while keeping the order within each. All customers share one clock. If the sources were read one
+/// after another, the customers in later sources would appear to have been inactive.
 final class MergedRecords {
     struct Source {
         var input: OfflineInput
@@ -20,7 +20,7 @@ final class MergedRecords {
 
     private var sources: [Source]
     private let now = TrustedClock().now()
-    /// The index of the source whose record was returned last. That source advances only in the next call, so that the
+    /// The index of the source that supplied the last record. That source advances only in the next call, so that the
     /// record stays valid.
     private var last: Int?
     /// The mappers by topic. They are used only to extract event times.
@@ -68,7 +68,7 @@ final class MergedRecords {
             var context = RecordContext(input: input.mappingIndex, key: nil, timestamp: nil, wallTime: now)
             context.readHeaders(record.headers, decoder.mapping)
             let time = MergedRecords.time(decoder.decode(record.value, headers: context.attributes), decoder)
-            // The intake may have dated an old order by the day on which it was loaded.
+            // The intake may have set an old order's `updated_at` to the day it was loaded.
             return time != nil && context.isUndated ? decoder.event.pointee.occurredAt : time
         }
         guard case .events = try mapper.read(record, now: now), let event = mapper.mapper.events.first
@@ -90,8 +90,8 @@ final class MergedRecords {
     }
 }
 
-/// An order lookup that returns a dummy customer for every order. Sorting by time may need the time of a refund before
-/// it has read the order that identifies the customer.
+/// An order lookup that returns a dummy customer for every order. The merge may need a refund's time before the order
+/// that identifies its customer has been read.
 private final class PlaceholderOwners: OrderOwners {
     func owner(of order: UnsafeRawBufferPointer, source: String) -> [UInt8]? { Array("somebody".utf8) }
     func remember(owner: UnsafeRawBufferPointer, of order: UnsafeRawBufferPointer, source: String) {}

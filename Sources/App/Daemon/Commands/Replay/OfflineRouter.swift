@@ -1,6 +1,6 @@
-// Merges and erases customers for commands that run outside the daemon, such as `rfmd replay`. This includes links, the
-// merges that rfmd infers when an event lists further ids of its customer. All customers are in one engine here, so a
-// merge completes immediately.
+// Merges and erases customers for commands that run outside the daemon, such as `rfmd replay`. It also handles links,
+// which are the merges that rfmd infers when an event lists additional ids for its customer. All customers are in one
+// engine here, so a merge completes immediately.
 import Codec
 import Engine
 import Intake
@@ -12,23 +12,23 @@ final class OfflineRouter {
     let router: CustomerRouter
     private let applier: RecordApplier
     private let json = ByteBuffer()
-    /// The latest event time so far, in ms. It stands in for the timestamp of a record in a file.
+    /// The latest event time so far, in ms. It is used as the timestamp for file records that have none.
     private var latestTime = Int64.min
 
     /// Returns nil if neither `identity` nor `erasure` is configured.
     init?(_ configuration: Configuration, _ applier: RecordApplier, aliases: AliasTable, erased: ErasedList) {
         var erasure = configuration.erasure
         if !configuration.settings.routesCustomers { return nil }
-        // Lift the hourly limit on erasures. It guards against a runaway producer, but a replay reads years of requests
-        // in seconds.
+        // Lift the hourly limit on erasures. The limit guards against a runaway producer, but a replay reads years of
+        // requests in seconds.
         erasure?.maxPerHour = .max
         router = CustomerRouter(identity: configuration.identity, erasure: erasure, aliases: aliases, erased: erased)
         self.applier = applier
     }
 
-    /// Routes the events of one record. Each event that is not dropped is passed to `apply`, with JSON in which a
-    /// merged customer id is replaced by the surviving one. Events after `cutoff` are dropped, except erase requests.
-    /// Returns the record's disposition if `apply` was not called or the record is rejected.
+    /// Routes the events of one record. Unless it is dropped, each event is passed to `apply` together with its JSON.
+    /// If the customer has been merged, the JSON carries the surviving id. Events after `cutoff` are dropped, except
+    /// erase requests. Returns the record's disposition if `apply` was not called or the record is rejected.
     func route(
         _ events: [RecordMapper.Event], _ context: RecordContext, cutoff: Int64?, mutesBackfill: Bool,
         collector: EventCollector?, apply: (RecordMapper.Event, UnsafeRawBufferPointer) -> Void
@@ -66,7 +66,7 @@ final class OfflineRouter {
     }
 
     /// Applies a control record (an erasure or one step of a merge) to the engine. Returns the state of any customer
-    /// that it merged away, which must still be added to the surviving customer.
+    /// that was merged away. The caller must add that state to the surviving customer.
     private func apply(
         _ record: ControlRecord, _ customer: [UInt8], _ context: RecordContext, isMuted: Bool,
         _ collector: EventCollector?
@@ -75,7 +75,8 @@ final class OfflineRouter {
         context.timestamp = context.timestamp ?? max(latestTime, Limits.earliestTime)
         customer.withUnsafeBytes { id in
             context.key = id
-            // With a collector the engine holds no customers, but its reply is still needed to complete the merge.
+            // When a collector is used, the engine holds no customers, but the engine's reply is still needed to
+            // complete the merge.
             _ = applier.apply(record, context, mute: isMuted ? .backfill : .none)
             collector?.receiveControl(record, id)
         }

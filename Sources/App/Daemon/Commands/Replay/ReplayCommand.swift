@@ -14,8 +14,8 @@ final class ReplayCommand {
     private let configuration: Configuration
     private let replayer: Replayer
     private let encoder: EventEncoder
-    /// Counts how many customers each playbook (a configured follow-up action) would reach. It is nil if there are no
-    /// playbooks.
+    /// Counts how many customers each playbook would reach. A playbook is a configured follow-up action. The counter is
+    /// nil if there are no playbooks.
     private let reach: ReachCounter?
     private let output = Output.standard()
     private let errors = Output.error()
@@ -71,7 +71,7 @@ final class ReplayCommand {
         replayer.isCancelled = { [output] in output.failure != nil }
     }
 
-    /// Runs the replay. It detects an unwritable state file before it applies the first event.
+    /// Runs the replay. An unwritable state file is reported before the first event is applied.
     private func run(until: Int64?, state path: String?, inputs: [String]) throws(CommandFailure) {
         defer {
             output.flush()
@@ -132,7 +132,7 @@ final class ReplayCommand {
         if rules.needsFit && rules.fit == nil {
             warn(
                 "no_fit",
-                "the rules need a fit, but none was given, so the values that come from it were missing: make one with 'rfmd fit FILE -o fit.yaml', and add --fit fit.yaml"
+                "the rules need a fit, but none was given, so the fitted values were missing: create one with 'rfmd fit FILE -o fit.yaml', and add --fit fit.yaml"
             )
         }
         if rules.needsModel, let reason = rules.fit?.missingModelReason {
@@ -141,7 +141,7 @@ final class ReplayCommand {
         if replayer.droppedPortraitValues > 0 {
             warn(
                 "portrait_values_dropped", fields: "\"values\":\(replayer.droppedPortraitValues),",
-                "these values of attributes or dimensions do not fit their type or the limits, so they were left out (docs/portraits.md)"
+                "these attribute or dimension values were dropped because they have the wrong type or exceed a limit (docs/portraits.md)"
             )
         }
         if replayer.keyMismatches > 0 {

@@ -8,17 +8,18 @@ struct ReplayPlan {
         var message: String
     }
 
-    /// The files grouped by input, in the order in which they were named.
+    /// The files grouped by input, in command-line order.
     private(set) var files: [(input: OfflineInput, files: [String])] = []
     private(set) var topics: [(input: OfflineInput, topic: String)] = []
 
-    /// The command line that error messages suggest for reading a converted file.
+    /// If a file is in the wrong format, the error message suggests converting it and piping the result to this
+    /// command.
     private let command: String
     /// The value of --config.
     private let config: String?
     /// The input whose mapping applies to files if no input is named.
     private let defaultInput: String
-    /// The check of the files' currency. It is nil if the configuration sets a currency or names brokers.
+    /// Checks the currency that the files use. It is nil if the configuration sets a currency or names brokers.
     private let currencyCheck: DefaultCurrencyCheck?
 
     var inputs: [OfflineInput] { files.map(\.input) + topics.map(\.input) }
@@ -78,8 +79,8 @@ struct ReplayPlan {
         }
     }
 
-    /// Returns the ordered streams to merge. There is one for the files of each input, and one for each topic
-    /// partition.
+    /// Returns the ordered streams to merge. Each input's files form one stream, and each topic partition forms
+    /// another.
     func sources(_ live: LiveTopics?) throws(CommandFailure) -> [MergedRecords.Source] {
         var sources = files.map { input, files in
             let option = input.topic == defaultInput ? "" : " --input \(ShellText.word(input.topic))"

@@ -13,7 +13,7 @@ final class Replayer {
     let engine: Engine
     /// Receives each effect. The effect is valid only during the call.
     var onEffect: ((Effect) -> Void)?
-    /// An optional receiver of the decoded events. If there is one, the engine gets no events.
+    /// If set, the decoded events go to this collector instead of the engine.
     var collector: EventCollector?
     var onRejection: (OfflineRecord, Rejection) -> Void = { _, _ in }
     /// Reading stops when this closure returns true. It is called before each record.
@@ -23,8 +23,8 @@ final class Replayer {
     /// The customer ids that are already merged when the replay starts.
     var aliases = AliasTable()
     private(set) var counts = RecordCounts()
-    /// The number of records in files whose key is not the customer id. They would be rejected if they came from a
-    /// topic.
+    /// The number of file records whose key differs from the customer id. Such records would be rejected if they came
+    /// from a topic.
     private(set) var keyMismatches = 0
 
     private let configuration: Configuration
@@ -32,11 +32,10 @@ final class Replayer {
     private let applier: RecordApplier
     private var router: OfflineRouter?
     private let cutoff: Int64?
-    /// The options for the schema registry. They are nil if the replay reads only files, because it then contacts no
-    /// registry.
+    /// The schema registry options, or nil if the replay reads only files. Replaying files never contacts a registry.
     private let registry: RegistryOptions?
     private var unmappedKinds: [String] = []
-    /// How many more skipped records to inspect for their event type. The inspection is slow, so it is limited.
+    /// The number of skipped records left to inspect for their event type. There is a limit because inspection is slow.
     private var remainingKindSamples = 1_000
     private var recordsInSlice = 0
     /// The wall-clock time at which the replay started, in milliseconds.
@@ -58,7 +57,7 @@ final class Replayer {
         }
     }
 
-    /// The configuration's rules version, on the event clock.
+    /// The configuration's rules version, switched to the event clock.
     var version: Version { applier.version }
 
     /// Applies all records, advances the clock to `until` and fires the timers that are due by then.
@@ -82,8 +81,8 @@ final class Replayer {
             if !record.headers.isEmpty {
                 context.readHeaders(record.headers, configuration.version.mappings[input.mappingIndex])
             }
-            // Check the key of a record from a topic, as the daemon does, because the key determines which shard holds
-            // the customer.
+            // If the record comes from a topic, check its key as the daemon does, because the key determines which
+            // shard holds the customer.
             let isKeyed = record.origin.file == nil
             let disposition = applier.applyStandalone(
                 record.value, context, isKeyed: isKeyed, cutoff: cutoff, mutesBackfill: mutesBackfill,
@@ -143,7 +142,7 @@ final class Replayer {
 
     // MARK: Reporting
 
-    /// Remembers the event type of a record that matches no event in the intake's mapping.
+    /// Remembers a record's event type when nothing in the intake's mapping matches the record.
     private func recordUnmappedKind(_ mapper: RecordMapper) {
         remainingKindSamples -= 1
         let values = mapper.explanations.first?.decidingValues.compactMap(\.value) ?? []
@@ -153,7 +152,7 @@ final class Replayer {
         if !unmappedKinds.contains(kind) { unmappedKinds.append(kind) }
     }
 
-    /// The event types, across all inputs, that no mapping handles.
+    /// The unmapped event types from all inputs.
     var skippedKinds: [String] {
         var kinds = unmappedKinds
         for kind in applier.decoders.flatMap(\.skippedKinds).map({ String(decoding: $0, as: UTF8.self) })
@@ -169,7 +168,7 @@ final class Replayer {
         RejectionReason.allCases.map { ($0.name, counts.reasons[Int($0.rawValue)]) }.filter { $0.1 > 0 }
     }
 
-    /// Throws if no record could be used, and says why.
+    /// Throws if none of the records could be used. The error explains why.
     func requireUsableRecords() throws(CommandFailure) {
         if counts.accepted + counts.duplicates + counts.unmatchedRefunds > 0 { return }
         if counts.consumed == 0 { throw CommandFailure(message: "there are no records") }
@@ -186,7 +185,8 @@ final class Replayer {
             ))
     }
 
-    /// A sentence about the rejected records, for commands that do not list them. It is nil if there are none.
+    /// A one-sentence summary of the rejected records, for commands that do not list them. It is nil if no record was
+    /// rejected.
     var rejectionSummary: String? {
         if counts.rejected == 0 { return nil }
         let reasons = reasons.map { "\($0.count) \($0.name)" }.joined(separator: ", ")

@@ -16,7 +16,7 @@ enum SavedState {
     private static let chunkBytes = 1 << 20
 
     static func write(_ engine: Engine, _ version: Version, to path: String) throws(CommandFailure) {
-        // Where a daemon's snapshot stores its journal record, this file stores the complete rules version.
+        // Store the complete rules version in the field that holds the journal record in a daemon's snapshot.
         let identity = SnapshotIdentity(
             group: "replay", topics: version.mappings.map(\.topic), shard: 0, batch: 0, chain: version.digest,
             journalRecord: version.encoded)

@@ -1,5 +1,5 @@
-// `rfmd report` writes or mails the monthly report. It gets the report from the running cockpit (rfmd's web UI and
-// query server), or computes it from order files.
+// `rfmd report` writes or mails the monthly report. It computes the report from order files, or fetches it from the
+// running cockpit, which is rfmd's web UI and query server.
 import Cockpit
 import Glibc
 import HTTPServer
@@ -66,7 +66,7 @@ struct ReportCommand {
         }
         let fileOptions = invocation.givenOptions.subtracting(["config", "month", "lang", "output", "deliver"])
         if inputFiles.isEmpty, let option = fileOptions.min() {
-            throw .usage(invocation, "--\(option) says how to read files, but no FILE was given")
+            throw .usage(invocation, "--\(option) applies only when reading files, but no FILE was given")
         }
     }
 

@@ -4,7 +4,7 @@ import Cockpit
 struct ReportFile {
     let html: [UInt8]
 
-    /// The page's title, such as "Monthly report 2026-11". It has no text from users, and ends with the month.
+    /// The page's title, such as "Monthly report 2026-11". It contains no user-supplied text, and ends with the month.
     private var title: String {
         guard let tag = html.firstRange(of: "<title>".utf8) else { return "" }
         return String(decoding: html[tag.upperBound...].prefix { $0 != UInt8(ascii: "<") }, as: UTF8.self)
@@ -12,12 +12,12 @@ struct ReportFile {
 
     var name: String { Cockpit.reportFileName(String(title.suffix(7))) }
 
-    /// Builds the MIME message. The page is both its body and an attachment, because some mail programs drop the charts
-    /// from a body.
+    /// Builds the MIME message. The page is sent both as the body and as an attachment, because some mail clients strip
+    /// the charts from the body.
     func mail(to addresses: [String]) -> [UInt8] {
         let encodedTitle = String(decoding: Base64.lines(Array(title.utf8)).dropLast(), as: UTF8.self)
         let subject = title.allSatisfy(\.isASCII) ? title : "=?utf-8?B?\(encodedTitle)?="
-        // Base64 has no hyphen, so no part can contain the boundary.
+        // Base64 never contains a hyphen, so no part can contain the boundary.
         let boundary = "rfmd-report"
         let parts = ["inline", "attachment; filename=\"\(name)\""].flatMap { disposition in
             [

@@ -1,4 +1,4 @@
-// Hands an email to the machine's mail server through its sendmail program.
+// Passes an email to the local mail server through the `sendmail` program.
 import Glibc
 import Model
 
@@ -11,7 +11,7 @@ enum Sendmail {
                 ?? programs.first(where: { access($0, X_OK) == 0 })
         else {
             throw CommandFailure(
-                message: "there is no sendmail on this machine: install a mail server, such as Debian's msmtp-mta")
+                message: "sendmail was not found on this machine: install a mail server, such as Debian's msmtp-mta")
         }
         var pipeEnds: [Int32] = [0, 0]
         guard pipe(&pipeEnds) == 0 else { throw CommandFailure(message: String(cString: strerror(errno))) }

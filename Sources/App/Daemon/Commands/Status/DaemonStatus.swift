@@ -11,7 +11,7 @@ struct DaemonStatus {
     /// The time of the scrape, in seconds on the monotonic clock.
     var scrapedAt: Double
     var scraped: ScrapedMetrics
-    /// The failed checks of /readyz, which explain why records are not being processed. It is empty if the daemon is
+    /// The failed /readyz checks, which explain why records are not being processed. The list is empty if the daemon is
     /// ready.
     var failedChecks: [String]
 
@@ -128,7 +128,7 @@ struct DaemonStatus {
         return [["fit", text]] + heldBack
     }
 
-    /// Formats a counter by its result labels, such as `17 accepted, 3 skipped`.
+    /// Formats a counter broken down by its result label, such as `17 accepted, 3 skipped`.
     private func results(_ name: String, _ results: [String]) -> String {
         results.map { "\(DaemonStatus.number(scraped[name, $0])) \($0)" }.joined(separator: ", ")
     }
@@ -169,7 +169,7 @@ struct DaemonStatus {
             + (failures > 0 ? "; \(DaemonStatus.number(failures)) could not be written" : "")
     }
 
-    /// Returns the table of shards. If they do not all fit, it lists those with the highest lag.
+    /// Returns the table of shards. If not all shards fit, the table lists those with the highest lag.
     private func shardRows(limit: Int) -> [[String]] {
         var shards = scraped.all("customers").map(\.label)
         let omitted = shards.count - limit

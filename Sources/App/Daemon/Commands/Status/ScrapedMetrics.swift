@@ -10,8 +10,8 @@ struct ScrapedMetrics {
                 continue
             }
             let name = line[..<space].prefix { $0 != "{" }
-            // Splitting at quotes is safe, because only rfmd's own metrics are parsed and their label values contain no
-            // quotes.
+            // Splitting at quotes is safe, because only rfmd's own metrics are parsed, and their label values contain
+            // no quotes.
             let parts = line[..<space].split(separator: "\"", omittingEmptySubsequences: false)
             let labels = stride(from: 1, to: parts.count, by: 2).map { parts[$0] }
             samples[String(name), default: []].append((labels.joined(separator: "/"), value))

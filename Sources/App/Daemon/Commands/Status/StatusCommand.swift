@@ -126,7 +126,7 @@ private final class Screen {
         return size
     }
 
-    /// The number of rows that remain for shards below the summary.
+    /// The number of rows left for the shard table, which appears below the summary.
     var rows: Int { size.ws_row == 0 ? 12 : max(1, Int(size.ws_row) - 19) }
 
     /// Redraws the screen. Text that does not fit is cut off, so that the screen does not scroll.

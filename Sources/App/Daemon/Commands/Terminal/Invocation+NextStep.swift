@@ -1,5 +1,5 @@
-// Builds the command lines that rfmd suggests as the user's next step. They repeat the user's own options, so that they
-// work as printed.
+// Builds the command lines that rfmd suggests as the user's next step. Each suggestion repeats the user's options, so
+// that it works as printed.
 import Glibc
 import Options
 
@@ -14,8 +14,8 @@ extension Invocation {
         return ([NextStep.program] + (words + kept + separator + operands).map(ShellText.word)).joined(separator: " ")
     }
 
-    /// The command that starts the daemon. For the default configuration path this is the systemd service, if the
-    /// machine runs systemd.
+    /// The command that starts the daemon. It starts the systemd service if the machine runs systemd and the default
+    /// configuration path is in use.
     var startCommand: String {
         configPath == OptionTable.defaultConfig && access("/run/systemd/system", F_OK) == 0
             ? "systemctl start rfmd" : suggestedCommand(["run"])
@@ -27,7 +27,8 @@ extension Invocation {
             suggestedCommand(["query", "--sort", "-spend_total"], keeping: ["config", "state"]))
     }
 
-    /// Returns a step that runs `command` on the event files, the state file or the daemon that this invocation read.
+    /// Returns a step that runs `command` on the same data as this invocation, whether that came from event files, a
+    /// state file or the daemon.
     func stepOnSameOrders(_ purpose: String, _ command: String) -> NextStep {
         NextStep(
             purpose + (operands.contains("-") ? ", with the same events on standard input" : ""),

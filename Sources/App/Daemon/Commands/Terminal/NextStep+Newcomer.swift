@@ -1,4 +1,4 @@
-// Suggests `rfmd explore` to a new user who is looking for the command that shows their own order files.
+// Suggests `rfmd explore` to a new user who wants to view their own order files.
 import Glibc
 import Options
 
@@ -13,8 +13,8 @@ extension NextStep {
             """)
     }
 
-    /// Returns the `rfmd explore` command for a command line that gives files to `rfmd demo` or `rfmd cockpit`, which
-    /// take none. Returns nil for any other command line.
+    /// If `arguments` passes files to `rfmd demo` or `rfmd cockpit`, which do not accept any, returns the equivalent
+    /// `rfmd explore` command. Otherwise returns nil.
     static func explore(insteadOf arguments: [String]) -> NextStep? {
         guard let command = OptionTable.commands.first(where: { $0.name == arguments.first }),
             ["demo", "cockpit"].contains(command.name)

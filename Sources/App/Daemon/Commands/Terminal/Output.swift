@@ -50,8 +50,8 @@ func printError(_ text: String) {
     output.flush()
 }
 
-/// The first error in writing to standard output. It makes the program exit with a failure even if all else succeeded,
-/// because output was lost.
+/// The first error that occurred while writing to standard output. Because output was lost, the program exits with a
+/// failure status even if everything else succeeded.
 private let outputFailure = Mutex<String?>(nil)
 
 func printOut(_ text: String) {
@@ -64,7 +64,7 @@ func printOut(_ text: String) {
 /// Whether a write by `printOut` has failed.
 var hasOutputFailed: Bool { outputFailure.withLock { $0 != nil } }
 
-/// Returns and clears the first error of `printOut`.
+/// Returns and clears the first `printOut` error.
 func takeOutputFailure() -> String? {
     outputFailure.withLock { failure in
         defer { failure = nil }

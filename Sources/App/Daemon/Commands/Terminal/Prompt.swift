@@ -1,4 +1,4 @@
-// Asks the person at the terminal a question. Questions go to standard error, so that they never mix with a result.
+// Prompts the user at the terminal. Questions go to standard error, so that they never mix with a result.
 import Glibc
 import Model
 
@@ -6,8 +6,8 @@ struct Prompt {
     private let readLine: () -> String?
     private let write: (String) -> Void
 
-    /// Returns nil unless standard input and standard error are terminals. If standard input carries data from a pipe
-    /// or a file, the answers come from the controlling terminal instead.
+    /// Returns nil if the session is not interactive. Standard error must be a terminal. Answers are read from standard
+    /// input if it is also a terminal, or from the controlling terminal if standard input is a pipe or a file.
     init?() {
         guard isatty(STDERR_FILENO) == 1 else { return nil }
         if isatty(STDIN_FILENO) == 1 {
@@ -31,8 +31,8 @@ struct Prompt {
         (self.readLine, self.write) = (readLine, write)
     }
 
-    /// Repeats the question until `check` returns nil (otherwise it returns what is wrong). An empty answer means
-    /// `suggestion`. Returns nil at end of input.
+    /// Repeats the question until the answer is valid. `check` returns nil for a valid answer, and an error message
+    /// otherwise. An empty answer selects `suggestion`. Returns nil at end of input.
     func ask(_ question: String, suggestion: String?, check: (String) -> String?) -> String? {
         while true {
             show("\(question) \(suggestion.map { "[\($0)] " } ?? "")")
@@ -53,7 +53,7 @@ struct Prompt {
             String(String.UnicodeScalarView(text.unicodeScalars.map { $0 != "\n" && $0.isTerminalControl ? " " : $0 })))
     }
 
-    /// Reads one byte at a time, so that answers that were typed ahead remain for the next question.
+    /// Reads one byte at a time, so that type-ahead input is left for the next question.
     private static func line(from descriptor: Int32) -> String? {
         var bytes: [UInt8] = []
         var byte: UInt8 = 0

@@ -1,4 +1,4 @@
-// Lays out tables and paragraphs for a terminal of 100 columns.
+// Lays out tables and paragraphs for a 100-column terminal.
 
 enum TextTable {
     static let width = 100

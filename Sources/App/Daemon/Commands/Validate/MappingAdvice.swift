@@ -1,5 +1,5 @@
-// Builds the advice that `rfmd validate` prints when an input's mapping (the configured paths of its record fields)
-// ignores fields that look relevant.
+// Builds the advice that `rfmd validate` prints when an input's mapping ignores fields that look relevant. The mapping
+// is the set of configured paths to the record fields.
 import Codec
 import Import
 import Model
@@ -34,7 +34,8 @@ struct MappingAdvice {
             "status: { at: \(path), \(lists.joined(separator: ", ")) }")
     }
 
-    /// Lists unmapped fields whose names suggest that they affect whether an order counts, or for how much.
+    /// Lists the unmapped fields that, judging by their names, may affect an order's amount or whether the order
+    /// counts.
     private static func unmappedFieldsAdvice(_ inspector: RecordInspector) -> String? {
         let status = inspector.unmappedStatus?.path.dropFirst()
         let names = inspector.unmappedFields.filter { name in

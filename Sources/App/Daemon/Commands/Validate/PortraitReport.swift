@@ -1,5 +1,6 @@
-// Shows for `rfmd validate` the portrait data of an event, and where in the record each value was found. Portrait data
-// consists of customer attributes (such as region), order dimensions (such as category) and a click's action.
+// Builds the `rfmd validate` output that shows an event's portrait data and where in the record each value was found.
+// Portrait data consists of customer attributes (such as region), order dimensions (such as category) and a click's
+// action.
 import Intake
 import Model
 
@@ -9,7 +10,7 @@ struct PortraitReport {
 
     private static let maxShownValues = 5
 
-    /// `dropped` is the number of the event's values that could not be used.
+    /// `dropped` is the number of unusable values in the event.
     func lines(_ update: PortraitUpdate, dropped: Int) -> [RecordReport.Line] {
         var lines: [RecordReport.Line] = []
         var dimensions = schema.dimensions.map { _ in [String]() }

@@ -1,6 +1,6 @@
-// Reports for `rfmd validate` how one record was decoded, field by field, with the JSON path of each value. An input is
-// either decoded directly, or first converted to rfmd's native events by the intake (the mapping and repartition
-// stage).
+// Builds the `rfmd validate` report on how one record was decoded, field by field, with the JSON path of each value. An
+// input is either decoded directly or first converted to rfmd's native events by the intake, which is the mapping and
+// repartition stage.
 import Codec
 import Intake
 import Model
@@ -30,14 +30,14 @@ struct RecordReport {
         switch outcome {
         case .event(let kind): kind
         case .skipped(let explanation): "skipped: \(explanation)"
-        // Many refunds may each name a different unknown order. Count them as one category.
+        // Count all refunds for unknown orders as one category, even though each names a different order.
         case .rejected(let rejection, _) where rejection.expected?.hasPrefix(RecordMapper.unknownOrderPrefix) == true:
             "rejected: \(rejection.reason.name): it refers to an order that is not in the records read"
         case .rejected: "rejected: \(explanation)"
         }
     }
 
-    /// The reason why the record was skipped or rejected.
+    /// Why the record was skipped or rejected.
     var explanation: String {
         switch outcome {
         case .event: ""
@@ -59,12 +59,12 @@ final class RecordInspector {
     /// Decodes the input's records if they are read directly, and otherwise the native events that the mapper produces.
     private let decoder: RecordDecoder
     private let mapper: OfflineMapper?
-    /// Parses and unwraps the records of an input that is read directly, only so that `patterns` can examine them.
+    /// Parses and unwraps the records of a directly read input. The result is used only by `patterns`.
     private let envelopeReader: OfflineMapper
     private let finder = PointerFinder()
     private let now = TrustedClock().now()
 
-    /// The number of records whose key is known and is not the customer id.
+    /// The number of records with a known key that differs from the customer id.
     private(set) var keyMismatches = 0
     /// The first record whose key is not the customer id.
     private(set) var firstKeyMismatch: (key: String, customer: String)?
@@ -72,11 +72,13 @@ final class RecordInspector {
     private(set) var unknownKeys = 0
     /// The number of records that need the intake, by reason.
     private(set) var intakeNeeds: [IntakeReason: Int] = [:]
-    /// The path and values of a field that looks like a status, in orders that count only because no status is mapped.
+    /// The path and values of a field that looks like an order status. It is set only if orders were counted because
+    /// the mapping reads no status.
     private(set) var unmappedStatus: (path: String, values: Set<String>)?
-    /// The names of fields in orders that the mapping does not read, in order of appearance.
+    /// The names of the unmapped order fields, in order of appearance.
     private(set) var unmappedFields: [String] = []
-    /// For the first record that lacks a required field, all missing fields and the names of its unmapped fields.
+    /// Describes the first record that lacks a required field. `fields` lists its missing fields, and `names` lists its
+    /// unmapped ones.
     private(set) var missing: (fields: [Field], names: [String])?
     private(set) var patterns = ShopPatterns()
 
@@ -108,7 +110,7 @@ final class RecordInspector {
             // If the mapper set `expected`, its message already contains the path.
             let field = rejection.expected == nil ? Field.allCases.first { $0.name == rejection.field } : nil
             let finding = mapper.mapper.explanations.first
-            // A refund may refer to an order that precedes the sample. That is not a fault of the mapping.
+            // A refund may refer to an order that precedes the sample. That does not mean the mapping is wrong.
             let lacksOrder = rejection.expected?.hasPrefix(RecordMapper.unknownOrderPrefix) == true
             if rejection.reason == .missingField, !lacksOrder, missing == nil, let finding {
                 missing = missingFields(finding)
@@ -174,7 +176,7 @@ final class RecordInspector {
     /// Reports an erase request, a merge request or a link. None of them becomes a native event.
     private func identityReport(_ event: RecordMapper.Event, _ finding: RecordMapper.Explanation) -> RecordReport {
         if event.isOnlyLink && event.also.isEmpty {
-            return RecordReport(outcome: .skipped("a customer record without a further id"))
+            return RecordReport(outcome: .skipped("a customer record with no additional id"))
         }
         let kind = event.isOnlyLink ? "link" : event.kind.rawValue
         let evidence = finding.decidingValues.map(RecordInspector.text).joined(separator: ", ")
@@ -312,16 +314,16 @@ final class RecordInspector {
 
     // MARK: Shared by both kinds of input
 
-    /// Rejects an event whose time is too far in the future. It applies the daemon's rule, and allows for the daemon's
-    /// clock to advance.
+    /// Rejects an event whose time is too far in the future. This is the daemon's rule, with an allowance for the
+    /// daemon's clock advancing.
     private func futureTimeRejection(_ record: OfflineRecord) -> Rejection? {
         let latest = min(record.timestamp ?? now, now + 86_400_000) + maxFuture
         return decoder.event.pointee.occurredAt > latest && !decoder.redateUnsubscribe(to: RecordDecoder.unknownTime)
             ? Rejection(.tooFarInFuture, field: Field.occurredAt.name) : nil
     }
 
-    /// Shows the campaign, the kind and the arm (campaign variant) of a feedback event (a customer's reaction to a
-    /// campaign message), and the consents that it withdraws.
+    /// Shows a feedback event's campaign, kind and arm (campaign variant), and any consents that the event withdraws. A
+    /// feedback event is a customer's reaction to a campaign message.
     private func feedbackLines(_ path: (FeedbackField) -> String) -> [RecordReport.Line] {
         guard decoder.event.pointee.kind == .feedback else { return [] }
         var lines: [RecordReport.Line] = []

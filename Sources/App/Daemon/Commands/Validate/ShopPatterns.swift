@@ -1,5 +1,5 @@
-// Detects patterns in sample records that only the shop can interpret, such as free orders or late payments, and builds
-// the advice that `rfmd validate` prints about them. Each pattern has a section in docs/mapping.md.
+// Detects patterns in sample records, such as free orders or late payments, and builds the advice that `rfmd validate`
+// prints about them. Only the shop can say what such a pattern means. Each pattern has a section in docs/mapping.md.
 import Codec
 import Intake
 import Model
@@ -15,19 +15,19 @@ struct ShopPatterns {
     ]
     private static let parentPaths = ["/parent_id", "/parent_order_id"]
     private static let deletionMarks = ["/deleted_at", "/deleted", "/is_deleted"]
-    /// The values with which a record says that a row or an order was deleted.
+    /// The paths and values that mark a row or an order as deleted.
     private static let deletions = [
         ("record/op", "d"), ("record/payload/op", "d"), ("/__deleted", "true"),
         ("header/X-WC-Webhook-Topic", "order.deleted"), ("header/X-Shopify-Topic", "orders/delete"),
     ]
-    /// A payment counts as late after this many days. An ordinary bank transfer takes fewer.
+    /// A payment counts as late after this many days. An ordinary bank transfer is faster than that.
     private static let lateDays: Int64 = 7
 
-    /// True if the input already reads numbers as local times, in which case a suggested time field must be read the
-    /// same way.
+    /// True if the input already reads numeric timestamps as local times. If so, a suggested time field must be read
+    /// the same way.
     var hasLocalNumericTimes = false
-    /// True if the configuration declares contact attributes (personal data), in which case no message may show an
-    /// email address.
+    /// True if the configuration declares contact attributes (personal data). If so, messages must not show email
+    /// addresses.
     var hidesAddresses = false
     private var hasSkippedDeletion = false
     private var hasFreeOrder = false
@@ -36,7 +36,7 @@ struct ShopPatterns {
     private var firstCustomerByAddress: [String: String] = [:]
     private var sharedAddress: (address: String, path: String)?
     private var orders: Set<String> = []
-    /// The path at which each parent order was named.
+    /// Maps each parent order id to the path where it was found.
     private var parentPathByOrder: [String: String] = [:]
 
     mutating func examineSkipped(_ record: RecordMapper.Probe) {
@@ -45,7 +45,7 @@ struct ShopPatterns {
         }
     }
 
-    /// Examines the event that `decoder` decoded last, and the part of the record from which it came.
+    /// Examines the event that `decoder` decoded last, and the part of the record that it came from.
     mutating func examineEvent(_ decoder: RecordDecoder, _ record: RecordMapper.Probe, isDirect: Bool) {
         let event = decoder.event.pointee
         guard event.kind == .purchase || event.kind == .order && !decoder.orderState.pointee.isVoided else { return }
@@ -65,8 +65,8 @@ struct ShopPatterns {
 
     private mutating func examineAddress(of customer: String, _ record: RecordMapper.Probe) {
         for path in ShopPatterns.addressPaths where sharedAddress == nil {
-            // Ignore a customer whose id is the address itself. That is a guest who may register later, and not a
-            // checkout that creates a new id for each purchase.
+            // Ignore a customer whose id is the address itself. Such an id indicates a guest who may register later,
+            // rather than a checkout that creates a new id for each purchase.
             guard let address = record.text(at: path)?.lowercased(), address != customer.lowercased(),
                 !Array(address.utf8).withUnsafeBytes({ $0.isPlaceholderCustomer })
             else { continue }
@@ -90,7 +90,7 @@ struct ShopPatterns {
         }
         if let path = parentPathByOrder.filter({ orders.contains($0.key) }).values.min() {
             add(
-                "Some orders name another order in \(path), and both count. If they only repeat a part of it, add this line to the input (docs/mapping.md#sub-orders):",
+                "Some orders name another order in \(path), and both count. If they only repeat part of that order, add this line to the input (docs/mapping.md#sub-orders):",
                 "events: [{ type: skip, when: { \(path): { not: [0, null] } } }]")
         }
         if hasFreeOrder {

@@ -1,5 +1,5 @@
-// `rfmd validate` checks a configuration, lists what it needs in Kafka, and shows how it maps the first records of an
-// input.
+// `rfmd validate` checks a configuration, lists its Kafka requirements, and shows how the first records of an input are
+// mapped.
 import Codec
 import Glibc
 import Model
@@ -13,7 +13,7 @@ struct ValidateCommand {
     private let input: OfflineInput
     /// The maximum number of records to inspect.
     private static let maxRecords = 1_000
-    /// The number of leading records that are shown even if they resemble earlier ones.
+    /// This many records at the start are always shown, even if they resemble earlier ones.
     private static let alwaysShownCount = 3
     /// The maximum number of record categories that are shown and counted separately.
     private static let maxCategories = 12
@@ -80,8 +80,8 @@ struct ValidateCommand {
         }
     }
 
-    /// Checks the destinations' secrets that this user can read, and warns about the unreadable ones. Returns false if
-    /// one is invalid.
+    /// Checks the destination secrets that this user can read, and warns about the rest. Returns false if any secret is
+    /// invalid.
     private static func checkDestinations(_ configuration: Configuration) -> Bool {
         let problems = configuration.destinationProblems()
         for (problem, isUnavailable) in problems {
@@ -96,7 +96,7 @@ struct ValidateCommand {
         return problems.allSatisfy(\.isUnavailable)
     }
 
-    /// Returns the step that puts a valid configuration to use.
+    /// Returns the suggested next step for a valid configuration.
     private static func daemonStep(_ invocation: Invocation) -> NextStep {
         if RunningService.all(.daemon, reading: invocation.configPath).isEmpty {
             return NextStep("start the daemon", invocation.startCommand)
@@ -106,16 +106,16 @@ struct ValidateCommand {
             invocation.suggestedCommand(["whatif"], operands: [invocation.configPath]))
     }
 
-    /// Returns a paragraph that lists the changed attributes, dimensions, actions, tags and playbooks, or an empty
-    /// string if none is known to change.
+    /// Returns a paragraph that lists the changed attributes, dimensions, actions, tags and playbooks. Returns an empty
+    /// string if there are no known changes.
     private static func changeNote(_ configuration: Configuration) -> String {
         let lines = configuration.portraitChanges.map { "  \(TextTable.wrapped($0.text, indent: 2))\n" }
         return lines.isEmpty
             ? "" : "\nCompared with the configuration that the daemon last ran with:\n\n\(lines.joined())"
     }
 
-    /// Returns a paragraph that says what the rules need from a fit (the result of `rfmd fit`), or an empty string if
-    /// they need none.
+    /// Returns a paragraph that explains why the rules need a fit (the result of `rfmd fit`). Returns an empty string
+    /// if they do not need one.
     private static func fitNote(_ configuration: Configuration) -> String {
         let rules = configuration.rules
         guard rules.needsFit else { return "" }
@@ -124,7 +124,7 @@ struct ValidateCommand {
         ]
         let text =
             "These rules need a fit, because they use \(needs.compactMap { $0 }.joined(separator: " and ")). Until there "
-            + "is one, comparisons with its values are false. Make it with 'rfmd fit --apply' (docs/presets.md)."
+            + "is one, comparisons with fitted values are false. Create it with 'rfmd fit --apply' (docs/presets.md)."
         return "\n\(TextTable.wrapped(text, indent: 0))\n"
     }
 
