@@ -7,7 +7,8 @@ struct DemoEvent {
     let kind: Kind
     /// The line to print, or nil for an uninteresting event such as a new customer's first tier.
     let line: String?
-    /// Whether the line shows a churn risk. Only warnings have one, and only after rfmd has fitted its churn model.
+    /// Whether the line shows a churn risk. Only warnings include the risk, and only after rfmd has fitted its churn
+    /// model.
     private(set) var hasRisk = false
 
     /// Parses `value`, which is a CloudEvent in structured mode.
@@ -52,7 +53,7 @@ struct DemoEvent {
         return String(decoding: value[start..<min(end, value.count)], as: UTF8.self)
     }
 
-    /// Returns the value of the first member called `name`, if it is a number and another member follows it.
+    /// Returns the numeric value of the first member called `name`. That member must not be the last in its object.
     private static func number(_ name: String, in value: UnsafeRawBufferPointer) -> Double? {
         guard let start = end(of: "\"\(name)\":", in: value) else { return nil }
         return Double(String(decoding: value[start...].prefix { $0 != 0x2C }, as: UTF8.self))

@@ -1,4 +1,4 @@
-// Produces the simulated shop's records for `rfmd demo` to librdkafka's in-process mock cluster.
+// The producer for `rfmd demo`. It sends the simulated shop's records to librdkafka's in-process mock cluster.
 import CRDKafka
 import Model
 

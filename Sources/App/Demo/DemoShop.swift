@@ -18,7 +18,7 @@ package final class DemoShop {
     private let producer: DemoProducer
     private let watcher: DemoWatcher
     private var generator: ShopperGenerator
-    /// The number of simulated days. The last one is the day on which the simulation ends.
+    /// The number of simulated days. The last one is the real date at the end of the run.
     private let days: Int64
 
     /// The real time that one simulated day takes, in milliseconds.
@@ -28,8 +28,8 @@ package final class DemoShop {
     package var sent: DemoSentCounts { producer.sent }
     package var changes: DemoChanges { watcher.changes }
 
-    /// Starts the broker and creates all topics. `duration` is in milliseconds. `eventTopics` lists the topics of
-    /// rfmd's events. `otherTopics` lists the other topics that rfmd writes, with their partition counts.
+    /// Starts the broker and creates all topics. `duration` is in milliseconds. `eventTopics` lists the topics that
+    /// rfmd emits events to. `otherTopics` lists the other topics that rfmd writes, with their partition counts.
     package init(
         duration: Int64, partitions: Int32 = 4, inputTopic: String, eventTopics: [String],
         otherTopics: [(name: String, partitions: Int32)],
@@ -73,16 +73,17 @@ package final class DemoShop {
         try producer.finish()
     }
 
-    /// Simulates an email from a playbook (an automated campaign), which reaches the shopper on the next simulated day.
-    /// It may be called from `afterDay`.
+    /// Simulates an email from a playbook (an automated campaign). The email reaches the shopper on the next simulated
+    /// day. This method may be called from `afterDay`.
     package func mail(_ shopper: String, from playbook: String) { generator.mail(shopper, from: playbook) }
 
-    /// Sends a few visits that happen now. After `run`, they advance event time to match the wall clock.
+    /// Sends a few visits stamped with the current time. After `run`, they advance event time to match the wall clock.
     package func sendVisits() throws(DemoFailure) {
         try producer.send(generator.visits(at: Clock.wall, partitions: partitions))
     }
 
-    /// Watches the output topics for the given time. If that is zero or negative, it polls once without waiting.
+    /// Watches the output topics for `milliseconds`. If the duration is zero or negative, it polls once without
+    /// waiting.
     package func watch(milliseconds: Int64, show: (String) -> Void) {
         for line in watcher.watch(milliseconds: max(0, milliseconds)) { show(line) }
     }

@@ -42,8 +42,8 @@ package final class DemoWatcher {
         if error != RD_KAFKA_RESP_ERR_NO_ERROR { throw DemoFailure(error, "read the changes") }
     }
 
-    /// Reads for about `milliseconds` and returns the lines to print. They are a small sample, however many events
-    /// arrive.
+    /// Reads for about `milliseconds` and returns the lines to print. Only a small sample is returned, no matter how
+    /// many events arrive.
     package func watch(milliseconds: Int64) -> [String] {
         let end = Clock.milliseconds + milliseconds
         var shown: [String] = []
@@ -73,8 +73,8 @@ package final class DemoWatcher {
     }
 }
 
-/// Admits one line of each kind of event every 15 s, so that no kind crowds out the others, and the cockpit's link stays
-/// on the screen.
+/// Allows one line per event kind every 15 s, so that no kind crowds out the others and the cockpit link does not
+/// scroll off the screen.
 private struct LineRateLimiter {
     private struct Key: Hashable {
         var kind: DemoEvent.Kind

@@ -12,8 +12,8 @@ package struct DemoFailure: Error, Equatable, CustomStringConvertible {
     }
 }
 
-/// A broker that is good enough for a demo. It retains at most 5 MiB and 100,000 message sets per partition. Its
-/// transactions are not real: their records are visible at once, and the offsets that they commit are discarded.
+/// A broker that is good enough for a demo. It retains at most 5 MiB and 100,000 message sets per partition. It only
+/// simulates transactions: records are visible immediately, and transactional offset commits are discarded.
 package final class MockCluster {
     /// The value for `bootstrap.servers`.
     package let bootstrap: String
@@ -47,11 +47,11 @@ package final class MockCluster {
 final class DemoClient {
     let pointer: OpaquePointer
     private let onDelivery: Delivery?
-    /// Keeps the cluster alive for as long as the client, which would log errors if its broker disappeared.
+    /// Keeps the cluster alive for the lifetime of the client. Otherwise the client would log errors when its broker
+    /// disappeared.
     private let cluster: MockCluster?
 
-    /// The delivery results. `rd_kafka_poll` and `rd_kafka_flush` update them, on the thread that calls those
-    /// functions.
+    /// The delivery results. `rd_kafka_poll` and `rd_kafka_flush` update them on the calling thread.
     final class Delivery {
         var delivered = 0
         var bytes = 0

@@ -1,5 +1,5 @@
-// Generates the purchases, refunds and clicks of fictional shoppers for `rfmd demo`, one day at a time, as records in
-// rfmd's native JSON format.
+// Generates the purchases, refunds and clicks of fictional shoppers for `rfmd demo`, one day at a time. The records are
+// in rfmd's native JSON format.
 import Model
 
 package struct DemoRecord: Equatable, Sendable {
@@ -11,22 +11,22 @@ package struct DemoRecord: Equatable, Sendable {
     /// The event time in UTC milliseconds, which is also the Kafka timestamp.
     package var occurredAt: Int64
 
-    /// Returns the partition for the record's key, so that all records of a customer go to the same partition.
+    /// Returns the partition for the record's key, so that all of a customer's records go to the same partition.
     package func partition(of partitions: Int32) -> Int32 { Int32(Digest(of: key).low % UInt64(partitions)) }
 }
 
 /// A deterministic generator. The same seed, shopper count and first day produce the same records.
 ///
 /// The shop already has regular customers on its first day. From then on, newcomers arrive every day, a little faster
-/// than others leave. Some shoppers stop at once, some buy less and less, and some come back. Every day therefore looks
-/// like the one before, however long the demo runs.
+/// than others leave. Some shoppers stop abruptly, some buy less and less, and some come back. Every day therefore
+/// looks like the one before, however long the demo runs.
 package struct ShopperGenerator: Sendable {
     private struct Shopper: Sendable {
         var name: String
         var profile: ShopperProfile
         /// The average number of days between purchases.
         var usualGap: Int64
-        /// The average amount of a purchase, in major currency units.
+        /// The average purchase amount, in major currency units.
         var usualAmount: Int64
         var nextPurchaseDay: Int64
         var remainingOrders: Int64
@@ -36,7 +36,7 @@ package struct ShopperGenerator: Sendable {
         var stopDay = Int64.max
         /// The day on which the shopper starts buying again.
         var returnDay = Int64.max
-        /// The playbook (automated campaign) whose email reaches the shopper today.
+        /// The automated campaign (playbook) whose email reaches the shopper today.
         var mail: String?
         /// The day on which the shopper places an extra order because of an email.
         var extraOrderDay: Int64?
@@ -45,7 +45,7 @@ package struct ShopperGenerator: Sendable {
     }
 
     private var random: ShopperRandom
-    /// The shoppers who may still do something.
+    /// The shoppers who may still generate events.
     private var shoppers: [Shopper] = []
     private let size: Int64
     private let start: Int64
@@ -53,9 +53,9 @@ package struct ShopperGenerator: Sendable {
     private var lastShopperID = 0
     private var lastEventID = 0
 
-    /// The number of active shoppers that the shop approaches, as a percentage of its initial size.
+    /// The long-run number of active shoppers, as a percentage of the initial number.
     private static let growthPercent: Int64 = 125
-    /// The number of days for which a shopper may still browse after they have stopped buying.
+    /// How many days a shopper may keep browsing after they stop buying.
     private static let lingeringDays: Int64 = 14
     private static let names = [
         "ada", "ben", "chen", "dina", "emil", "fang", "grete", "hao", "ines", "jun", "kofi", "lin", "mei", "nora",
@@ -72,7 +72,7 @@ package struct ShopperGenerator: Sendable {
         }
     }
 
-    /// Returns all records of the next day, in time order.
+    /// Returns the next day's records, in time order.
     package mutating func nextDay() -> [DemoRecord] {
         for profile in ShopperProfile.all {
             let newcomers = arrivals(of: profile, before: day + 1) - arrivals(of: profile, before: day)
@@ -96,13 +96,13 @@ package struct ShopperGenerator: Sendable {
         return records.sorted { $0.occurredAt < $1.occurredAt }
     }
 
-    /// Schedules an email from a playbook, which reaches the shopper on the next day.
+    /// Schedules a playbook's email to reach the shopper the next day.
     package mutating func mail(_ name: String, from playbook: String) {
         if let index = shoppers.firstIndex(where: { $0.name == name }) { shoppers[index].mail = playbook }
     }
 
-    /// Returns a visit at `time` by one active shopper of each partition. These visits advance the event clock of every
-    /// partition to `time`.
+    /// Returns one visit per partition, each made by an active shopper at `time`. These visits advance the event clock
+    /// of every partition to `time`.
     package mutating func visits(at time: Int64, partitions: Int32) -> [DemoRecord] {
         var visits: [DemoRecord] = []
         var remaining = Set(0..<partitions)
@@ -113,12 +113,14 @@ package struct ShopperGenerator: Sendable {
         return visits
     }
 
-    /// Returns how many newcomers arrive before a day. They replace those who leave, and add the growth.
+    /// Returns the total number of newcomers who arrive before `day`. Enough arrive to replace those who leave and to
+    /// make the shop grow.
     private func arrivals(of profile: ShopperProfile, before day: Int64) -> Int64 {
         day * size * profile.sharePercent * ShopperGenerator.growthPercent / (profile.lifetimeDays * 100 * 100)
     }
 
-    /// Adds a shopper. A newcomer buys at once, and an established shopper is somewhere between two purchases.
+    /// Adds a shopper. A newcomer buys immediately, whereas an established shopper starts partway between two
+    /// purchases.
     private mutating func add(_ profile: ShopperProfile, isEstablished: Bool) {
         let firstName = ShopperGenerator.names[lastShopperID % ShopperGenerator.names.count]
         lastShopperID += 1
@@ -135,7 +137,7 @@ package struct ShopperGenerator: Sendable {
                     joined: CivilTime.text(start + day * CivilTime.millisecondsPerDay))))
     }
 
-    /// Lets a shopper come back, or lose interest. The chance of losing interest is the same on every day.
+    /// Lets a shopper come back, or lose interest. The chance of losing interest is the same every day.
     private mutating func updateInterest(_ index: Int) {
         if day == shoppers[index].returnDay {
             shoppers[index].fadeDay = .max
@@ -204,7 +206,7 @@ package struct ShopperGenerator: Sendable {
             duplicate.kind = .duplicate
             records.append(duplicate)
         }
-        // The next gap is 20 % to 180 % of the usual one, and most often close to it.
+        // The next gap is 20 % to 180 % of the usual one, and is most likely to be close to it.
         let gapPercent = random.number(20...120) + random.number(0...60)
         let gap = day >= shopper.fadeDay ? 2 * shopper.usualGap : shopper.usualGap
         shoppers[index].nextPurchaseDay = day + max(1, (gap * gapPercent + 50) / 100)
@@ -212,8 +214,8 @@ package struct ShopperGenerator: Sendable {
         shoppers[index].remainingOrders -= 1
     }
 
-    /// Returns an invalid record on each of the first three days, such as a faulty cash register might send. They show
-    /// what happens to dead letters, and are too few to raise an alert.
+    /// On each of the first three days, returns the kind of invalid record that a faulty cash register might send.
+    /// These records demonstrate dead-letter handling, but are too few to raise an alert.
     private mutating func invalidRecord() -> DemoRecord? {
         let (name, at) = ("till", start + day * CivilTime.millisecondsPerDay + CivilTime.millisecondsPerDay / 2)
         switch day {

@@ -1,11 +1,11 @@
 // The kinds of shoppers that `rfmd demo` simulates.
 
 struct ShopperProfile: Sendable {
-    /// This kind's share of the active shoppers.
+    /// The percentage of active shoppers who have this profile.
     var sharePercent: Int64
-    /// The range from which a shopper's usual number of days between purchases is drawn.
+    /// Each shopper's usual gap between purchases is drawn from this range, in days.
     var gapDays: ClosedRange<Int64> = 1...1
-    /// The range from which a shopper's usual amount is drawn, in major currency units.
+    /// Each shopper's usual purchase amount is drawn from this range, in major currency units.
     var amount: ClosedRange<Int64> = 0...0
     /// The average number of days until a shopper loses interest.
     var lifetimeDays: Int64
@@ -13,8 +13,8 @@ struct ShopperProfile: Sendable {
     var browsePercent: Int64
     var maxOrders = Int64.max
 
-    /// Frequent, steady and occasional buyers, one-time buyers, and visitors who never buy. Those who come less
-    /// often buy more at a time.
+    /// Frequent, steady and occasional buyers, one-time buyers, and visitors who never buy. Those who buy less often
+    /// spend more per order.
     static let all = [
         ShopperProfile(sharePercent: 14, gapDays: 3...7, amount: 12...35, lifetimeDays: 130, browsePercent: 20),
         ShopperProfile(sharePercent: 34, gapDays: 8...16, amount: 25...90, lifetimeDays: 120, browsePercent: 10),

@@ -14,7 +14,7 @@ struct ShopperRandom: Sendable {
     /// Returns true once in `times` calls, on average.
     mutating func once(in times: Int64) -> Bool { number(1...times) == 1 }
 
-    /// Returns true with a probability of `percent` in 100.
+    /// Returns true `percent` per cent of the time.
     mutating func chance(percent: Int64) -> Bool { number(1...100) <= percent }
 
     mutating func one<Element>(of elements: [Element]) -> Element {

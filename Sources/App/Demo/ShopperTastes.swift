@@ -1,5 +1,5 @@
-// Gives each of the demo's shoppers a region, an age and a favourite category, so that their portraits (each customer's
-// attributes and preferences) differ.
+// Gives each of the demo's shoppers a region, an age and a favourite category, so that their portraits differ. A
+// portrait shows a customer's attributes and preferences.
 
 struct ShopperTastes: Sendable {
     private var random: ShopperRandom
@@ -11,7 +11,7 @@ struct ShopperTastes: Sendable {
     /// The `attributes` member, which the shopper's first record carries.
     private var attributes: String?
 
-    /// Each province with its weight.
+    /// The provinces, each repeated according to its weight.
     private static let regions = [
         ("广东", 12), ("江苏", 9), ("浙江", 9), ("上海", 8), ("北京", 7), ("山东", 6), ("四川", 5), ("福建", 4), ("湖北", 4), ("河南", 4),
         ("湖南", 3), ("安徽", 3), ("河北", 3), ("重庆", 2), ("陕西", 2), ("辽宁", 2), ("天津", 2), ("江西", 2), ("云南", 1), ("广西", 1),
@@ -23,7 +23,7 @@ struct ShopperTastes: Sendable {
         ("books", ["novel", "cookbook"]), ("outdoors", ["backpack", "flask"]),
     ]
 
-    /// `number` identifies the shopper. Those who spend more lean towards electronics.
+    /// `number` identifies the shopper. Big spenders lean towards electronics.
     init(number: Int, firstName: String, usualAmount: Int64, joined: String) {
         random = ShopperRandom(seed: UInt64(number))
         favourite =

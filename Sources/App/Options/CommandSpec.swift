@@ -6,7 +6,7 @@ package struct Option: Sendable {
     package var letter: Character?
     /// The placeholder for the option's value, such as `FILE`. It is nil for a flag.
     package var argument: String?
-    /// The default value as help shows it. The parser does not apply it.
+    /// The default value as shown in the help text. The parser does not apply it.
     package var defaultText: String?
     package var help: String
 
@@ -24,7 +24,8 @@ package struct Option: Sendable {
     var takesFile: Bool { argument == "FILE" }
 }
 
-/// A heading under which help and the man page list related commands. Groups appear in the order of the cases.
+/// A group of related commands, listed under one heading in the help text and the man page. Groups appear in
+/// declaration order.
 package enum CommandGroup: CaseIterable, Sendable {
     case service, data, customers, operations, other
 
@@ -38,7 +39,7 @@ package enum CommandGroup: CaseIterable, Sendable {
         }
     }
 
-    /// The commands of this group, in the order of the table.
+    /// The commands in this group, in `OptionTable` order.
     var commands: [CommandSpec] { OptionTable.commands.filter { $0.group == self } }
 }
 
@@ -49,7 +50,7 @@ package struct CommandSpec: Sendable {
     /// The long description. Each line is wrapped separately, and an empty line starts a new paragraph.
     package var details: String
     package var options: [Option]
-    /// The operands as the usage line shows them. It is empty if the command takes none.
+    /// The operands as shown in the usage line. Empty if the command takes none.
     package var operands: String
     package var operandCount: ClosedRange<Int>
     /// Whether the operand is another way to name the configuration file. The parser stores it as `--config`.
@@ -71,7 +72,7 @@ package struct CommandSpec: Sendable {
 
     var takesFiles: Bool { operands.hasPrefix("FILE") || operands.hasPrefix("[FILE") }
 
-    /// The words to offer when completing the first operand. It is empty unless that operand is a fixed choice.
+    /// The words to offer when completing the first operand. Only an operand with a fixed set of choices has any.
     var operandWords: [String] {
         if operands == "[COMMAND]" { return OptionTable.commands.map(\.name) }
         if operands.hasPrefix("[") { return [] }

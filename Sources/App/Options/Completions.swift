@@ -13,7 +13,7 @@ package enum Completions {
 
     private static var options: [Option] { OptionTable.commands.flatMap(\.options).filter { $0.argument != nil } }
 
-    /// Returns the short form of an option, if it has one, and its long form.
+    /// Returns an option's long form, preceded by its short form if it has one.
     private static func spellings(of option: Option) -> [String] {
         guard let letter = option.letter else { return ["--\(option.name)"] }
         return ["-\(letter)", "--\(option.name)"]

@@ -1,7 +1,7 @@
 // Generates the help texts and the man page from the option table.
 
 package enum Help {
-    /// The maximum length of a line of help.
+    /// The maximum line length for help text.
     private static let width = 100
 
     package static var overview: String {
@@ -20,8 +20,8 @@ package enum Help {
         wrapped("Usage: rfmd \(command.name) \(synopsis(command))", indent: "Usage: ".count)
     }
 
-    /// Returns the options and operands of a command as its usage line shows them. If they do not fit on one line, the
-    /// options are summarised as `[OPTIONS]`.
+    /// Returns a command's options and operands as shown in its usage line. If they do not fit on one line, the options
+    /// are summarised as `[OPTIONS]`.
     private static func synopsis(_ command: CommandSpec) -> String {
         let operands: [String] = command.operands.isEmpty ? [] : [command.operands]
         let options: [String] = command.options.map { "[\(label($0, separator: "|"))]" }
@@ -59,8 +59,8 @@ package enum Help {
         return wrapped(description, after: prefix, indent: prefix.count)
     }
 
-    /// Wraps `text` between words, and ends it with a line feed. The first line starts with `prefix`, and the others
-    /// with `indent` spaces.
+    /// Word-wraps `text` and appends a newline. The first line starts with `prefix`, and the others with `indent`
+    /// spaces.
     private static func wrapped(_ text: String, after prefix: String = "", indent: Int = 0) -> String {
         var result = ""
         var line = prefix

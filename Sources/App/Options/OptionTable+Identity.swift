@@ -11,7 +11,7 @@ extension OptionTable {
             have the section 'erasure'.
 
             With --verify, it erases nothing. It searches the current state, the snapshots, rfmd's topics, the \
-            cockpit's databases and the sender's queues for the id. It exits with 0 only if it finds nothing, and \
+            cockpit's databases and the sender's queues for the id. It exits with 0 only if it finds nothing and \
             no search fails.
             """,
         options: [
@@ -19,7 +19,7 @@ extension OptionTable {
             Option("verify", help: "search for the id, and print which data remains and for how long"),
             Option(
                 "log-dir", "DIR",
-                help: "with --verify, also search the segment files in this data folder of a broker; may be repeated"),
+                help: "with --verify, also search the segment files in this broker data folder; may be repeated"),
             Option("json", help: "print JSON"),
         ], operands: "ID", operandCount: 1...1)
 

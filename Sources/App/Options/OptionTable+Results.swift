@@ -6,7 +6,7 @@ extension OptionTable {
         group: .customers,
         details: """
             Without a subcommand, it shows the results from the running cockpit. With NAME, it shows that campaign, \
-            also by tier. 'show NAME' does the same.
+            with a breakdown by tier. 'show NAME' does the same.
 
             add NAME LIST: add a campaign that runs elsewhere, or more recipients to it.
             set NAME: change the --for, --margin or costs of a one-off or external campaign.
@@ -32,8 +32,8 @@ extension OptionTable {
             Option(
                 "margin", "SHARE", defaultText: "campaigns.margin, or 100%",
                 help: "the share of revenue that is profit, such as 40%"),
-            Option("cost", "AMOUNT", help: "the cost of each recipient, such as 0.02"),
-            Option("cost-per-order", "AMOUNT", help: "the cost of each order of a recipient, such as a coupon"),
+            Option("cost", "AMOUNT", help: "the cost per recipient, such as 0.02"),
+            Option("cost-per-order", "AMOUNT", help: "the cost per order that a recipient places, such as a coupon"),
             input,
         ] + exportOptions, operands: "[NAME|add NAME LIST|set NAME|remove NAME|measure LIST FILE...]",
         operandCount: 0...10_000)

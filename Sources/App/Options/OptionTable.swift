@@ -3,7 +3,7 @@
 package enum OptionTable {
     package static let defaultConfig = "/etc/rfmd/rfmd.yaml"
 
-    /// Returns the option that names the configuration file. Commands differ only in its default and its description.
+    /// Returns the option that names the configuration file. Only the default and the help text vary between commands.
     static func configOption(
         defaultText: String? = nil, help: String = "the configuration file"
     ) -> Option {
@@ -13,7 +13,9 @@ package enum OptionTable {
     private static let config = configOption(defaultText: defaultConfig)
     private static let state = Option(
         "state", "FILE",
-        help: "instead of the daemon, query this file of events, or one from 'rfmd replay --state NAME.snapshot'")
+        help:
+            "query this file instead of the daemon; it holds events, or a snapshot from 'rfmd replay --state NAME.snapshot'"
+    )
     package static let stateAdvice = "To read a file of events or a saved state instead of Kafka, add --state FILE."
     static let input = Option(
         "input", "TOPIC[=FILE]",
@@ -42,7 +44,7 @@ package enum OptionTable {
             help: "when the files were exported (default: from their names, or else the latest time in them)"),
         Option("dates", "dmy|mdy", help: "whether the day or the month comes first in dates like 03/04/2025"),
         Option("decimal", "SIGN", help: "the decimal separator, either ',' or '.'"),
-        Option("sheet", "NAME", help: "read only this sheet of workbooks that have several"),
+        Option("sheet", "NAME", help: "the sheet to read if a workbook has several"),
         Option("order", "COLUMN", help: "the order id column, or 'none' if each row is a separate order"),
         Option("buyer", "COLUMN", help: "the column that identifies the customer"),
         Option("time", "COLUMN", help: "the column with the time of the order"),
@@ -94,7 +96,7 @@ package enum OptionTable {
             details: """
                 'systemctl reload rfmd' runs this command with the daemon's process id. If the new configuration is \
                 rejected, the command prints the reason and exits with 1, and the previous configuration stays active.
-                Without PID, it reloads the daemon and the sender on this machine that run with the configuration file.
+                Without PID, it reloads the daemon and the sender on this machine that use the configuration file.
                 """, options: [config], operands: "[PID]", operandCount: 0...1),
         CommandSpec(
             "status", "show the running daemon's lag, records, snapshots, shards and problems", group: .operations,
@@ -111,7 +113,7 @@ package enum OptionTable {
                 Reads the files that 'rfmd import' reads, or NDJSON event files. It fits the rules to them, reconstructs \
                 the past, and serves the cockpit as of the day on which the files end, until Ctrl-C. It writes no file. \
                 At a terminal it prompts for any missing details, such as the currency. Without --config, it \
-                shows the usual attributes and dimensions that the files have.
+                shows any common attributes and dimensions found in the files.
                 """,
             options: [
                 configOption(
@@ -132,12 +134,12 @@ package enum OptionTable {
                 Option("brokers", "HOST:PORT", defaultText: "localhost:9092", help: "the brokers, separated by commas"),
                 Option("topic", "TOPIC", defaultText: "shop.events", help: "the topic with the shop's records"),
                 Option("create-topic", help: "create the topic if it does not exist"),
-                Option("currency", "CODE", defaultText: "that of the sampled records", help: "the shop's currency"),
+                Option("currency", "CODE", defaultText: "taken from the sampled records", help: "the shop's currency"),
                 Option("zone", "NAME", defaultText: "this machine's", help: "the shop's time zone"),
                 Option(
                     "export", "FILE",
                     help:
-                        "declare the attributes and dimensions that this export of orders or customers has; may be repeated"
+                        "declare the attributes and dimensions found in this order or customer export; may be repeated"
                 ),
                 Option("schema", help: "print the JSON Schema of the configuration instead, for editors"),
             ], operands: "[FILE]", operandCount: 0...1),
@@ -146,9 +148,9 @@ package enum OptionTable {
             details: """
                 Needs only this binary. The embedded broker (librdkafka's mock cluster) has no real transactions, so \
                 the demo shows the data flow but not the exactly-once guarantee. It uses the preset adaptive, makes \
-                the first fit after 60 simulated days (6 s), and refits every 30. The last simulated day is today. \
-                On a terminal, or with --stay or --listen, it first prints a link to the cockpit, and serves the demo \
-                shop there until Ctrl-C.
+                the first fit after 60 simulated days (6 s), and refits every 30 days. The last simulated day is \
+                today. On a terminal, or with --stay or --listen, it first prints a link to the cockpit, and serves \
+                the demo shop there until Ctrl-C.
                 """,
             options: [
                 Option("duration", "TIME", defaultText: "20s", help: "how long to run, such as 20s or 2m"),
@@ -188,7 +190,7 @@ package enum OptionTable {
         CommandSpec(
             "presets", "list the built-in ladders and warnings, or print one preset", group: .data,
             details: """
-                Select presets with the key 'preset' of the configuration (docs/presets.md). To customise one, print \
+                Select presets with the configuration's 'preset' key (docs/presets.md). To customise one, print \
                 it, paste it into the configuration, and edit it there.
                 """, operands: "[NAME]", operandCount: 0...1),
         CommandSpec(
@@ -211,7 +213,7 @@ package enum OptionTable {
                 Option(
                     "fit",
                     help:
-                        "with --send, first fit the rules to these orders, unless they need no fit or already have one"),
+                        "with --send, first fit the rules to these orders if the rules need a fit and have none"),
                 Option("dry-run", help: "print the report, and write nothing"),
                 Option(
                     "link",
@@ -344,7 +346,7 @@ package enum OptionTable {
         CommandSpec(
             "fit", "learn the churn model and the tiers' cut points from the shop's own orders", group: .customers,
             details: """
-                Prints the fit, and the customers it would move. It learns from the event files that are named, which it \
+                Prints the fit, and the customers it would move. It learns from the given event files, which it \
                 reads like 'rfmd replay', or else from the daemon's state.
 
                 If there is no configuration file, the files must hold native events in USD, and the rules are those \
@@ -371,7 +373,7 @@ package enum OptionTable {
             "backtest", "check the churn model, the warnings and the ladders on the shop's own past", group: .customers,
             details: """
                 Fits on the events up to the cut, and compares the predictions with the orders that followed. It reads \
-                the event files that are named, like 'rfmd fit'. Without files, it rebuilds the past from the orders \
+                the given event files, like 'rfmd fit'. Without files, it rebuilds the past from the orders \
                 in the daemon's state, and marks the results that are only estimates.
                 """,
             options: backtestOptions, operands: "[FILE...|-]", operandCount: 0...10_000),
@@ -437,10 +439,10 @@ package enum OptionTable {
                 workers: one complete worker, and two, without a broker.
                 snapshot, restore: the longest pause, the memory and the duration, under load.
                 deadlines: one timer per customer, all firing at the same time.
-                questions: how long the cockpit takes for a query over all customers.
-                fit: how long the cockpit takes for a fit, compared with a what-if query.
+                questions: how long the cockpit takes to query all customers.
+                fit: how long the cockpit takes to compute a fit, compared with a what-if query.
                 deliver: webhooks per second through the queue and the sender, compared with a plain libcurl loop.
-                end-to-end: the whole daemon, compared with a plain consumer, and the preset adaptive with four-tier.
+                end-to-end: the whole daemon versus a plain consumer, and the adaptive preset versus four-tier.
                 latency: from a record to its event, compared with a plain copy (needs a broker on this machine).
                 asked: the same as latency, while a cockpit is queried once a second.
 

@@ -2,10 +2,10 @@
 // configuration's JSON Schema.
 import Assets
 
-/// A folder of embedded YAML files. The first line of each is a comment that summarises it.
+/// A folder of embedded YAML files. Each file starts with a one-line summary comment.
 package protocol EmbeddedFiles {
     static var folder: String { get }
-    /// Maps other names to the names of files.
+    /// Maps aliases to file names.
     static var aliases: [String: String] { get }
 }
 
@@ -20,7 +20,7 @@ package enum BuiltInFormats: EmbeddedFiles {
 package enum PresetFiles: EmbeddedFiles {
     package static let folder = "Presets"
     package static let aliases: [String: String] = [:]
-    /// The preset that applies if the configuration names none.
+    /// The preset that applies if the configuration does not name one.
     package static let defaultName = "four-tier"
 }
 
@@ -41,7 +41,7 @@ extension EmbeddedFiles {
     /// Returns the contents of a file, or nil if the name is unknown.
     package static func file(_ name: String) -> [UInt8]? { Assets.file("\(folder)/\(aliases[name] ?? name)\(suffix)") }
 
-    /// Returns the first line of a file, without the comment sign.
+    /// Returns the first line of a file, without the leading `#`.
     package static func summary(_ name: String) -> String {
         let line = (file(name) ?? []).prefix { $0 != 0x0A }
         return String(decoding: line.drop { $0 == 0x23 || $0 == 0x20 }, as: UTF8.self)

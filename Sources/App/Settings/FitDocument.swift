@@ -2,12 +2,12 @@
 // structure is checked here. The caller checks the values, because the Rules module defines their ranges.
 import Model
 
+/// The parsed file. A required value is nil, or missing from `modelNumbers`, only if a problem was reported for it.
 package struct FitDocument {
     package static let format = 1
-    /// The keys of the model's numbers, in the order in which they are written.
+    /// The keys of the model's parameters, in the order in which they are written.
     package static let modelKeys = ["r", "alpha", "a", "b", "mean_spend", "w0", "w1", "w2", "w3", "w4"]
 
-    /// A value is nil, or missing from `modelNumbers`, only if a problem has been reported for it.
     package var asOf: Located<String>?
     package var customers: Int?
     package var historyDays: Int?

@@ -11,7 +11,7 @@ package struct Settings: Sendable {
     package var instance: Located<String>?
     package var kafka = KafkaSettings()
     package var schemaRegistry: RegistrySettings?
-    /// The address and port at which the daemon serves its health and metrics.
+    /// The listen address and port for the daemon's health and metrics endpoints.
     package var listen: Located<String>?
     package var cockpit = CockpitSettings()
     package var deliver = DeliverSettings()
@@ -24,27 +24,28 @@ package struct Settings: Sendable {
     package var requests: InputSettings?
     package var time = TimeSettings()
     package var money = MoneySettings()
-    /// The first preset (a predefined set of rules) that the file names, which may be `none`.
+    /// The first preset named in the file, which may be `none`. A preset is a predefined set of rules.
     package var preset: Located<String>?
-    /// The ladders and warnings of the presets, merged with the file's own.
+    /// The presets' ladders, merged with the file's own.
     package var ladders: [LadderSettings] = []
+    /// The presets' warnings, merged with the file's own.
     package var warnings: [WarningSettings] = []
-    /// The attributes, dimensions, actions and tags of the presets, merged with the file's own.
+    /// The presets' attributes, dimensions and actions, merged with the file's own.
     package var schema = PortraitSchema()
+    /// The presets' tags, merged with the file's own.
     package var tags: [TagSettings] = []
     package var playbooks: [PlaybookSettings] = []
     package var contact = ContactSettings()
     package var campaigns = CampaignsSettings()
     package var scores: ScoringSettings?
     package var fit = FitSettings()
-    /// The two half-lives with which click activity decays, in milliseconds.
+    /// The two half-lives for the decay of click activity, in milliseconds.
     package var halfLives: [Int64] = [7 * 86_400_000, 28 * 86_400_000]
     package var outputs = OutputSettings()
     package var snapshots = SnapshotSettings()
     package var limits = LimitSettings()
     package var workers = 1
-    /// The partition count of the intake's events topic. It applies only if no directly read input determines the
-    /// count.
+    /// The partition count of the intake's events topic. It applies only if no input is read directly.
     package var partitions: Int?
     package var emitFrom: EmitFrom?
 
@@ -81,14 +82,16 @@ package struct InputSettings: Sendable {
     package var topic = Located("", location: FileLocation(line: 0, column: 0))
     package var format = Format.native
     /// Set if the intake converts this input's records to native events. The properties below apply only to inputs that
-    /// shards read directly, except that the last two also apply with `identity` or `erasure`.
+    /// shards read directly. The exceptions are `addsToOrder` and `clickDeduplicationMilliseconds`, which also apply
+    /// when `identity` or `erasure` is configured.
     package var intake: IntakeSettings?
+    /// The source of the value that identifies a record's kind.
     package var kindAt: FieldSource?
     /// The record values that identify each kind of event (purchase, refund, click, order or profile).
     package var kinds: [String: [Located<String>]] = [:]
     /// The source of each field, keyed by the field names in docs/inputs.md.
     package var fields: [String: FieldSource] = [:]
-    /// One of rfc3339, utc, s, ms and us.
+    /// One of `rfc3339`, `utc`, `s`, `ms` or `us`.
     package var timeUnit: String?
     package var amountsAreInMinorUnits = false
     package var addsToOrder = false
@@ -120,9 +123,9 @@ package struct LadderSettings: Sendable {
 
     package var name: Located<String>
     package var rungs: [Rung]
-    /// The grace period for which a downgrade waits, in milliseconds. `margin` is a factor in thousandths
-    /// (docs/rules.md).
+    /// How long a downgrade waits before it takes effect, in milliseconds.
     package var grace: Int64?
+    /// The factor by which thresholds are loosened before a customer is downgraded, in thousandths (docs/rules.md).
     package var margin: Int64?
     /// How long an unpaid or refunded order holds back a downgrade, in milliseconds.
     package var hold: Int64?
@@ -132,7 +135,7 @@ package struct WarningSettings: Sendable {
     package var name: Located<String>
     package var severity: String
     package var when: Located<String>
-    /// How long after a raise the warning is not raised again, in milliseconds.
+    /// The minimum time before the warning can be raised again, in milliseconds. It starts when the warning is raised.
     package var cooldown: Int64?
     /// How long an unpaid or refunded order holds back the warning, in milliseconds.
     package var hold: Int64?
@@ -155,9 +158,9 @@ package struct OutputSettings: Sendable {
 }
 
 package struct LimitSettings: Sendable {
-    /// The maximum number of customers in a shard. nil means the built-in maximum.
+    /// The maximum number of customers in a shard, or nil for the built-in maximum.
     package var customersPerShard: Int?
-    /// The maximum size of a shard's state in bytes. nil means no limit.
+    /// The maximum size of a shard's state in bytes, or nil for no limit.
     package var bytesPerShard: Int?
 }
 

@@ -1,6 +1,6 @@
-// Logs and exports as metrics whether the running rules have the fit (churn model and population statistics) that they
-// need. The active fit is "in force". A scheduled refit is "held back", that is published but not activated, if it
-// would move too many customers to another segment.
+// Reports in the log and in metrics whether the running rules have the fit that they need. A fit consists of a churn
+// model and population statistics, and the active fit is said to be "in force". If a scheduled refit would move too
+// many customers to another segment, it is "held back": it is published but not activated.
 import Codec
 import Model
 import Rules
@@ -14,7 +14,7 @@ struct FitStatus {
     var ignored: (key: String, reason: String)?
     var needsModel: Bool
 
-    /// True if the rules read something that no fit provides.
+    /// Whether the rules need a fit or a churn model that is not available.
     var isMissing: Bool { inForce == nil || needsModel && inForce?.fit.model == nil }
 
     // MARK: Log messages
@@ -33,7 +33,7 @@ struct FitStatus {
         }
         if isMissing, previous?.isMissing != true || inForce != previous?.inForce {
             let reason = inForce.map {
-                "the fit \($0.fit.id) has no model: \($0.fit.customers.counted("customer")) and \($0.fit.historyDays.counted("day")) of history were too few"
+                "the fit \($0.fit.id) has no model: \($0.fit.customers.counted("customer")) and \($0.fit.historyDays.counted("day")) of history were not enough"
             }
             logger.warning(
                 .fitMissing, "the rules read values that are absent until there is a fit",

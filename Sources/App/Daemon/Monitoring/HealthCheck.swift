@@ -1,4 +1,4 @@
-// The named checks behind /livez and /readyz. Responses have the same format as those of Kubernetes' own servers.
+// The named checks behind /livez and /readyz. Responses use the same format as Kubernetes' own health endpoints.
 import HTTPServer
 
 struct HealthCheck {
@@ -17,8 +17,8 @@ struct HealthCheck {
         return HTTPResponse(failed ? 503 : 200, lines.joined() + (failed ? "check failed\n" : "check passed\n"))
     }
 
-    /// Returns the threshold in the query parameter, `.max` if it is absent, or nil if it is not a non-negative
-    /// integer.
+    /// Parses a query parameter as a threshold. Returns `.max` if the parameter is absent, and nil if it is negative or
+    /// not an integer.
     static func threshold(_ parameter: String, _ request: HTTPRequest) -> Int64? {
         guard let text = request.parameters[parameter] else { return .max }
         return Int64(text).flatMap { $0 < 0 ? nil : $0 }

@@ -4,8 +4,8 @@ import Synchronization
 import Telemetry
 import Worker
 
-/// Responds on the HTTP server's thread from the status that the workers publish, so that a request never blocks a
-/// worker.
+/// Handles requests on the HTTP server's thread. It reads only the status that the workers publish, so a request never
+/// blocks a worker.
 final class HealthEndpoints: Sendable {
     /// The running service, or nil until the brokers have responded for the first time.
     private let service = Mutex<Service?>(nil)

@@ -10,7 +10,7 @@ struct ProcessMetrics {
     /// The start time in seconds since the Unix epoch.
     var startedAt: Double
 
-    /// The Unix time of the first access. `recordStart` triggers that access during start-up.
+    /// The start time as a Unix timestamp. It is initialised lazily, so `recordStart` accesses it during start-up.
     private static let start = Double(time(nil))
 
     static func recordStart() { _ = start }
@@ -26,7 +26,7 @@ struct ProcessMetrics {
             openFiles: openFiles(), maxFiles: Double(files.rlim_cur), startedAt: start)
     }
 
-    /// Returns the resident set size. It is the second field of /proc/self/statm, which counts pages.
+    /// Returns the resident set size. The second field of /proc/self/statm gives it in pages.
     private static func residentBytes() -> Double {
         let fields = MemoryLimit.contents(of: "/proc/self/statm")?.split(separator: " ") ?? []
         return fields.count > 1 ? (Double(fields[1]) ?? 0) * Double(sysconf(Int32(_SC_PAGESIZE))) : 0

@@ -1,4 +1,4 @@
-// Logs the warnings about a configuration, each with its code.
+// Logs configuration warnings, each with its own log code.
 import KafkaTransport
 import Settings
 import Telemetry
@@ -11,7 +11,7 @@ extension Configuration {
         }
     }
 
-    /// Returns the code of the warning about `key`. The key identifies the warning, because its text may be reworded.
+    /// Returns the log code for a warning about `key`. Warnings are identified by key because their wording may change.
     private func logCode(forKey key: String) -> LogCode {
         switch key {
         case "kafka.properties.transaction.timeout.ms":

@@ -1,5 +1,5 @@
-// Finds the memory limit of this process, and checks `limits.bytes_per_shard` against it. That setting limits the
-// memory for a shard, the customer state of one partition.
+// Finds the memory limit of this process, and checks `limits.bytes_per_shard` against it. That setting caps the memory
+// used by each shard. A shard is the customer state of one partition.
 import Glibc
 import Model
 import Settings
@@ -52,8 +52,8 @@ enum MemoryLimit {
         ByteSize.text(max(1, (memory / 4 * 3 / max(1, partitions)) >> 20) << 20)
     }
 
-    /// Checks `limits.bytes_per_shard` against the memory of one process that owns all partitions, as it does when the
-    /// other members of its group are gone.
+    /// Checks `limits.bytes_per_shard` against the available memory. It assumes that this process owns all partitions,
+    /// which happens when the other group members are down.
     static func checkBudget(bytesPerShard: Int, partitions: Int, memory: Int) -> (
         exceedsMemory: Bool, fields: [(String, String)]
     ) {
@@ -62,7 +62,7 @@ enum MemoryLimit {
             overflow || total > memory,
             [
                 ("bytes_per_shard", ByteSize.text(bytesPerShard)), ("partitions", String(partitions)),
-                ("together", overflow ? "more than can be counted" : ByteSize.text(total)),
+                ("together", overflow ? "too large to represent" : ByteSize.text(total)),
                 ("memory_mib", String(memory >> 20)),
             ]
         )
@@ -73,7 +73,7 @@ enum MemoryLimit {
         guard let budget = limits.bytes else {
             logger.notice(
                 .stateUnbounded,
-                "the state is not bounded: running out of memory ends this process; set limits.bytes_per_shard to reject records instead",
+                "the state is not bounded: this process will crash if it runs out of memory; set limits.bytes_per_shard to reject records instead",
                 [("fits", suggestedBudget(partitions: partitions, memory: memory)), ("partitions", String(partitions))])
             return
         }

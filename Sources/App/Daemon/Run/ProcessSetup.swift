@@ -17,8 +17,8 @@ enum ProcessSetup {
         }
     }
 
-    /// Makes a crash (a bug, or out of memory) print one line instead of a stack trace. The system still writes a core
-    /// file if it is configured to. Set $SWIFT_BACKTRACE to get the stack trace.
+    /// Installs a handler that prints one line instead of a stack trace when the process crashes or runs out of memory.
+    /// The system still writes a core file if it is configured to. Set $SWIFT_BACKTRACE to get the stack trace.
     static func installCrashHandler() {
         if let setting = getenv("SWIFT_BACKTRACE"), !String(cString: setting).contains("enable=no") { return }
         var all = sigset_t()
@@ -35,8 +35,8 @@ enum ProcessSetup {
     }
 
     /// The crash handler, which may only call async-signal-safe functions. It raises the signal again, so that the
-    /// default action terminates the process when the handler returns. This is needed for external signals, such as
-    /// that of systemd's watchdog, because they have no faulting instruction that would run again.
+    /// default action terminates the process when the handler returns. A signal sent from outside, for example by
+    /// systemd's watchdog, needs this because there is no faulting instruction to trigger it again.
     private static let crashHandler: @convention(c) (Int32) -> Void = { number in
         let text: StaticString =
             "rfmd: crashed because of a bug or a lack of memory. Set SWIFT_BACKTRACE=enable=yes for a stack trace.\n"
@@ -45,8 +45,8 @@ enum ProcessSetup {
     }
 
     /// Makes the allocator keep freed memory. librdkafka allocates a megabyte or more for every response and several
-    /// small blocks for every message, and frees them soon after. If they were returned to the system, the kernel would
-    /// zero the same pages again and again (docs/development/performance.md).
+    /// small blocks for every message, and frees them soon after. If that memory were returned to the system, the
+    /// kernel would zero the same pages again and again (docs/development/performance.md).
     static func keepFreedMemory() { rfmd_keep_freed(Int32(Limits.freedBytesKept)) }
 
     /// Raises the open file limit to its maximum. Returns an error message if that limit or the address space limit is
@@ -59,7 +59,7 @@ enum ProcessSetup {
             _ = setrlimit(kind, &files)
             if files.rlim_max < UInt(Limits.minOpenFiles) {
                 return "only \(files.rlim_max) files may be open, and at least \(Limits.minOpenFiles) are needed: "
-                    + "raise LimitNOFILE= of the service, or ulimit -n"
+                    + "raise the service's LimitNOFILE=, or ulimit -n"
             }
         }
         var memory = rlimit()
@@ -68,7 +68,7 @@ enum ProcessSetup {
         {
             return
                 "the address space is limited to \(memory.rlim_cur >> 20) MiB, and at least \(Limits.minAddressSpaceBytes >> 20) MiB are needed "
-                + "for threads and buffers: raise LimitAS= of the service, or ulimit -v. To bound memory, use MemoryMax="
+                + "for threads and buffers: raise the service's LimitAS=, or ulimit -v. To bound memory, use MemoryMax="
         }
         return nil
     }

@@ -1,4 +1,4 @@
-// Handles `systemctl reload`. A new configuration replaces the running one completely or not at all.
+// Handles `systemctl reload`. A new configuration is applied either in full or not at all.
 import Codec
 import Glibc
 import KafkaTransport
@@ -21,8 +21,8 @@ final class Reload {
     /// The processes that are waiting for the result.
     private var requesters: [pid_t] = []
     private var attempt: Attempt?
-    /// Whether the running configuration's `PortraitNames` (its declared attributes, tags and so on) have been saved to
-    /// their file, which `rfmd validate` uses to warn that a change deletes stored values.
+    /// Whether the running configuration's `PortraitNames` have been saved to disk. These are the names of its
+    /// attributes, tags and so on. `rfmd validate` reads them to warn when a change would delete stored values.
     private var hasSavedNames = false
 
     /// A new configuration that is waiting for the brokers.
@@ -37,7 +37,8 @@ final class Reload {
         case preparingTopics(KafkaAdmin, TopicLookup)
     }
 
-    /// How long the brokers may take to respond, in milliseconds. It is limited because the requester is waiting.
+    /// How long to wait for the brokers, in milliseconds. The wait is bounded because the requester is blocked
+    /// meanwhile.
     private static let brokerTimeoutMilliseconds: Int64 = 20_000
 
     init(
@@ -62,22 +63,22 @@ final class Reload {
             closeAttempt()
             loadAndValidate()
         }
-        // Save the names only once the workers have accepted the rules. A start that is refused deletes no stored
-        // values, so the previous names still apply.
+        // Save the names only once the workers have accepted the rules. If start-up is refused, no stored values are
+        // deleted, so the previous names still apply.
         if !hasSavedNames && target?.service.isReady == true { saveNames() }
         guard let attempt else { return }
         let isOverdue = TrustedClock.monotonic() >= attempt.deadline
         switch attempt.step {
         case .readingFits(let watcher):
             if watcher.hasCaughtUp { return checkFit(attempt.next) }
-            if isOverdue { reject(["no broker responds: cannot read the fit that the new rules need"]) }
+            if isOverdue { reject(["no broker is responding: cannot read the fit that the new rules need"]) }
         case .preparingTopics(let admin, let lookup):
             admin.poll()
             switch lookup.poll() {
             case .prepared?: apply(attempt.next)
             case .refused(let text, _)?: reject([text])
             case nil, .noBroker?, .retrying?:
-                if isOverdue { reject(["no broker responds: cannot create the topics that the new rules need"]) }
+                if isOverdue { reject(["no broker is responding: cannot create the topics that the new rules need"]) }
             }
         }
     }
@@ -106,8 +107,8 @@ final class Reload {
         let (service, environment) = (target.service, target.service.environment)
         let fit = service.fitStatus?.inForce?.fit
         if !next.rules.needsFit || fit != nil && fit?.shortfall(for: next.compiled) == nil { return checkFit(next) }
-        // The new rules need a fit (the result of `rfmd fit`), which may have been published a moment ago. Read the
-        // topic first, so that they never run without it.
+        // The new rules need a fit, and `rfmd fit` may have only just published it. Read the topic first, so that the
+        // rules never run without their fit.
         attempt = Attempt(
             next: next, step: .readingFits(.started(service.fits, environment.client, environment.outputs)))
     }

@@ -94,7 +94,7 @@ struct RunCommand {
         }
     }
 
-    /// The reason why start-up ended before the workers started.
+    /// Why start-up was aborted before the workers started.
     private enum Stop: Error {
         case requested
         case failed(String, exitCode: Int32 = ExitCode.failure)
@@ -139,7 +139,7 @@ struct RunCommand {
         } catch { throw .failed(error.text) }
     }
 
-    /// Creates or checks the topics, and waits indefinitely for the brokers. Before it creates any, it checks that an
+    /// Creates or checks the topics, waiting indefinitely for the brokers. Before creating any topic, it checks that an
     /// upgrade is safe. The work runs on a separate thread, so that signals are still handled.
     private func prepareTopics(_ client: ClientOptions, _ storage: FileSnapshotStorage) throws(Stop) -> (
         TopicPreparation.Result, String
@@ -163,7 +163,8 @@ struct RunCommand {
         notifier.status("waiting for the brokers at \(client.bootstrap)")
         var nextNotifyAt: Int64 = 0
         while true {
-            // A stop does not wait for the request thread. That thread and its client end with the process.
+            // On a stop signal, do not wait for the request thread. It goes away with its client when the process
+            // exits.
             if signals.wait(milliseconds: 100) { throw .requested }
             reload.poll()
             admin.poll()

@@ -1,4 +1,4 @@
-// Finds this machine's daemons (`rfmd run`) and senders (`rfmd deliver`) in /proc, and the configuration file of each.
+// Scans /proc for running daemons (`rfmd run`) and senders (`rfmd deliver`), and finds their configuration files.
 import Glibc
 import Options
 
@@ -10,14 +10,14 @@ struct RunningService {
     /// The path of the configuration, as given on the process's command line.
     private let path: String
 
-    /// Returns nil unless the process is `rfmd run` or `rfmd deliver`. Its executable must be named rfmd, or have the
-    /// same name as this process's executable.
+    /// Succeeds only if the process is `rfmd run` or `rfmd deliver`. Its executable must be named `rfmd`, or have the
+    /// same name as the current executable.
     init?(_ process: pid_t) {
         guard let name = MemoryLimit.contents(of: "/proc/\(process)/comm"),
             name == "rfmd\n" || name == MemoryLimit.contents(of: "/proc/self/comm"),
             let commandLine = MemoryLimit.contents(of: "/proc/\(process)/cmdline")
         else { return nil }
-        // Each argument ends with a zero byte, and the first is the program.
+        // The arguments are NUL-terminated, and the first is the program name.
         let arguments = commandLine.utf8.split(separator: 0, omittingEmptySubsequences: false).dropFirst().dropLast()
         guard
             case .run(let invocation) = CommandLineParser.parse(arguments.map { String(decoding: $0, as: UTF8.self) }),
@@ -27,7 +27,7 @@ struct RunningService {
         (self.process, path) = (process, invocation.configPath)
     }
 
-    /// Returns the processes that a reload would make read the file at `path`, in the order of their process ids.
+    /// Returns the processes that would read the file at `path` on reload, sorted by process id.
     static func all(_ role: Role, reading path: String) -> [RunningService] {
         guard let folder = opendir("/proc") else { return [] }
         defer { closedir(folder) }
@@ -43,14 +43,14 @@ struct RunningService {
         return found.sorted { $0.process < $1.process }
     }
 
-    /// Returns whether the process's configuration is the file at `file`. Its path is resolved in its own root and
-    /// working directory, because the same path may name another file there, as in a container. Only the process's user
-    /// and root may access those directories.
+    /// Returns whether `file` is the process's configuration file. The configuration path is resolved against that
+    /// process's root and working directory, because it may refer to a different file there, as in a container. Only
+    /// the process's user and root may access those directories.
     func reads(_ file: String) -> Bool {
         isSameFile(file, "/proc/\(process)/\(path.hasPrefix("/") ? "root" : "cwd")/\(path)")
     }
 
-    /// A path by which this process can open the configuration, or nil if there is none.
+    /// A path that the current process can use to open the configuration file, or nil if there is none.
     var configurationPath: String? {
         if reads(path) { return path }
         guard let resolved = realpath("/proc/\(process)/cwd/\(path)", nil) else { return nil }

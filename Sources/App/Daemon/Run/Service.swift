@@ -14,8 +14,7 @@ import Worker
 
 final class Service: Sendable {
     let workers: [Worker]
-    /// The intake (the stage that maps source records and repartitions them by customer), or nil if every input is read
-    /// directly.
+    /// The stage that maps source records and repartitions them by customer, or nil if every input is read directly.
     let intake: IntakeStage?
     private let intakeProgressReader: IntakeProgressReader?
     private let trimmer: JournalTrimmer
@@ -31,9 +30,9 @@ final class Service: Sendable {
         /// The cluster id, which is part of the CloudEvents `source`.
         var cluster: String
         var partitions: Int32
-        /// The total number of partitions of all topics that the intake reads.
+        /// The total partition count of the topics that the intake reads.
         var sourcePartitions = 0
-        /// The largest message that producers expect, in bytes. They grow their buffers if a larger one arrives.
+        /// The largest expected message size, in bytes. Producers grow their buffers if a larger one arrives.
         var messageBytes: Int
         var allowsRebuild: Bool
     }
@@ -48,9 +47,9 @@ final class Service: Sendable {
             isCurrent: { identity, genesis in
                 identity.journalRecord.withUnsafeBytes { JournalRecord($0)?.genesis.id } == genesis
             },
-            inputOffsets: { [trimmed = configuration.erasure.map { _ in configuration.outputs.events }] identity in
-                guard let trimmed, let offset = identity.offset(in: trimmed) else { return [] }
-                return [(TopicPartition(topic: trimmed, partition: identity.shard), offset)]
+            inputOffsets: { [topicToTrim = configuration.erasure.map { _ in configuration.outputs.events }] identity in
+                guard let topicToTrim, let offset = identity.offset(in: topicToTrim) else { return [] }
+                return [(TopicPartition(topic: topicToTrim, partition: identity.shard), offset)]
             },
             onFailure: { logger.warning(.journalTrimFailed, "the journal could not be trimmed", [("reason", $0)]) })
         let topics = configuration.version.mappings.map(\.topic)
@@ -194,14 +193,15 @@ final class Service: Sendable {
     /// Whether a worker or the intake has ended. If no stop was requested, the others must then be stopped.
     var hasFailed: Bool { allEndings.contains { $0 != nil } }
 
-    /// The longest time since any loop completed an iteration, in milliseconds. Loops that have ended count as 0.
+    /// The time since the most delayed loop last completed an iteration, in milliseconds. Loops that have ended count
+    /// as 0.
     var longestStallMilliseconds: Int64 {
         let stalls = workers.map { $0.ending == nil ? $0.millisecondsSinceProgress : 0 }
         let intake = intake.map { $0.ending == nil ? $0.millisecondsSinceProgress : 0 }
         return (stalls + [intake ?? 0]).max() ?? 0
     }
 
-    /// The reason of the first worker or intake that ended with an error.
+    /// The error message from the first failed worker, or else from the intake. It is nil if none has failed.
     var failure: String? {
         for ending in allEndings {
             switch ending {
@@ -227,10 +227,10 @@ final class Service: Sendable {
 extension OutputTopics {
     /// Takes the topic names from `settings`, and uses the default name for each one that is not set.
     init(_ settings: [String: String], ladders: [String]) {
-        var named: [String: String] = [:]
-        for ladder in ladders { named[ladder] = settings[ladder] }
+        var ladderTopics: [String: String] = [:]
+        for ladder in ladders { ladderTopics[ladder] = settings[ladder] }
         self.init(
-            ladders: named, warnings: settings["warnings"] ?? "rfm.churn-warnings",
+            ladders: ladderTopics, warnings: settings["warnings"] ?? "rfm.churn-warnings",
             deadLetters: settings["dead_letters"] ?? "rfm.dead-letters", journal: settings["journal"] ?? "rfm.journal",
             versions: settings["versions"] ?? "rfm.versions")
         if let name = settings["downgrades"] { downgrades = name }

@@ -1,8 +1,8 @@
 // Decides when to notify the service manager that start-up is complete.
 import Telemetry
 
-/// Delays the ready notification until records are being processed, which also holds up `systemctl start` and the boot.
-/// It does not keep waiting for unreachable brokers, because they may be down for days.
+/// Delays the ready notification until records are being processed. This also blocks `systemctl start` and the boot
+/// sequence, so the wait for unreachable brokers is bounded: they may be down for days.
 final class StartupNotifier {
     private let notifier: ServiceNotifier
     private(set) var isComplete = false

@@ -1,5 +1,5 @@
-// Formats the daemon's one-line status while it runs, and the totals that it logs when it stops. A shard is the
-// customer state of one partition, and the intake is the mapping and repartition stage.
+// Formats the running daemon's one-line status, and the totals that it logs on shutdown. A shard is the customer state
+// of one partition, and the intake is the mapping and repartition stage.
 import Codec
 import Worker
 
@@ -40,7 +40,7 @@ enum StatusLine {
         return line
     }
 
-    /// Returns the fields of the last log line.
+    /// Returns the fields of the final log line.
     static func totals(_ workers: [WorkerStatus]) -> [(String, String)] {
         let (counts, totals) = sum(workers)
         return [

@@ -11,9 +11,9 @@ struct StopSignals {
 
     /// Blocks the signals in this thread and in all threads that it starts, so that only `wait` receives them.
     ///
-    /// In a terminal, SIGHUP means that the terminal was closed, and stops the process unless it runs under `nohup`.
-    /// Without a terminal, as in a service, SIGHUP is a reload request and is passed to `onHangup`. A SIGHUP from `rfmd
-    /// reload` is always a reload request.
+    /// In a terminal, SIGHUP means that the terminal was closed, and the process stops unless it runs under `nohup`.
+    /// Without a terminal, as in a service, SIGHUP is a reload request and is passed to `onHangup`. A SIGHUP from
+    /// `rfmd reload` is always a reload request.
     init(onHangup: ((pid_t) -> Void)? = nil) {
         self.onHangup = onHangup
         let isService = onHangup != nil && !StopSignals.hasTerminal
@@ -26,23 +26,23 @@ struct StopSignals {
     }
 
     /// The signals to ignore. By default each of them terminates a process, and some tools send one to every daemon,
-    /// for example to make it reopen its log. SIGQUIT is not ignored, because its sender wants termination and a core
-    /// file.
+    /// for example to have log files reopened. SIGQUIT is not ignored, because it is sent to terminate a process with a
+    /// core dump.
     private static var ignoredSignals: [Int32] {
         [SIGUSR1, SIGUSR2, SIGALRM, SIGVTALRM, SIGPROF, SIGIO, SIGPWR, SIGSTKFLT, SIGXFSZ]
             + (__libc_current_sigrtmin()...__libc_current_sigrtmax())
     }
 
-    /// Returns whether another rfmd process has set up its signals. Until then, SIGHUP would terminate it. The test is
-    /// whether that process ignores SIGPWR. Its blocked signals cannot be used for this, because /proc does not show a
-    /// signal as blocked while the process waits for it.
+    /// Returns whether another rfmd process has set up its signal handling. Until then, SIGHUP would terminate it. This
+    /// is detected by checking whether the process ignores SIGPWR. Checking its signal mask would not work, because
+    /// /proc does not show a signal as blocked while the process is waiting for it.
     static func areHandled(by process: pid_t) -> Bool {
         let line = MemoryLimit.contents(of: "/proc/\(process)/status")?.firstMatch(of: /SigIgn:\s*([0-9a-f]+)/)
         let ignored = line.flatMap { UInt64($0.1, radix: 16) } ?? 0
         return ignored & (1 << UInt64(SIGPWR - 1)) != 0
     }
 
-    /// Whether the process runs in a terminal. A systemd service does not count, even if its output goes to one.
+    /// Whether the process runs in a terminal. A systemd service does not count, even if its output goes to a terminal.
     private static var hasTerminal: Bool {
         if ProcessSetup.isSystemdService { return false }
         let terminal = open("/dev/tty", O_RDWR | O_NOCTTY | O_CLOEXEC)

@@ -1,4 +1,4 @@
-// Prepares a configuration's topics in the background with retries, and reports while no broker responds.
+// Prepares a configuration's topics in the background, with retries, and reports when the brokers are unreachable.
 import Synchronization
 import Telemetry
 import Worker
@@ -21,8 +21,8 @@ final class TopicLookup {
     private let preparation: TopicPreparation
     private var retryAt: Int64?
     private var failingSince: Int64?
-    /// How long a failed check must persist before it is final, in milliseconds. A broker that has just started, or
-    /// that learned of a topic late, does not know every topic yet.
+    /// How long a check must keep failing before the failure is final, in milliseconds. A broker's metadata may lack
+    /// some topics if it has just started, or if an update has not reached it yet.
     private static let failureGraceMilliseconds: Int64 = 3_000
 
     private final class ResponseBox: Sendable {
@@ -74,7 +74,7 @@ final class TopicLookup {
     func stop() { executor.end() }
 }
 
-/// Reports that the brokers are unreachable, and limits how often that is logged.
+/// Reports that the brokers are unreachable, and rate-limits the log message.
 final class BrokerWaitReporter {
     private let bootstrap: String
     private let logger: Logger
@@ -96,8 +96,8 @@ final class BrokerWaitReporter {
             .brokersUnreachable, "no broker can be reached: waiting", [("bootstrap", bootstrap), ("problem", problem)])
     }
 
-    /// Reports that the wait continues. If a problem was reported earlier, such as a connection error from librdkafka,
-    /// it repeats that one, because `problem` may be a mere request timeout.
+    /// Reports that the wait continues. Any previously reported problem, such as a connection error from librdkafka, is
+    /// repeated instead of `problem`, which may be just a request timeout.
     func reportAgain(_ problem: String) { report(reason ?? problem) }
 
     func finish() { if reminder.end() { logger.notice(.brokersReachable, "brokers can be reached") } }

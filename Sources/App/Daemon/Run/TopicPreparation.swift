@@ -29,7 +29,7 @@ struct TopicPreparation: Sendable {
 
     struct Result {
         var partitions: Int32
-        /// The total number of partitions of all topics that the intake reads.
+        /// The total partition count of the topics that the intake reads.
         var sourcePartitions = 0
         /// The largest message that any input accepts, in bytes. It is capped so that rfmd can still produce such a
         /// message with dead-letter headers added.
@@ -38,8 +38,8 @@ struct TopicPreparation: Sendable {
         var maxBatchBytes = Int.max
         var warnings: [Warning] = []
 
-        /// Raises `maxInputMessageBytes` to the limit in an input topic's `configuration`, because its records may
-        /// become dead letters.
+        /// Raises `maxInputMessageBytes` to an input topic's `max.message.bytes`, because any of the topic's records
+        /// may become a dead letter.
         mutating func updateMaxInputMessageBytes(_ configuration: [String: String]) {
             let largest = Int(configuration["max.message.bytes"] ?? "") ?? 1_048_588
             maxInputMessageBytes = min(
@@ -51,7 +51,7 @@ struct TopicPreparation: Sendable {
     let inputs: [String]
     /// The topics that the intake reads, excluding those that rfmd creates.
     let sources: [String]
-    /// The partition count for the intake's event topic if no direct input determines it.
+    /// The partition count for the intake's event topic. It applies only if there are no direct inputs.
     let eventPartitions: Int32?
     let outputs: OutputTopics
     let ladders: [LadderSource]
@@ -111,9 +111,9 @@ struct TopicPreparation: Sendable {
         }
         if inputs.isEmpty {
             // Keep the partition count of existing topics. The journal exists if these inputs used to be read directly,
-            // and the output topics remain even after the state is deleted. With `identity` or `erasure`, the journal's
-            // count also takes precedence over the `partitions` setting. These features move direct inputs to the
-            // intake, and the setting never applied to direct inputs.
+            // and the output topics survive even after the state is deleted. With `identity` or `erasure`, the
+            // journal's count also takes precedence over the `partitions` setting. These features move direct inputs to
+            // the intake, and the setting never applied to direct inputs.
             let routesCustomers = !optionalOutputs.isDisjoint(with: [.identity, .erasure])
             let counts: [Int32?] = [
                 existing[outputs.events], routesCustomers ? existing[outputs.journal] : nil, eventPartitions,
@@ -177,8 +177,8 @@ struct TopicPreparation: Sendable {
         return .success(result)
     }
 
-    /// Waits until the new topics appear in the metadata. A client that requests a topic which no broker knows yet
-    /// would conclude that the brokers are unreachable.
+    /// Waits until the new topics appear in the metadata. Otherwise a client could request a topic that no broker knows
+    /// yet, and conclude that the brokers are unreachable.
     private func awaitTopics(_ names: [String]) throws(TransportFailure) {
         for _ in 0..<TopicPreparation.maxMetadataPolls {
             let known = try admin.topics()
@@ -187,11 +187,11 @@ struct TopicPreparation: Sendable {
         }
     }
 
-    /// The maximum number of metadata requests, which are 100 ms apart.
+    /// How many times `awaitTopics` polls the metadata, at 100 ms intervals.
     private static let maxMetadataPolls = 50
 
-    /// Sets min.insync.replicas=2 if the brokers default to three or more replicas. With Kafka's default of 1, the
-    /// leader alone may acknowledge a write.
+    /// Sets `min.insync.replicas=2` if the brokers default to three or more replicas. With Kafka's default of 1, a
+    /// write may be acknowledged when only the leader has it.
     static func withDurableReplication(_ topic: TopicSpecification, _ brokers: [String: String]) -> TopicSpecification {
         guard let replicas = Int32(brokers["default.replication.factor"] ?? ""), replicas >= 3,
             brokers["min.insync.replicas"] == "1"
@@ -239,7 +239,8 @@ struct TopicPreparation: Sendable {
             + "or its min.compaction.lag.ms to more than \(2 * snapshotIntervalMilliseconds) (twice snapshots.every)"
     }
 
-    /// Returns why one of rfmd's own topics cannot be used with its current configuration, or nil if it can.
+    /// Validates the configuration of one of rfmd's own topics. Returns an error message, or nil if the topic is
+    /// usable.
     func ownTopicProblem(_ name: String, _ configuration: [String: String]) -> String? {
         func value(_ key: String) -> String { configuration[key] ?? "" }
         if name == outputs.journal,

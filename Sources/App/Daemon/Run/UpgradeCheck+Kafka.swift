@@ -1,13 +1,14 @@
 // Connects two start-up checks to the real brokers. `UpgradeCheck` verifies that this release can take over the
-// existing state, and `IdentityCheck` that the state allows `identity` (merging customers) and `erasure` to be added or
-// removed.
+// existing state. `IdentityCheck` verifies that the state allows `identity` (customer merging) and `erasure` to be
+// turned on or off.
 import Codec
 import KafkaTransport
 import SnapshotStore
 import Worker
 
 extension UpgradeCheck {
-    /// Returns the reason why the process must not start, or must try again. `shards` is the journal's partition count.
+    /// Runs the check, and returns any problem that stops start-up or calls for a retry. `shards` is the journal's
+    /// partition count.
     static func problem(
         shards: Int32, _ version: Version, _ outputs: OutputTopics, _ client: ClientOptions,
         _ storage: FileSnapshotStorage,
@@ -33,7 +34,7 @@ extension UpgradeCheck {
 }
 
 extension IdentityCheck {
-    /// Returns the reason why the process must not start, or must try again.
+    /// Runs the check, and returns any problem that stops start-up or calls for a retry.
     func problem(existing: [String: Int32], _ client: ClientOptions) -> TopicPreparation.Problem? {
         guard isNeeded(existing: existing) else { return nil }
         let reader: PartitionReader
@@ -55,7 +56,7 @@ extension TopicPreparation.Problem {
         case .refused(let text), .defect(let text), .transport(.denied(let text)):
             self = .upgradeRefused(text, exitCode: ExitCode.failure)
         case .misconfigured(let text): self = .upgradeRefused(text, exitCode: ExitCode.configuration)
-        // The next attempt has new clients, like a worker's next session.
+        // Retrying may help, because each attempt creates new clients, as a worker does for each session.
         case .transport(let cause): self = .transport(.retriable(cause.text))
         }
     }

@@ -1,6 +1,6 @@
-// Logs the events that the workers and the intake (the mapping and repartition stage) report. Each worker thread
-// processes some shards, which each hold one partition's customer state. A shard is recovered by replaying its journal
-// of committed batches, starting from memory, a snapshot or its genesis (the initial empty state).
+// Logs the events reported by the workers and by the intake, the mapping and repartition stage. Each worker thread
+// processes a set of shards, and each shard holds one partition's customer state. A shard is recovered by replaying its
+// journal of committed batches, starting from memory, a snapshot or its genesis (the initial empty state).
 import Codec
 import Model
 import Telemetry

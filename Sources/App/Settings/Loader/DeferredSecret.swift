@@ -1,6 +1,6 @@
-// A reference to a secret of a destination (a webhook, chat or marketing system that receives events). Loading the
-// configuration neither reads the secret nor expands its environment variables, so that only the sender process,
-// `rfmd deliver`, needs access to them.
+// A reference to a destination's secret. A destination is a webhook, chat or marketing system that receives events.
+// Loading the configuration neither reads the secret nor expands its environment variables, so that only the sender
+// process, `rfmd deliver`, needs access to them.
 import Glibc
 
 package struct DeferredSecret: Sendable {
@@ -40,7 +40,7 @@ package struct DeferredSecret: Sendable {
         (source, written) = (found[0].source, text)
     }
 
-    /// Returns the secret without a byte order mark and without the white space around it.
+    /// Returns the secret, stripped of any byte order mark and surrounding whitespace.
     package func read() throws(Failure) -> String {
         var text = try expanded()
         if source != .string {
@@ -64,8 +64,8 @@ package struct DeferredSecret: Sendable {
     private func expanded() throws(Failure) -> String {
         let text = written
         do throws(Environment.Failure) { return try Environment.expand(text) } catch {
-            // The original message quotes the text after a dollar sign, which may be part of the secret. It is
-            // therefore shown only for a path, a credential name or a value that is a single variable.
+            // The original message quotes the text after a dollar sign, which may be part of the secret. So show that
+            // message only for a path, a credential name or a value that is a single variable.
             let isSafe = source != .string || text.wholeMatch(of: /\$[A-Z_]+|\$\{\w+(:?\?[^}]*)?\}/) != nil
             throw Failure(
                 message: isSafe

@@ -1,6 +1,6 @@
 // Translates the settings of a directly read input (docs/inputs.md) into the mapping language of the intake, the stage
 // that converts and repartitions records. With `identity` or `erasure`, every input goes through the intake, and this
-// translation ensures that its records are still interpreted as before.
+// translation ensures that records are interpreted the same way as when they were read directly.
 
 extension IntakeSettings {
     /// Adjusts the input's own mapping and its format so that the intake reads records as a direct input would.
@@ -8,8 +8,8 @@ extension IntakeSettings {
         shareUnits()
         addAlternativeSpellings()
         let own = inlineMapping
-        // In a direct input, a configured path or kind name replaces the format's. The intake would only try it first
-        // and then fall back on the format's, so remove those from the format.
+        // In a direct input, a configured path or kind name replaces the format's. The intake would merely try the
+        // configured one first and then fall back to the format's, so remove the overridden entries from the format.
         editFormatFields { fields in
             for name in MappingSettings.fieldNames where own.fields[name] != nil {
                 let rest = (fields[name] ?? []).filter { if case .at = $0.origin { false } else { true } }
@@ -29,7 +29,7 @@ extension IntakeSettings {
             }
         }
         if formatName == InputSettings.Format.debezium.rawValue {
-            // The first rule skips deleted rows, whatever kind the input gives to the others.
+            // The first rule skips deleted rows, regardless of the kind that the input assigns to other rows.
             inlineMapping.events = Array(edited.events.prefix(1))
             for name in MappingSettings.feedbackFields {
                 let path = Located("/\(name)", location: edited.location)
@@ -91,7 +91,7 @@ extension IntakeSettings {
         }
     }
 
-    /// Returns the other paths at which a directly read input finds the value of a JSON pointer.
+    /// Returns the extra paths that the intake must try in order to resolve `pointer` the way a direct input does.
     private static func alternatives(of pointer: String, in format: String) -> [String] {
         switch InputSettings.Format(rawValue: format) {
         case .debezium?:

@@ -93,7 +93,8 @@ struct MappingReader {
 
     // MARK: Conditions
 
-    /// Reads a mapping of conditions that must all hold, or a list of such mappings of which at least one must hold.
+    /// Reads a YAML mapping of conditions, all of which must hold. The node may also be a list of such mappings, in
+    /// which case any one of them is enough.
     private func alternatives(_ node: YAMLNode, _ path: String) -> [[MappingSettings.Condition]] {
         let alternatives =
             if case .sequence(let items) = node.content {
@@ -140,14 +141,14 @@ struct MappingReader {
 
     // MARK: Fields
 
-    /// `isRequest` is true for the fields of an erase or merge event, which has no dimensions.
+    /// `isRequest` is true for the fields of an erase or merge event. Such events have no dimensions.
     private func read(_ section: inout Section, isRequest: Bool = false) -> [String: [MappingSettings.Source]] {
         var fields: [String: [MappingSettings.Source]] = [:]
         for name in MappingSettings.fieldNames {
             if let node = section.node(name) { fields[name] = sources(node, section.fullKey(name), name, section) }
         }
-        // If the user has declared a dimension (a fact about an order) with the name of an identity field, that key in
-        // their own mapping refers to the dimension.
+        // A dimension is a fact about an order. If the user declares one with the same name as an identity field, the
+        // dimension takes precedence in their own mappings.
         let identityNames = MappingSettings.identityFields.filter {
             isBuiltIn || isRequest || !schema.dimensions.contains($0)
         }
@@ -186,7 +187,7 @@ struct MappingReader {
         return found
     }
 
-    /// Reports a problem at the key `feedback` of `fields` unless `word` is a valid kind of feedback.
+    /// Checks that `word` is a valid kind of feedback. If not, reports a problem at the `feedback` key in `fields`.
     static func checkFeedbackKind(_ word: String, in fields: Section) {
         let kinds = FeedbackKind.allCases.map(\.rawValue)
         if kinds.contains(word) { return }
@@ -195,9 +196,9 @@ struct MappingReader {
             "'\(word)' is not one of \(kinds.joined(separator: ", "))\(Spelling.hint(word, among: kinds))")
     }
 
-    /// Reads the fields that supply a customer's attributes, an order's dimensions and a click's action. From a user's
-    /// mapping, it keeps a dimension or the action only if the configuration declares it, because a path that is never
-    /// read must not stop the file from loading.
+    /// Reads the fields that supply a customer's attributes, an order's dimensions and a click's action. In a user's
+    /// mapping, dimensions and the action are kept only if the configuration declares them, so that an unused path
+    /// cannot stop the file from loading.
     private func readPortraitFields(
         _ section: inout Section, except taken: [String], into fields: inout [String: [MappingSettings.Source]]
     ) {
@@ -208,7 +209,7 @@ struct MappingReader {
         if var attributes = section.section("attributes") {
             for name in attributes.namesWithValue {
                 fields[prefix + name] = read(name, in: &attributes, as: "attribute")
-                // A format file is shared between configurations, which declare different names.
+                // Format files are exempt, because they are shared by configurations that declare different names.
                 guard attributes.location.file == 0, !declared.contains(name) else { continue }
                 problems.add(
                     attributes.locationOfKey(name), attributes.fullKey(name),
@@ -276,7 +277,7 @@ struct MappingReader {
         return source
     }
 
-    /// Reads only the options that apply to `field`, so that an option without effect is reported as an unknown key.
+    /// Reads only the options that apply to `field`, so that any other option is reported as an unknown key.
     private func readOptions(_ section: inout Section, _ field: String, _ source: inout MappingSettings.Source) {
         switch field {
         case "occurred_at", "updated_at":

@@ -2,7 +2,7 @@
 import Glibc
 import Model
 
-/// Selects the secrets that are read. A secret that is not read has no value.
+/// Specifies which secrets to read. Skipped secrets have no value.
 package enum SecretReading: Sendable {
     case all
     /// Reads secret files, and reads systemd credentials only if the process has any. Only the service gets
@@ -17,8 +17,8 @@ enum SecretFile {
         var message: String
     }
 
-    /// Returns the contents of a secret file without the final line ending. `forbiddenBits` are the permission bits
-    /// that must not be set.
+    /// Returns the contents of a secret file without the trailing newline. `forbiddenBits` are the permission bits that
+    /// must not be set.
     static func read(_ path: String, forbiddenBits: mode_t = 0o077) throws(Failure) -> String {
         // Without O_NONBLOCK, opening a named pipe would block until it has a writer.
         let descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)

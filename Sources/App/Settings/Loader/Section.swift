@@ -95,7 +95,7 @@ struct Section {
     }
 
     /// Reports every key that was never looked up. `planned` lists the keys that are reserved for a later release.
-    /// `advice` maps an unsupported key to a hint about the keys to use instead.
+    /// `advice` maps an unsupported key to a hint about what to use instead.
     func finish(planned: [String] = [], advice: [String: String] = [:]) {
         for name in orderedKeys where !knownKeys.contains(name) {
             if planned.contains(name) {
@@ -133,8 +133,8 @@ struct Section {
             problems.add(node.location, key, "expected a string, found \(node.kind)")
             return nil
         }
-        // Format files are not expanded. They are meant to be shared, and their author cannot know this machine's
-        // variables.
+        // Variables are not expanded in format files. Such files are meant to be shared, and their author cannot know
+        // this machine's variables.
         if node.location.file != 0 { return Located(raw, location: node.location, locations: node.locations, key: key) }
         do {
             let text = try Environment.expand(raw, keepsUnsetVariables: keepsUnsetVariables)
@@ -209,7 +209,7 @@ struct Section {
         return value
     }
 
-    /// Works like `nonEmpty`, but also reports the message that `problem` returns for the value, if there is one.
+    /// Works like `nonEmpty`, but also validates the value with `problem` and reports any message that it returns.
     mutating func checked(_ key: String, _ problem: (String) -> String?) -> Located<String>? {
         guard let text = nonEmpty(key) else { return nil }
         if let problem = problem(text.value) { problems.add(text.location, fullKey(key), problem) }
@@ -221,7 +221,7 @@ struct Section {
         text(key).flatMap { duration($0, key: fullKey(key), in: range) }
     }
 
-    /// Reads a duration of whole days and returns their number.
+    /// Reads a duration that must be a whole number of days, and returns it in days.
     mutating func days(_ key: String, in range: ClosedRange<Int>) -> Int? {
         guard let text = text(key) else { return nil }
         let day = CivilTime.millisecondsPerDay

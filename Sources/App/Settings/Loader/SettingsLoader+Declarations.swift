@@ -4,8 +4,9 @@
 import Model
 
 extension SettingsLoader {
-    /// Adds the declarations of one file. An attribute replaces the one of the same name from an earlier file. The
-    /// schema stays valid whatever the file says, so that the inputs and rules can still be checked against it.
+    /// Merges one file's declarations into `schema`. An attribute overrides any attribute of the same name from an
+    /// earlier file. The schema stays valid even if the file has errors, so that the inputs and rules can still be
+    /// checked against it.
     static func mergeDeclarations(_ file: inout Section, into schema: inout PortraitSchema) {
         mergeAttributes(&file, into: &schema)
         mergeNames(
@@ -38,7 +39,7 @@ extension SettingsLoader {
         report(excess, of: "attributes", limit: Limits.attributes, file.problems)
     }
 
-    /// The types that people know from databases and forms, with the type to use for each.
+    /// Maps type names that are common in databases and forms to their rfmd equivalents.
     private static let foreignTypes = [
         "string": "text", "str": "text", "varchar": "text", "enum": "text", "int": "number", "integer": "number",
         "float": "number", "decimal": "number", "bool": "flag", "boolean": "flag", "datetime": "date",
@@ -86,7 +87,7 @@ extension SettingsLoader {
         report(excess, of: key, limit: limit, file.problems)
     }
 
-    /// Reports the first of the names that are beyond the limit.
+    /// Reports a problem at the first name that exceeds the limit.
     private static func report(_ excess: [Located<String>], of key: String, limit: Int, _ problems: Problems) {
         guard let first = excess.first else { return }
         problems.add(

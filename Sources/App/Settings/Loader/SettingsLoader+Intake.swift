@@ -10,8 +10,8 @@ extension SettingsLoader {
         "each", "events", "test", "backfill", "zone", "names", "shop", "prefix", "deleted", "free_orders",
     ]
 
-    /// Reads the intake settings of an input. Returns nil if the input uses no intake feature, so that shards read it
-    /// directly.
+    /// Reads the intake settings of an input. Returns nil if the input does not need the intake, in which case shards
+    /// read it directly.
     static func intake(_ section: inout Section, _ node: YAMLNode, _ settings: Settings) -> IntakeSettings? {
         enum Choice: String, CaseIterable {
             case yes = "true"
@@ -57,7 +57,8 @@ extension SettingsLoader {
         return intake
     }
 
-    /// Creates the settings for an input of native events that is not listed in the configuration file.
+    /// Creates the settings for an implicit input, one that the configuration file does not list. It carries native
+    /// events.
     static func nativeInput(_ topic: String, _ root: Section, _ settings: Settings) -> InputSettings {
         var input = InputSettings(topic: Located(topic, location: root.location, key: "inputs"))
         let node = YAMLNode(content: .mapping([]), location: root.location)
@@ -90,7 +91,7 @@ extension SettingsLoader {
         return name
     }
 
-    /// Returns the first key that a directly read input does not support, either at all or with this value.
+    /// Returns the first key that requires the intake, either by its presence or because of its value.
     private static func keyRequiringIntake(_ node: YAMLNode, _ section: Section, _ format: String?) -> String? {
         if let format, InputSettings.Format(rawValue: format) == nil,
             format.contains("/") || BuiltInFormats.file(format) != nil
@@ -106,9 +107,9 @@ extension SettingsLoader {
         return nil
     }
 
-    /// Returns whether an entry of `kind` or `fields` needs the intake. Both types of input accept a list of names for
-    /// a kind. Only the intake accepts `skip`, `excluded`, a list of paths, a path that is not a JSON pointer, and the units and
-    /// options listed below.
+    /// Returns whether an entry of `kind` or `fields` needs the intake. A list of names for a kind does not, because
+    /// direct inputs accept that too. Only the intake accepts `skip`, `excluded`, a list of paths, a path that is not a
+    /// JSON pointer, and the units and options listed below.
     private static func requiresIntake(_ key: YAMLNode, _ value: YAMLNode, inKind: Bool) -> Bool {
         guard case .scalar(let name, _) = key.content else { return false }
         if inKind && name != "at" { return name == "skip" }

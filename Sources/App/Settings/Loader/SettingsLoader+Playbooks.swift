@@ -1,10 +1,10 @@
-// Reads the sections `playbooks`, `contact` and `campaigns`. A playbook is an automated campaign that a warning, a tag
-// or a change of segment triggers. Its arms are the variants of its action, and its holdout is the control group. The
-// Daemon target checks the names that these sections refer to.
+// Reads the `playbooks`, `contact` and `campaigns` sections. A playbook is an automated campaign triggered by a
+// warning, a tag or a segment change. Its arms are the variants of its action, and its holdout is the control group.
+// The Daemon target checks the names that these sections refer to.
 import Model
 
 extension SettingsLoader {
-    /// The valid values of `expires` and of the time for which a campaign is measured, in milliseconds.
+    /// The valid range for `expires` and for a campaign's measurement window, in milliseconds.
     private static let lifetimeRange: ClosedRange<Int64> = 60_000...86_400_000 * 365
 
     static func playbooks(_ root: inout Section) -> [PlaybookSettings] {
@@ -33,7 +33,7 @@ extension SettingsLoader {
             "holdout", in: 0...Assignment.buckets - 1, "below 100%, such as 20% or 0.2")
         playbook.salt =
             section.checked("salt") {
-                $0.utf8.count > Limits.campaignNameBytes ? "must have at most \(Limits.campaignNameBytes) bytes" : nil
+                $0.utf8.count > Limits.campaignNameBytes ? "must be at most \(Limits.campaignNameBytes) bytes" : nil
             }?.value
         (playbook.favourite, playbook.consent) = (section.nonEmpty("favourite"), section.nonEmpty("consent"))
         playbook.arms = arms(&section)
@@ -82,8 +82,8 @@ extension SettingsLoader {
         return nil
     }
 
-    /// Reads a playbook's arms. If it lists none, its own `to`, `with` and costs describe a single arm. Otherwise they
-    /// are the defaults for the listed arms.
+    /// Reads a playbook's arms. If no arms are listed, the playbook's own `to`, `with` and cost settings define a
+    /// single arm. Otherwise those settings are the defaults for the listed arms.
     private static func arms(_ playbook: inout Section) -> [PlaybookSettings.Arm] {
         let (key, problems) = (playbook.fullKey("arms"), playbook.problems)
         let common = action(&playbook, defaults: .init())
@@ -127,7 +127,7 @@ extension SettingsLoader {
         if action.parameters.count > Limits.armParameters || bytes > Limits.armParameterBytes {
             with.problems.add(
                 with.location, with.path,
-                "an arm can have at most \(Limits.armParameters) parameters, whose keys and values have \(Limits.armParameterBytes) bytes in all; keep long texts in the system that sends the message"
+                "an arm can have at most \(Limits.armParameters) parameters, with at most \(Limits.armParameterBytes) bytes of keys and values in total; keep long text in the system that sends the message"
             )
         }
         return action
@@ -194,8 +194,8 @@ extension SettingsLoader {
 }
 
 extension Section {
-    /// Reads the required key `name`, and adds it to `names`. `duplicateMessage` is the start of the error message for
-    /// a name that is already in use.
+    /// Reads the required `name` key and adds its value to `names`. `duplicateMessage` is the start of the error
+    /// message for a name that is already in use.
     fileprivate mutating func uniqueName(among names: inout Set<String>, _ duplicateMessage: String) -> Located<String>?
     {
         guard let name = required("name", at: location) else { return nil }

@@ -1,5 +1,5 @@
-// Reads the `preset` key, which selects predefined ladders (customer segmentations), warnings, tags and declarations,
-// and merges them with those that the configuration itself defines.
+// Reads the `preset` key and merges the selected presets with the configuration's own definitions. A preset provides
+// ladders (customer segmentations), warnings, tags and declarations.
 import Model
 
 extension SettingsLoader {
@@ -22,7 +22,7 @@ extension SettingsLoader {
         mergeRules(&root, into: &settings)
     }
 
-    /// Returns the known presets that `preset` names. Its value is one name or a list of names.
+    /// Reads `preset`, which is one name or a list of names, and returns the valid ones.
     private static func presetNames(_ root: inout Section) -> [Located<String>] {
         let names: [Located<String>]
         if let node = root.node("preset"), case .sequence(let items) = node.content {
@@ -42,7 +42,8 @@ extension SettingsLoader {
         }
     }
 
-    /// Adds the rules and declarations of one file. Each replaces the one of the same name from an earlier file.
+    /// Merges one file's rules and declarations into `settings`. Each overrides any entry of the same name from an
+    /// earlier file.
     private static func mergeRules(_ file: inout Section, into settings: inout Settings) {
         func merge<Item>(_ item: Item?, into items: inout [Item], name: (Item) -> Located<String>) {
             guard let item else { return }

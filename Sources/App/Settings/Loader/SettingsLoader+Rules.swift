@@ -3,8 +3,8 @@
 import Model
 
 extension SettingsLoader {
-    /// Reads the inputs. If there are none and none is required, it returns one for native events, so that event files
-    /// can be read.
+    /// Reads the inputs. If inputs are optional and the file lists none, returns a default input for native events, so
+    /// that event files can still be read.
     static func inputs(_ root: inout Section, _ settings: Settings, isRequired: Bool) -> [InputSettings] {
         let problemsBefore = root.problems.list.count
         let items = root.items("inputs")
@@ -66,8 +66,8 @@ extension SettingsLoader {
                 if kind.node(name) == nil { continue }
                 input.kinds[name] = kind.items(name).compactMap { kind.text(of: $0, key: kind.fullKey(name)) }
             }
-            // A constant kind must be one of the input's kind names. The formats define no name for these three kinds,
-            // so add one.
+            // A constant kind must be one of the input's kind names. No format defines names for these three kinds, so
+            // add the name here.
             if case .constant(let name)? = input.kindAt, ["profile", "feedback", "erase"].contains(name.value),
                 input.kinds[name.value] == nil
             {
@@ -252,7 +252,7 @@ extension SettingsLoader {
         return LadderSettings(name: name, rungs: rungs, grace: grace, margin: margin, hold: hold)
     }
 
-    /// The valid lengths of a grace period, a hold or a playbook's delays, in milliseconds.
+    /// The valid range for grace periods, holds and playbook delays, in milliseconds.
     static let delayRange: ClosedRange<Int64> = 0...86_400_000 * 400
 
     private static func checkRanks(_ rungs: [LadderSettings.Rung], _ path: String, _ problems: Problems) {
@@ -304,7 +304,7 @@ extension SettingsLoader {
         var section = Section(node, path: path, problems: problems)
         let name = section.required("name", at: node.location)
         let when = section.required("when", at: node.location)
-        let noDelay = "a tag follows its rule at once; only a warning can have a cooldown or a hold"
+        let noDelay = "a tag changes as soon as its rule's result does; only a warning can have a cooldown or a hold"
         section.finish(advice: ["cooldown": noDelay, "hold": noDelay])
         guard let name, let when else { return nil }
         checkName(name, problems)

@@ -6,9 +6,9 @@ package enum SettingsLoader {
     /// Loads the configuration file at `path`.
     ///
     /// `check` adds the problems that only other modules can detect, so that all problems are reported together. It is
-    /// also called for settings that already have problems. A value that could not be read then has its default.
+    /// called even if the settings already have problems, in which case any unreadable value is left at its default.
     ///
-    /// Unless `needsKafka` is set, the brokers and the inputs may be left out.
+    /// The brokers and the inputs are required only if `needsKafka` is set.
     package static func load(
         path: String, secrets: SecretReading = .all, needsKafka: Bool = true, check: (Settings, Problems) -> Void
     ) throws(SettingsProblems) -> Settings {
@@ -161,7 +161,7 @@ package enum SettingsLoader {
         return kafka
     }
 
-    /// Reads a value that may be a secret, which is written as a string, `{file: path}` or `{credential: name}`.
+    /// Reads a value that may be a secret. It can be written as a string, `{file: path}` or `{credential: name}`.
     static func property(
         _ node: YAMLNode, _ parent: Section, _ name: String, _ secrets: SecretReading,
         _ unreadCredentials: inout [Located<String>]

@@ -4,8 +4,8 @@
 package struct FileLocation: Equatable, Sendable {
     package var line: Int
     package var column: Int
-    /// The index of the file. 0 is the configuration, and the files that it refers to follow in the order they were
-    /// read.
+    /// The index of the file. The configuration file is 0, and the files that it refers to are numbered in the order
+    /// they were read.
     package var file = 0
 
     package init(line: Int, column: Int) {
@@ -18,7 +18,7 @@ package struct FileLocation: Equatable, Sendable {
 package struct Located<Value: Sendable>: Sendable {
     package var value: Value
     package var location: FileLocation
-    /// The location of each Unicode scalar of the string, followed by that of its end. Empty if the string does not
+    /// The location of each Unicode scalar in the string, followed by the end location. Empty if the string does not
     /// appear literally in the file.
     package var locations: [FileLocation]
     package var key: String
@@ -69,7 +69,7 @@ package struct SettingsProblem: Error, Equatable, Sendable {
     }
 }
 
-/// All problems of a configuration, in file order.
+/// All problems found in a configuration, in file order.
 package struct SettingsProblems: Error, Sendable {
     package var problems: [SettingsProblem]
 

@@ -3,24 +3,25 @@
 
 package struct CockpitSettings: Sendable {
     package var listen = Located("127.0.0.1:9470", location: FileLocation(line: 1, column: 1), key: "cockpit.listen")
-    /// The host names, besides this machine's own, under which browsers reach the cockpit.
+    /// The host names that browsers may use to reach the cockpit, in addition to this machine's own.
     package var hostNames: [Located<String>] = []
-    /// The Unix socket through which commands on this machine query the cockpit.
+    /// The Unix socket that local commands use to query the cockpit.
     package var socket = Located(
         "/run/rfmd-cockpit/socket", location: FileLocation(line: 1, column: 1), key: "cockpit.socket")
     /// A URL template that links to a customer in another system.
     package var customerLink: Located<String>?
-    /// A rule that selects which customers may appear on the follow-up list, the list of customers to contact.
+    /// A rule that selects which customers may appear on the follow-up list. That list shows whom to contact.
     package var followUp: Located<String>?
-    /// The folder that holds the history of changes, the follow-up marks and the user accounts.
+    /// The folder that holds the change history, the follow-up marks and the user accounts.
     package var folder = Located(
         "/var/lib/rfmd-cockpit", location: FileLocation(line: 1, column: 1), key: "cockpit.folder")
-    /// How many days of changes are kept. `historyBytes` limits the size of the whole history.
+    /// How many days of change history to keep.
     package var historyDays = 400
+    /// The maximum size of the change history, in bytes.
     package var historyBytes = 2 << 30
-    /// Whether users can mark follow-ups as done in this cockpit. Only one cockpit of a consumer group should allow it.
+    /// Whether users can mark follow-ups as done in this cockpit. Enable it on only one cockpit per consumer group.
     package var acceptsFollowUpMarks = true
-    /// Whether this cockpit publishes its alerts to Kafka. Only one cockpit of a consumer group should.
+    /// Whether this cockpit publishes its alerts to Kafka. Enable it on only one cockpit per consumer group.
     package var publishesAlerts = false
     package var lists: [ListSettings] = []
     package var report = ReportSettings()
@@ -28,7 +29,7 @@ package struct CockpitSettings: Sendable {
     package static let placeholder = "{customer_id}"
 }
 
-/// An entry of `cockpit.lists`, which is a named query and the destinations that its result is delivered to.
+/// An entry in `cockpit.lists`: a named query, and where to deliver its result.
 package struct ListSettings: Sendable {
     package var name = ""
     package var condition: Located<String>?

@@ -1,28 +1,30 @@
-// The sections `deliver` and `destinations`, which configure the sender (`rfmd deliver`) and the receivers of events.
+// The `deliver` and `destinations` sections, which configure the sender (`rfmd deliver`) and the receivers of events.
 
 package struct DeliverSettings: Sendable {
     /// The folder that holds each destination's queue.
     package var folder = Located(
         "/var/lib/rfmd-deliver", location: FileLocation(line: 1, column: 1), key: "deliver.folder")
     package var listen = Located("127.0.0.1:9471", location: FileLocation(line: 1, column: 1), key: "deliver.listen")
-    /// The address of the cockpit that chat digests (messages that summarise several events) link to.
+    /// The cockpit URL to link to from chat digests. A digest is a message that summarises several events.
     package var cockpitURL: Located<String>?
 }
 
+/// An entry in `destinations`. A setting is nil if its default applies.
 package struct DestinationSettings: Sendable {
     package var name: Located<String>
     /// The kind as written. The Daemon target validates it, along with the settings that depend on the kind.
     package var kindName: Located<String>?
-    /// The entry's path and location, and the location of each of its keys that has a value.
+    /// Maps each key that has a value to its location. The wrapper holds the path and location of the entry itself.
     package var entry: Located<[String: FileLocation]>
     package var identifier: Located<String>?
     package var contact: Located<String>?
     package var rate: Located<String>?
-    /// Each of the following settings is nil if the default applies. The durations are in milliseconds.
+    /// The interval between digests in milliseconds, or nil for the default.
     package var digestInterval: Int64?
     package var language: Language?
     package var keyword: String?
     package var concurrency: Int?
+    /// The request timeout, in milliseconds.
     package var timeout: Int64?
     package var queueLimit: Int?
     package var startsAtEarliest = false
@@ -32,7 +34,7 @@ package struct DestinationSettings: Sendable {
     package var siteID: DeferredSecret?
     package var proxy: DeferredSecret?
     package var certificates: Located<String>?
-    /// The chosen events. An empty list selects the default.
+    /// The events to send. An empty list selects the defaults.
     package var events: [Located<String>] = []
     package var filters: [Filter: [Located<String>]] = [:]
 
@@ -117,14 +119,14 @@ extension SettingsLoader {
 }
 
 extension YAMLNode {
-    /// The items of a list, or else the node itself as the only item.
+    /// The node's items if it is a list, or else a list that contains just this node.
     fileprivate var asList: [YAMLNode] {
         if case .sequence(let items) = content { items } else { [self] }
     }
 }
 
 extension Section {
-    /// Reads a list or a single value. An empty list is reported, because it could mean either nothing or everything.
+    /// Reads a list or a single value. An empty list is an error, because it could mean either nothing or everything.
     private mutating func oneOrMore(_ key: String) -> [YAMLNode] {
         guard let node = node(key) else { return [] }
         if node.asList.isEmpty { problems.add(node.location, fullKey(key), "must not be an empty list") }

@@ -1,4 +1,4 @@
-// The `http` section, which sets the address at which the daemon serves its health and metrics.
+// The `http` section, which sets the listen address for the daemon's health and metrics endpoints.
 
 extension SettingsLoader {
     static func listen(_ root: inout Section) -> Located<String>? {

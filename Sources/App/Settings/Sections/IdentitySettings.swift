@@ -1,4 +1,4 @@
-// The sections `identity` and `erasure`, which turn on the merging and the erasure of customers.
+// The `identity` and `erasure` sections, which enable customer merging and erasure.
 import Model
 
 package struct IdentitySettings: Sendable {
@@ -8,7 +8,7 @@ package struct IdentitySettings: Sendable {
 }
 
 package struct ErasureSettings: Sendable {
-    /// The time within which an erased id must be gone, in milliseconds.
+    /// The erasure deadline: the longest that an erased id may remain stored, in milliseconds.
     package var within: Int64 = 30 * CivilTime.millisecondsPerDay
     package var maxPerHour: Int?
 }
@@ -50,9 +50,9 @@ extension SettingsLoader {
         return root.names.contains(key) ? Section(node, path: key, problems: root.problems) : nil
     }
 
-    /// Returns why the snapshot settings cannot meet the erasure deadline `within`, or nil if they can. An erased id
-    /// stays in Kafka until every kept snapshot has been replaced, and for four more snapshot intervals. An idle
-    /// partition gets only 30 snapshots during `within`.
+    /// Checks that the snapshot settings can meet the erasure deadline `within`, and returns an error message if not.
+    /// An erased id stays in Kafka until every retained snapshot has been replaced, plus four more snapshot intervals.
+    /// An idle partition is snapshotted only 30 times during that period.
     private static func snapshotProblem(within: Int64, _ snapshots: SnapshotSettings) -> String? {
         let intervals = Int64(snapshots.keep + 4)
         if intervals > 30 {

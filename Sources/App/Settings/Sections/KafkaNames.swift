@@ -3,14 +3,14 @@
 package enum KafkaNames {
     private static let maxLength = 249
 
-    /// Returns why `name` is not a valid topic name, or nil if it is valid.
+    /// Validates a topic name. Returns an error message, or nil if the name is valid.
     static func topicProblem(_ name: String) -> String? {
         if name == "." || name == ".." { return "'\(name)' is not a valid topic name" }
         return problem(name, maxLength: maxLength)
     }
 
-    /// Returns why `name` is not a valid instance name, or nil if it is valid. The instance name, a worker number and a
-    /// digest together identify a member of the consumer group.
+    /// Validates an instance name. Returns an error message, or nil if the name is valid. The instance name, a worker
+    /// number and a digest together identify a member of the consumer group.
     static func instanceProblem(_ name: String) -> String? { problem(name, maxLength: 200) }
 
     private static func problem(_ name: String, maxLength: Int) -> String? {
@@ -32,7 +32,7 @@ package enum KafkaNames {
         String(String.UnicodeScalarView(name.unicodeScalars.prefix(200).map { isAllowed($0) ? $0 : "-" }))
     }
 
-    /// Returns why `name` is not a valid group id, or nil if it is valid. A group id may contain any printable
+    /// Validates a group id. Returns an error message, or nil if the id is valid. A group id may contain any printable
     /// character.
     static func groupProblem(_ name: String) -> String? {
         if name.unicodeScalars.contains(where: { $0.properties.generalCategory == .control }) {
@@ -41,8 +41,8 @@ package enum KafkaNames {
         return name.utf8.count > maxLength ? "is longer than \(maxLength) bytes" : nil
     }
 
-    /// Returns why `text` is not a valid `host:port,host:port` list, or nil if it is valid. The port is optional and
-    /// defaults to 9092.
+    /// Validates a `host:port,host:port` list. Returns an error message, or nil if the list is valid. The port is
+    /// optional and defaults to 9092.
     static func bootstrapProblem(_ text: String) -> String? {
         for address in text.split(separator: ",", omittingEmptySubsequences: false) {
             if let problem = addressProblem(address) { return "'\(address)' is not a valid broker address: \(problem)" }

@@ -1,12 +1,12 @@
 // The parsed form of a mapping, which describes where the fields of an event are in a topic's records
-// (docs/mapping.md). The intake stage uses it to convert those records to rfmd's native format. Besides the standard
-// fields, it can supply attributes (facts about a customer) and dimensions (facts about an order).
+// (docs/mapping.md). The intake stage uses the mapping to convert those records to rfmd's native format. Besides the
+// standard fields, a mapping can supply attributes (facts about a customer) and dimensions (facts about an order).
 
 package struct MappingSettings: Sendable {
     /// The source of a field's value.
     package struct Source: Sendable {
         package enum Origin: Sendable {
-            /// The value at the first of these paths that has one.
+            /// The first value found by trying these paths in order.
             case at([Located<String>])
             case constant(Located<String>)
             case sum([Located<String>], times: [Located<String>])
@@ -18,7 +18,7 @@ package struct MappingSettings: Sendable {
         }
 
         package var origin: Origin
-        /// For times, one of rfc3339, utc, any, s, ms, us, ns and d. For amounts, major or minor.
+        /// For times, one of `rfc3339`, `utc`, `any`, `s`, `ms`, `us`, `ns` or `d`. For amounts, `major` or `minor`.
         package var unit: String?
         package var zone: Located<String>?
         /// The number of milliseconds to subtract from a time.
@@ -28,7 +28,7 @@ package struct MappingSettings: Sendable {
         /// The decimal separator, `.` or `,`.
         package var decimal: String?
         package var isLowercased = false
-        /// A separator character. The id is the part of the value after its last occurrence.
+        /// A separator character. If set, only the text after the last separator is used as the id.
         package var after: String?
         /// A prefix that is added to the id.
         package var prefix: Located<String>?
@@ -41,13 +41,14 @@ package struct MappingSettings: Sendable {
         package var statuses: [String: [Value]] = [:]
         /// Whether a value that `statuses` does not list falls through to the next source (`else: next`).
         package var fallsThrough = false
-        /// The translation table `values`, in file order. Each element maps some record values to the string that rfmd
-        /// uses for them, such as an attribute's value.
+        /// The `values` translation table, in file order. Each entry maps a set of record values to the string that
+        /// rfmd uses for them, such as an attribute's value.
         package var words: [(text: String, values: [Value])] = []
 
         package init(_ origin: Origin) { self.origin = origin }
 
-        /// Whether the source reads a value, and is written in the configuration and not in a format file.
+        /// Whether the source is defined in the configuration file rather than in a format file. Always false for
+        /// `customerOfOrder` and `noCustomer`, which read no value.
         package var isInConfiguration: Bool {
             switch origin {
             case .at(let paths), .sum(let paths, _), .join(let paths): paths.first?.location.file == 0
@@ -57,48 +58,49 @@ package struct MappingSettings: Sendable {
         }
     }
 
-    /// A value that a condition compares with. nil matches a missing value.
+    /// A value to compare against in a condition. A nil value matches a missing one.
     package typealias Value = Located<String?>
 
     package struct Condition: Sendable {
         package var paths: [Located<String>]
         package var values: [Value]
-        /// Used instead of `values`. The condition holds if the values at these paths and at `paths` both exist and
-        /// differ.
+        /// The paths of a second record value to compare against, instead of `values`. The condition holds if both
+        /// record values exist and they differ.
         package var unlike: [Located<String>] = []
-        /// Whether the condition holds if none of `values` matches (`not`).
+        /// Whether the match against `values` is inverted (`not`).
         package var isNegated = false
     }
 
     package struct Event: Sendable {
         package var kind: String
-        /// Whether a purchase with a known order id adds a line to that order instead of being a duplicate.
+        /// Whether a purchase with a known order id adds a line to that order instead of counting as a duplicate.
         package var addsToOrder = false
-        /// Alternative lists of conditions. The event applies if all conditions of any one list hold, or if there are
-        /// no lists.
+        /// Alternative lists of conditions. The event applies if every condition in at least one list holds. With no
+        /// lists, it always applies.
         package var when: [[Condition]]
         package var fields: [String: [Source]]
         package var location: FileLocation
         package var key: String
 
-        /// Whether this is a profile event whose only field is `also`, which links further ids to the customer. Such an
-        /// event is dropped from a built-in format unless `identity` is configured.
+        /// Whether this is a profile event whose only field is `also`, which links further ids to the customer.
+        /// Built-in formats keep such events only if `identity` is configured.
         var isOnlyLink: Bool {
             kind == "profile"
                 && fields.filter { !$0.value.isEmpty }.map(\.key) == [MappingSettings.identityPrefix + "also"]
         }
     }
 
+    /// The paths of the events within a record, such as `/items/*`. Other paths are relative to each event.
     package var each: [Located<String>] = []
     package var matchesNamesLoosely: Bool?
     package var zone: Located<String>?
     package var shop: Located<String>?
     /// A prefix that is added to order and customer ids, whichever path they are read from.
     package var prefix: Located<String>?
-    /// Alternative lists of conditions. A record is a test record if all conditions of any one list hold.
+    /// Alternative lists of conditions. A record is a test record if every condition in at least one list holds.
     package var testConditions: [[Condition]]?
     package var backfillConditions: [[Condition]]?
-    /// The paths of the flags and times that mark a row as deleted.
+    /// The paths of the flags and timestamps that mark a row as deleted.
     package var deletionMarks: [Located<String>]?
     /// Whether purchases and orders with an amount of zero are left out (`free_orders: skip`).
     package var skipsFreeOrders: Bool?
@@ -119,8 +121,8 @@ package struct MappingSettings: Sendable {
         "event_id", "customer_id", "order_id", "amount", "currency", "status", "occurred_at", "updated_at", "returned",
         excludedField,
     ]
-    /// The field for the part of an amount that is not a sale, such as a gift card. Native events do not have it,
-    /// because the intake subtracts it.
+    /// The field for the part of an amount that is not a sale, such as a gift card. Native events have no such field,
+    /// because the intake has already subtracted that part.
     package static let excludedField = "excluded"
     /// The prefix of an attribute's key in `fields`. A dimension's key has no prefix.
     package static let attributePrefix = "attributes."
@@ -128,11 +130,13 @@ package struct MappingSettings: Sendable {
     /// the same name.
     package static let feedbackFields = ["campaign", "feedback", "arm"]
     package static let feedbackPrefix = "feedback."
-    /// The fields for merging and erasing customers. Their keys start with `identityPrefix`, for the same reason.
+    /// The fields for merging and erasing customers. Their keys start with `identityPrefix`, again to avoid clashes
+    /// with dimensions.
     package static let identityFields = ["also", "into", "person"]
     package static let identityPrefix = "identity."
-    /// The fields whose paths point to a JSON object with a member for each declared attribute or dimension.
+    /// The field that points to a JSON object with one member per declared attribute.
     package static let anyAttributeField = "attributes_in"
+    /// The field that points to a JSON object with one member per declared dimension.
     package static let anyDimensionField = "dimensions_in"
     /// The names that `fields` accepts even if they are not declared. Each supplies the dimension or the attribute of
     /// that name.
@@ -148,6 +152,6 @@ package struct IntakeSettings: Sendable {
     package var formatName: String
     /// Whether the input was read without problems. If not, a key that seems to be missing may only be misspelt.
     package var isValid: Bool
-    /// Whether the input would be read directly without `identity` and `erasure`.
+    /// Whether the input goes through the intake only because `identity` or `erasure` is configured.
     package var isImplied = false
 }

@@ -1,8 +1,8 @@
-// The sections `playbooks`, `contact` and `campaigns` as written (docs/playbooks.md). A value is nil if its default
+// The `playbooks`, `contact` and `campaigns` sections as written (docs/playbooks.md). A value is nil if its default
 // applies. Durations are in milliseconds, and amounts are in major units of the base currency.
 //
-// A playbook is an automated campaign that a warning, a tag or a change of segment triggers. Its arms are the variants
-// of its action, and its holdout is the control group, which is not contacted.
+// A playbook is an automated campaign triggered by a warning, a tag or a segment change. Its arms are the variants of
+// its action, and its holdout is the control group, which is not contacted.
 import Model
 
 package struct PlaybookSettings: Sendable {
@@ -41,27 +41,29 @@ package struct PlaybookSettings: Sendable {
     package var favourite: Located<String>?
     package var consent: Located<String>?
     package var arms: [Arm] = []
-    /// The next three properties are the keys `for`, `margin` and `limit` of the section `measure`.
+    /// How long after entry a customer's orders are counted (`measure.for`).
     package var window: Int64?
+    /// The share of revenue that is profit (`measure.margin`).
     package var margin: Double?
+    /// The cap on the spend that is counted for one customer (`measure.limit`).
     package var spendLimit: Located<String>?
 }
 
 package struct ContactSettings: Sendable {
     /// The frequency cap (`at_most`): how many times a customer may enter playbooks within the period.
     package var cap: (times: Int, period: Int64)?
-    /// The quiet hours, in which no customer enters a playbook, as minutes since local midnight.
+    /// The quiet hours, in minutes since local midnight. No customer enters a playbook during this time.
     package var quiet: (start: Int, end: Int)?
     package var consent: Located<String>?
-    /// The location of `requires_consent`, if it is true.
+    /// The location of the `requires_consent` key. Set only if its value is true.
     package var requiresConsent: FileLocation?
 }
 
 package struct CampaignsSettings: Sendable {
-    /// The location of `feedback`, if it is true.
+    /// The location of the `feedback` key. Set only if its value is true.
     package var feedback: FileLocation?
     package var margin: Double?
     package var window: Int64?
-    /// The location of `for`, if it is given.
+    /// The location of the `for` key, if present.
     package var windowLocation: FileLocation?
 }

@@ -15,7 +15,8 @@ extension SettingsLoader {
         return report
     }
 
-    /// Reads the key `mail`. Its addresses become arguments of sendmail and part of a header, so they are restricted.
+    /// Reads the `mail` key. The addresses are validated strictly, because they are passed to sendmail as arguments and
+    /// written into a header.
     static func mailAddresses(_ section: inout Section) -> [Located<String>] {
         let addresses = section.items("mail").compactMap { section.text(of: $0, key: section.fullKey("mail")) }
         for address in addresses {

@@ -1,10 +1,10 @@
 // The `scores` and `fit` sections of the configuration. `scores` defines the RFM scores. `fit` controls how rfmd learns
-// a fit, that is, a churn model and statistics, from the shop's orders.
+// from the shop's orders. The result, called a fit, is a churn model and a set of statistics.
 import Model
 
 package struct ScoringSettings: Sendable {
     package struct Dimension: Sendable {
-        /// The four boundaries between the scores, as written. If it is empty, the quintiles from the fit are used.
+        /// The four boundaries between the scores, as written. If none are given, the quintiles from the fit are used.
         package var cuts: [Located<String>] = []
         package var weight = 1
     }
@@ -18,7 +18,7 @@ package struct ScoringSettings: Sendable {
 }
 
 package struct FitSettings: Sendable {
-    /// How many days ahead the churn model predicts. If it is nil, each fit derives it from the gaps between orders.
+    /// How many days ahead the churn model predicts. If nil, each fit derives the horizon from the gaps between orders.
     package var horizon: Int?
     /// The age at which a fit is replaced, in milliseconds.
     package var interval: Int64 = 30 * 86_400_000

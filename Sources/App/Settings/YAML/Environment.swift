@@ -1,4 +1,4 @@
-// Expands $V and ${V} in configuration strings. This happens after YAML parsing, so a variable cannot inject keys.
+// Expands `$V` and `${V}` in configuration strings. This happens after YAML parsing, so a variable cannot inject keys.
 import Glibc
 
 enum Environment {

@@ -1,8 +1,8 @@
-// Keeps the URLs and keys in `destinations` out of error messages. A typing mistake can put a secret anywhere, so only
-// what is known to be harmless is shown.
+// Keeps the URLs and keys in `destinations` out of error messages. A typo can put a secret anywhere, so only text that
+// is known to be harmless is shown.
 
 enum SecretMask {
-    /// The keys of a destination whose values are names or numbers.
+    /// The destination keys that take names or numbers as values.
     static let wordKeys: Set<String> = [
         "name", "kind", "id_is", "events", "types", "ladders", "rungs", "from", "to", "warnings", "causes", "digest",
         "language", "rate", "concurrency", "timeout", "queue", "start", "contact", "tags",
@@ -20,8 +20,8 @@ enum SecretMask {
         (1...24).contains(text.count) && text.allSatisfy { $0.isASCII && ($0.isLetter || $0 == "_" || $0 == "-") }
     }
 
-    /// Returns the line at `index` with an asterisk for each character that may be secret, or nil if the line is not in
-    /// `destinations`. It works on the text, because the file may not be valid YAML.
+    /// Returns the line at `index` with every potentially secret character replaced by an asterisk, or nil if the line
+    /// is outside `destinations`. This works on the raw text, because the file may not be valid YAML.
     static func masked(_ lines: [[Unicode.Scalar]], at index: Int) -> [Unicode.Scalar]? {
         var start = index
         while true {
@@ -37,8 +37,8 @@ enum SecretMask {
         return masked(lines[index], &isUnderShownKey)
     }
 
-    /// Masks one line. It leaves visible only the keys, and the first word or the list items after a key in
-    /// `shownKeys`.
+    /// Masks one line. Keys stay visible. After a key in `shownKeys`, so does the first word of the value, or each item
+    /// if the value is a list.
     private static func masked(_ line: [Unicode.Scalar], _ isUnderShownKey: inout Bool) -> [Unicode.Scalar] {
         let separators = Set(" \t,[]{}".unicodeScalars)
         var (result, position, expectsValue, isInList) = (line, 0, false, false)
@@ -69,8 +69,8 @@ enum SecretMask {
 }
 
 extension YAMLNode {
-    /// Reports and removes the entries of a mapping in which a missing space, colon or comma may have turned a secret
-    /// into a key or into a part of another value. The usual messages would quote them.
+    /// Reports and removes mapping entries that may contain a misplaced secret, because the usual error messages would
+    /// quote it. A missing space, colon or comma can turn a secret into a key, or into part of another value.
     func withoutStraySecrets(path: String, _ problems: Problems) -> YAMLNode {
         guard case .mapping(let pairs) = content else { return self }
         let kept = pairs.filter { key, value in
@@ -85,20 +85,20 @@ extension YAMLNode {
                 )
                 return false
             }
-            guard SecretMask.wordKeys.contains(name), let stray = value.strayText else { return true }
+            guard SecretMask.wordKeys.contains(name), let stray = value.strayTextLocation else { return true }
             problems.add(stray, "\(path).\(name)", "expected a name or a number: is a comma or a colon missing?")
             return false
         }
         return YAMLNode(content: .mapping(kept), location: location)
     }
 
-    /// The location of a URL, a signing secret or several unquoted words in this value.
-    private var strayText: FileLocation? {
+    /// The location of the first suspicious text in this value: a URL, a signing secret or several unquoted words.
+    private var strayTextLocation: FileLocation? {
         switch content {
         case .scalar(let text, let isPlain):
             let hasWords = isPlain && !text.hasPrefix("$") && text.contains { $0.isWhitespace || $0 == ":" }
             return hasWords || SecretMask.resemblesSecret(text) ? location : nil
-        case .sequence(let items): return items.lazy.compactMap(\.strayText).first
+        case .sequence(let items): return items.lazy.compactMap(\.strayTextLocation).first
         case .mapping: return nil
         }
     }

@@ -2,7 +2,7 @@
 import Model
 
 struct SourceText {
-    /// The lines without their line endings. Line breaks are those that YAML defines.
+    /// The lines without their line endings. Lines are split according to YAML's definition of a line break.
     let lines: [[Unicode.Scalar]]
 
     init(_ text: String) {
@@ -46,7 +46,7 @@ struct SourceText {
 
     /// Returns the line at `location`, shortened to fit a terminal, with a caret below it. Returns nil if the line is
     /// empty or outside the file. Also returns nil if the line may contain a secret, because error messages end up in
-    /// logs. A line of `destinations` is shown with its secrets masked.
+    /// logs. A line in `destinations` is shown with its secrets masked.
     func snippet(_ location: FileLocation) -> String? {
         guard location.line >= 1, location.line <= lines.count else { return nil }
         let masked = SecretMask.masked(lines, at: location.line - 1)
@@ -109,8 +109,8 @@ struct SourceText {
         "api_key", "api-key", "apikey", "private",
     ]
 
-    /// Returns whether the line at `index` may contain a secret, because it mentions one or is nested under a line that
-    /// does.
+    /// Returns whether the line at `index` may contain a secret, judging by whether it mentions one or is nested under
+    /// a line that does.
     private func isSecret(_ index: Int) -> Bool {
         var childIndent = Int.max
         for line in lines[...index].reversed() {

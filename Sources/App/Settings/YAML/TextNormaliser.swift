@@ -26,8 +26,8 @@ enum TextNormaliser {
             let next = index + 1 < text.count ? text[index + 1] : 0
             var consumed = 1
             if let open = quote {
-                // Skip an escape sequence, which is a backslash escape in double quotes or a doubled quote in single
-                // quotes.
+                // Skip escape sequences. Double-quoted strings use a backslash, and single-quoted strings double the
+                // quote.
                 if open == UInt8(ascii: "\"") && byte == UInt8(ascii: "\\")
                     || open == UInt8(ascii: "'") && byte == open && next == open
                 {

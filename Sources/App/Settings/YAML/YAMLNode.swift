@@ -1,4 +1,4 @@
-// Parses YAML with libyaml's event parser into a tree whose nodes carry their file locations.
+// Uses libyaml's event parser to build a tree of YAML nodes, each with its file location.
 import CYAML
 import Model
 
@@ -11,7 +11,7 @@ package struct YAMLNode: Sendable {
 
     package var content: Content
     package var location: FileLocation
-    /// For a scalar node, the location of each Unicode scalar of its text, followed by that of its end. Empty if the
+    /// For a scalar node, the location of each Unicode scalar in its text, followed by the end location. Empty if the
     /// file spells the text differently, for example with escapes.
     package var locations: [FileLocation] = []
 

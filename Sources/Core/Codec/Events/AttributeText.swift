@@ -1,4 +1,4 @@
-// Escapes a customer id for use in a CloudEvents attribute, which may not contain control characters or Unicode
+// Escapes a customer id for use in a CloudEvents attribute. Attributes must not contain control characters or Unicode
 // noncharacters.
 import Model
 
@@ -11,7 +11,7 @@ enum AttributeText {
         return maxOffset <= 0x7E - 0x20 ? nil : escaped(id)
     }
 
-    /// The slow path, for ids that are not all printable ASCII. Most of them just contain letters of other alphabets.
+    /// The slow path, for ids that are not all printable ASCII. Most of them just contain non-ASCII letters.
     private static func escaped(_ id: UnsafeRawBufferPointer) -> [UInt8]? {
         let text = String(decoding: id, as: UTF8.self)
         if text.unicodeScalars.allSatisfy({ isAllowed($0.value) }) { return nil }

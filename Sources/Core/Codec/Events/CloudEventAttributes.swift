@@ -9,7 +9,7 @@ package struct CloudEventAttributes: Sendable {
 
     package init() {}
 
-    /// True if the record is in binary mode, which it is only if it has a `ce_type` header.
+    /// Whether the record is in binary mode, as indicated by a `ce_type` header.
     package var isBinary: Bool { type != nil }
 
     /// Stores a record header if it is one of the attributes above. If a header occurs twice, the last one wins.
@@ -34,7 +34,7 @@ package struct CloudEventAttributes: Sendable {
     }
 
     /// Returns the JSON pointer of the field's attribute in structured mode. In binary mode the record value holds only
-    /// the data, so the same pointer refers to one of the shop's own fields.
+    /// the data, so the same pointer would refer to one of the shop's own fields.
     static func pointer(_ field: Field) -> String? {
         switch field {
         case .eventID: "/id"

@@ -3,8 +3,8 @@
 import Model
 import Rules
 
-/// Writes the events of one rules version. The parts that all events of a kind share are prepared once. It is immutable
-/// after `init`.
+/// Writes the events of one rules version. The parts shared by all events of the same kind are prepared once. The
+/// encoder is immutable after `init`.
 package final class EventEncoder: Sendable {
     package enum Format: String, Sendable { case structured, binary }
 
@@ -27,8 +27,8 @@ package final class EventEncoder: Sendable {
         exponent = other.exponent
     }
 
-    /// Returns the `source` attribute. CloudEvents requires a URI reference, and a group may have any name, so both
-    /// names are escaped.
+    /// Returns the `source` attribute. CloudEvents requires a URI reference, and a group may have any name, so the
+    /// cluster and group names are escaped.
     package static func source(cluster: String, group: String) -> String {
         "/rfmd/\(escaped(cluster))/\(escaped(group))"
     }
@@ -64,8 +64,8 @@ package final class EventEncoder: Sendable {
         }
     }
 
-    /// The template index for all warnings that this rules version has removed. Those that are still raised must be
-    /// resolved with an event.
+    /// The template index for all warnings that this rules version has removed. If such a warning is still raised for a
+    /// customer, an event must be emitted to resolve it.
     private var removedWarningsIndex: Int { templates.ladders.count + templates.warnings.count }
 
     @inline(__always)

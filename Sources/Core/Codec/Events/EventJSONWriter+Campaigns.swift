@@ -1,18 +1,18 @@
-// Writes the fields that only the events about actions, trials and feedback have (docs/events.md). A playbook is an
-// automated campaign, and its arms are the variants of its action. A trial is one customer's entry into a playbook. An
-// effect is the engine's decision that an event reports.
+// Writes the fields that are specific to action, trial and feedback events (docs/events.md). A playbook is an automated
+// campaign, and its arms are the variants of its action. A trial is one customer's entry into a playbook. An effect is
+// a decision by the engine, and each event reports one.
 import Model
 import Rules
 
-/// The constant parts of the events about actions, trials and feedback.
+/// The constant parts of action, trial and feedback events.
 struct CampaignTemplate {
     struct Playbook {
         var source: PlaybookSource
-        /// The JSON members that the events for an entry and for a due action share.
+        /// The JSON members shared by `trialEntered` and `actionDue` events.
         var common: JSONFragments.Piece
-        /// The members `holdout` and `weights`, which only the event for an entry has.
+        /// The `holdout` and `weights` members, which appear only in `trialEntered` events.
         var shares: JSONFragments.Piece
-        /// The JSON member `with` of each arm, which holds the arm's parameters.
+        /// Each arm's `with` member, which holds its parameters.
         var parameters: [JSONFragments.Piece]
     }
 
@@ -72,7 +72,7 @@ extension EventJSONWriter {
         }
     }
 
-    /// Appends the fields of an entry or a due action.
+    /// Appends the fields of a `trialEntered` or `actionDue` event.
     private func appendEntry(_ effect: Effect, _ trial: EffectTrial) {
         let playbooks = encoder.templates.campaign.playbooks
         guard let playbook = playbooks.first(where: { $0.source.name.utf8.elementsEqual(effect.name) }) else {

@@ -1,5 +1,5 @@
-// Writes the JSON of one output event by alternating prepared fragments with the values of an effect (a decision of the
-// engine). A ladder is a customer segmentation, and a rung is one of its segments.
+// Writes the JSON of one output event by interleaving prepared fragments with an effect's values. An effect is a
+// decision by the engine. A ladder is a customer segmentation, and a rung is one of its segments.
 import Model
 import Rules
 
@@ -56,8 +56,8 @@ struct EventJSONWriter {
         }
     }
 
-    /// Appends the data fields that follow the customer id. `decidedAt` is the range of the buffer that already holds
-    /// the decision time, if there is one.
+    /// Appends the data fields that follow the customer id. If the decision time has already been written, `decidedAt`
+    /// is its range in the buffer.
     private func appendRest(_ effect: Effect, _ templateIndex: Int, decidedAt: Range<Int>?) {
         switch effect.kind {
         case .rungChanged:
@@ -167,7 +167,7 @@ struct EventJSONWriter {
     }
 
     /// Appends the rule of the rung that the customer left. After a downgrade, this is the rule that no longer holds.
-    /// It is null if the customer had no rung, or if that rung has no rule or is not in this rules version.
+    /// Writes null if the customer had no rung, or if that rung has no rule or is not in this rules version.
     private func appendRule(ofRung name: UnsafeRawBufferPointer?, _ ladder: LadderTemplate) {
         out.append(contentsOf: ",\"from_rule\":")
         if let name, let known = ladder.rules.first(where: { $0.rung.elementsEqual(name) }) {

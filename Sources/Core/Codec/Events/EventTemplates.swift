@@ -1,15 +1,16 @@
-// Prepares the constant JSON of the output events once for each version of the rules. All the JSON between two values
-// is stored as one piece. docs/events.md shows a complete event.
+// Prepares the constant JSON of the output events once per rules version. All the JSON between two values is stored as
+// one piece. docs/events.md shows a complete event.
 //
 // A ladder is a customer segmentation, and a rung is one of its segments. An event's `distance` shows how close the
-// customer is to the neighbouring rungs. An effect is the engine's decision that an event reports.
+// customer is to the neighbouring rungs. An effect is a decision by the engine, and each event reports one.
 import Model
 import Rules
 
 /// The constant parts of one ladder's events.
 struct LadderTemplate {
-    /// The ladder's name as it appears in effects. `type` is the CloudEvents `type` attribute.
+    /// The ladder's name as it appears in effects.
     var name: [UInt8]
+    /// The CloudEvents `type` attribute.
     var type: String
     /// The JSON between the event id and the customer id, in structured mode.
     var head: JSONFragments.Piece
@@ -19,7 +20,7 @@ struct LadderTemplate {
     var rules: [(rung: [UInt8], rule: JSONFragments.Piece)]
 }
 
-/// The constant parts of the events about pending downgrades, which all ladders share.
+/// The constant parts of pending-downgrade events. All ladders share them.
 struct DowngradeTemplate {
     var pendingHead = JSONFragments.Piece.none
     var withdrawnHead = JSONFragments.Piece.none
@@ -28,19 +29,20 @@ struct DowngradeTemplate {
     static let withdrawnType = "rfm.downgrade.withdrawn.v1"
 }
 
-/// The JSON that follows the cause in the event for a change to one rung. The pieces for a neighbouring rung are empty
+/// The JSON that follows the cause when a customer moves to a given rung. The pieces for a neighbouring rung are empty
 /// if there is no such rung or its rule has no comparisons.
 struct RungTemplate {
-    /// The rule, and the start of the distance to the rung above, up to its first value.
+    /// The JSON for this rung's rule, followed by the opening of `distance.next`, the distance to the rung above.
     var rule = JSONFragments.Piece.none
     /// The conditions of the rung above, as indexes into `EventTemplates.conditions`.
     var next = 0..<0
-    /// The JSON between those conditions and the first value of the distance to the rung below.
+    /// The JSON that closes `distance.next` and opens `distance.previous`, the distance to the rung below.
     var between = JSONFragments.Piece.none
+    /// The conditions that `distance.previous` lists, as indexes into `EventTemplates.conditions`.
     var previous = 0..<0
     /// The JSON between the last condition and the decision time.
     var end = JSONFragments.Piece.none
-    /// The conditions of the rung's own rule, which a pending downgrade lists.
+    /// The conditions of the rung's own rule. They are listed in pending-downgrade events.
     var own = 0..<0
 }
 
@@ -49,8 +51,9 @@ struct ConditionTemplate {
     /// The JSON before the value, including the comma after the previous condition.
     var head: JSONFragments.Piece
     var unit: ValueType
-    /// The JSON after the threshold, in one variant for each result.
+    /// The JSON after the threshold if the condition holds.
     var holds: JSONFragments.Piece
+    /// The JSON after the threshold if the condition fails.
     var fails: JSONFragments.Piece
 }
 
@@ -68,7 +71,7 @@ struct WarningTemplate {
     static let resolvedType = "rfm.churn.warning.resolved.v1"
 }
 
-/// The constant parts of the events about tags.
+/// The constant parts of tag events.
 struct TagTemplate {
     var enteredHead = JSONFragments.Piece.none
     var leftHead = JSONFragments.Piece.none
@@ -79,7 +82,7 @@ struct TagTemplate {
     static let leftType = "rfm.tag.left.v1"
 }
 
-/// The constant parts of the events about an id that is merged or erased.
+/// The constant parts of merge and erasure events.
 struct DepartureTemplate {
     var mergedHead = JSONFragments.Piece.none
     var erasedHead = JSONFragments.Piece.none
@@ -88,7 +91,7 @@ struct DepartureTemplate {
     static let erasedType = "rfm.customer.erased.v1"
 }
 
-/// All constant parts of the events of one rules version. It is immutable after `init`.
+/// All event templates for one rules version. They are immutable after `init`.
 struct EventTemplates {
     private(set) var fragments = JSONFragments()
     private(set) var ladders: [LadderTemplate] = []
@@ -101,14 +104,15 @@ struct EventTemplates {
     private(set) var campaign = CampaignTemplate()
     /// The attribute index and the JSON key of each consent attribute. Each key includes the punctuation before it.
     private(set) var consents: [(field: Int, key: JSONFragments.Piece)] = []
-    /// The strings that rules compare, as JSON, by their index in `Ruleset.texts`.
+    /// The JSON form of each string that the rules compare, indexed like `Ruleset.texts`.
     private(set) var comparedStrings: [JSONFragments.Piece] = []
     /// The index and the JSON key of each window, shortest window first. Each key includes the comma before it.
     private(set) var windows: [(number: Int, key: JSONFragments.Piece)] = []
     /// The short digest of the rules version, as JSON.
     private(set) var version = JSONFragments.Piece.none
-    /// The JSON that comes directly before the decision time, as a piece and as a string.
+    /// The JSON that comes directly before the decision time.
     private(set) var end = JSONFragments.Piece.none
+    /// The same JSON as `end`, as a string.
     private let beforeDecisionTime: String
     private let source: String
 
@@ -207,8 +211,8 @@ struct EventTemplates {
         }
     }
 
-    /// Returns the JSON fields that give a rung's rank, whether its customers count as lost, and the rungs that rank
-    /// next to it.
+    /// Returns a rung's `rank`, `lost` and `neighbours` fields as JSON. The neighbours are the rungs ranked directly
+    /// above and below it.
     private static func rankFields(of rung: Int, _ ladder: LadderSource) -> String {
         let ranking = ladder.ranking
         let rankIndex = ranking.firstIndex(of: rung) ?? 0
