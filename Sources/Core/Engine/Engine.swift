@@ -28,8 +28,8 @@ package final class Engine {
     var portraits = PortraitStore()
     var playbookStates = PlaybookStore()
     var formerIDs = FormerIDs()
-    /// The customers whose decisions are suspended until the state of an id that is merged into them arrives. The key
-    /// is the surviving customer's id.
+    /// The customers whose decisions are suspended while they wait for a merged id's state, keyed by the surviving
+    /// customer's id.
     var suspensions: [[UInt8]: Suspension] = [:]
     var wheel = DeadlineWheel()
     var prefetchQueue = PrefetchQueue()
@@ -60,13 +60,13 @@ package final class Engine {
     package let emitFrom: Int64
     /// Timers that are due at or before this time already emitted their events before a rebuild.
     package let rebuiltUpTo: Int64
-    /// True if a release that did not count purchase days may have written snapshots of this state.
+    /// True if this state may have snapshots from an earlier release that did not count purchase days.
     let predatesPurchaseDays: Bool
     /// The state limits of the current rules version.
     package internal(set) var limits: StateLimits
     /// The size of the state as counted against `limits.bytes` (see StateSize).
     package var size: Int { tableSize + portraits.size + playbookStates.size + formerIDs.size }
-    /// The part of `size` that the customers' rows and entries take. It is updated with every change.
+    /// The part of `size` taken up by the customers' rows and entries. It is updated with every change.
     var tableSize = 0
 
     /// The effects written since the caller last cleared this buffer. Effect.swift describes the format.
@@ -76,7 +76,7 @@ package final class Engine {
     package internal(set) var firedDeadlines: UInt64 = 0
     /// The number of portrait values that this process has dropped because of a limit.
     package internal(set) var droppedPortraitValues: UInt64 = 0
-    /// The number of merges in this process after which a customer had too many entries, so that orders were rolled up.
+    /// The number of merges in this process that exceeded a customer's entry limit and forced orders to be rolled up.
     package internal(set) var overfullMerges: UInt64 = 0
     /// The number of customers that this process has removed. Each removal changes the ordinal of one other customer.
     package internal(set) var removedCustomers: UInt64 = 0
@@ -96,14 +96,14 @@ package final class Engine {
     /// The view through which rules read a customer's portrait (attributes, tags and preferences). It is nil if no rule
     /// reads portraits.
     var portrait: Portrait?
-    /// True while a customer is evaluated for the first time with a fit (the model and statistics learned from the
-    /// shop's customers), or while a grace period that such an evaluation started is ending.
+    /// True during a customer's first evaluation with a fit, and again when a grace period started by that evaluation
+    /// ends. A fit is the model and statistics learned from the shop's customers.
     var isApplyingFirstFit = false
     /// Bit n is set if the current decision has fired the trigger of playbook n.
     var firedTriggers: UInt32 = 0
 
     var snapshot: SnapshotCursor?
-    /// Customers with a lower ordinal belong to the snapshot in progress. It is 0 if there is none.
+    /// Customers with a lower ordinal belong to the snapshot in progress. The value is 0 if no snapshot is in progress.
     var snapshotEnd = 0
     var restoring: RestoreState?
 
@@ -131,8 +131,8 @@ package final class Engine {
     /// Creates an empty engine. `rules` and `limits` come from a rules version. `hashKey`, `emitFrom` and `rebuiltUpTo`
     /// come from the shard's genesis. An `emitFrom` of Int64.min mutes nothing.
     ///
-    /// `indexSeed` is the seed of the customer index, which is not part of the state. It must be unpredictable, or
-    /// chosen customer ids could all collide. It defaults to `hashKey`.
+    /// `indexSeed` is the seed of the customer index, which is not part of the state. It must be unpredictable, or an
+    /// attacker could choose customer ids that all collide. It defaults to `hashKey`.
     package init(
         rules: Ruleset, limits: StateLimits = StateLimits(), hashKey: UInt64, indexSeed: UInt64? = nil,
         emitFrom: Int64 = .min, rebuiltUpTo: Int64 = .min, predatesPurchaseDays: Bool = false

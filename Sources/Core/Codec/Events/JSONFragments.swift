@@ -1,4 +1,4 @@
-// Stores the constant parts of the output events' JSON one after the other in a single byte array.
+// Packs the constant JSON fragments of output events into a single byte array.
 import Model
 
 /// The byte array is built once for each rules version. Events then copy their constant parts from it in as few pieces

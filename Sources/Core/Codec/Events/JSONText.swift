@@ -67,8 +67,7 @@ private enum JSONText {
             if !isPlain(text.loadUnaligned(fromByteOffset: offset, as: UInt64.self)) { return false }
             offset += 8
         }
-        // Check the last eight bytes in one step instead of up to seven single bytes. Some of them were already
-        // checked.
+        // Check the remaining bytes with one eight-byte load, which may overlap bytes that were already checked.
         if text.count >= 8 { return isPlain(text.loadUnaligned(fromByteOffset: text.count - 8, as: UInt64.self)) }
         if text.count >= 4 {
             let first = text.loadUnaligned(fromByteOffset: 0, as: UInt32.self)

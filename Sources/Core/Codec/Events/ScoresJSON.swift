@@ -2,8 +2,8 @@
 import Model
 
 extension ByteBuffer {
-    /// Appends a JSON object with every `Score`, and null for those that are absent. `exponent` is the number of decimal
-    /// places of the base currency.
+    /// Appends a JSON object with a key for every `Score`. Absent scores are written as null. `exponent` is the number
+    /// of decimal places of the base currency.
     package func appendScoresJSON(exponent: Int, _ value: (Score) -> Int64?) {
         for score in Score.allCases {
             append(contentsOf: score.rawValue == 0 ? "{\"" : ",\"")

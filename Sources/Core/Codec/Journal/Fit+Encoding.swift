@@ -1,5 +1,5 @@
-// The binary encoding of a fit, which is the churn model and the statistics that `rfmd fit` learns from a shop's orders
-// (docs/development/formats/version.md).
+// The binary encoding of a fit (docs/development/formats/version.md). A fit is the churn model and the statistics that
+// `rfmd fit` learns from a shop's orders.
 import Model
 import Rules
 
@@ -23,7 +23,7 @@ extension Fit {
         return buffer.array
     }
 
-    /// The first 12 hexadecimal digits of the digest of `encoded`. Users refer to a fit by them.
+    /// The id by which users refer to a fit: the first 12 hex digits of the digest of `encoded`.
     package var id: String { Digest(of: encoded).short }
 
     /// Decodes the output of `encoded`. Returns nil unless the bytes are the canonical encoding of a valid fit.

@@ -1,15 +1,15 @@
-// The record that publishes a fit in the topic rfm.versions (docs/development/formats/fit-record.md). A fit is the
-// churn model and the statistics that are learnt from a shop's orders. A scheduled fit is held back, rather than put
-// into force, if it would move too many customers to another segment.
+// The record that publishes a fit to the `rfm.versions` topic (docs/development/formats/fit-record.md). A fit is the
+// churn model and the statistics learned from a shop's orders. A scheduled fit is held back, rather than activated, if
+// it would move too many customers to another segment.
 import Model
 import Rules
 
 package struct FitRecord: Sendable, Equatable {
     package var fit: Fit
-    /// The time at which the record was published, in ms. It is only used to compute a fit's age. The newest fit is
-    /// determined by offset.
+    /// When the record was published, in ms. This is used only to compute a fit's age. Offsets determine which fit is
+    /// the newest.
     package var publishedAt: Int64
-    /// The share of customers that a held-back fit would move, in ten-thousandths. It is nil for any other fit.
+    /// The share of customers whose segment the fit would change, in basis points. Set only for a held-back fit.
     package var heldBackShare: UInt16?
 
     package init(_ fit: Fit, publishedAt: Int64, heldBackShare: UInt16? = nil) {
@@ -19,11 +19,11 @@ package struct FitRecord: Sendable, Equatable {
     package static let shareDenominator: UInt16 = 10_000
     private static let format: UInt8 = 1
 
-    /// The part that the keys of all fits of a consumer group have in common.
+    /// Returns the key prefix shared by all of a consumer group's fits.
     package static func keyPrefix(group: String) -> String { "fit:\(group):" }
 
     /// Returns the record's key. All held-back fits share one key, so that compaction keeps only the newest of them and
-    /// none can replace the record of a fit that is in force.
+    /// never replaces an active fit with a held-back one.
     package func key(group: String) -> String {
         FitRecord.keyPrefix(group: group) + (heldBackShare == nil ? fit.id : "held-back")
     }

@@ -10,21 +10,21 @@ package struct Genesis: Sendable, Equatable {
     package var group: String
     /// The wall-clock time at which the genesis was written, in ms.
     package var createdAt: Int64
-    /// Records and timers before this time emit no events. It is in ms, or .min if there is no such limit.
+    /// Records and timers before this time (in ms) emit no events. `.min` means no cutoff.
     package var emitFrom: Int64
     /// The offset at which each input starts, by topic.
     package var startOffsets: [String: Int64]
-    /// After `--rebuild`, the offsets that had already been committed, by topic. Records before them do not emit their
+    /// The offsets that were committed before a `--rebuild`, by topic. Records below these offsets do not emit their
     /// events again.
     package var rebuiltOffsets: [String: Int64] = [:]
-    /// After `--rebuild`, timers that are due at or before this time do not emit their events again. It is in ms, or
-    /// .min if there is no such limit.
+    /// After a `--rebuild`, timers due at or before this time (in ms) do not emit their events again. `.min` means no
+    /// cutoff.
     package var rebuiltUpTo: Int64 = .min
-    /// True if order and event ids are hashed with `fixedHashKey`, so that different shards can compare them. Every new
-    /// genesis does that. A genesis in journal format 2 takes its key from its id.
+    /// True if order and event ids are hashed with `fixedHashKey`, so that different shards can compare them. This is
+    /// true for every new genesis. In journal format 2, the hash key is derived from the genesis id instead.
     package var hasFixedHashKey = true
 
-    /// The value is the key that `rfmd replay` has always used, so that its state files match the daemon's state.
+    /// This is the key that `rfmd replay` has always used, so replay's state files match the daemon's state.
     package static let fixedHashKey: UInt64 = 0
 
     package var hashKey: UInt64 { hasFixedHashKey ? Genesis.fixedHashKey : id.low }
@@ -40,14 +40,14 @@ package struct Genesis: Sendable, Equatable {
 
 /// A unit of input that is applied in one step. All of its fields are fixed before its first record is applied.
 package struct Slice: Sendable, Equatable {
-    /// The rules version that is in effect, or that this slice installs.
+    /// The active rules version, or the one that this slice installs.
     package var version: Digest
-    /// True if the slice contains no records and puts `version` into effect.
+    /// True if the slice contains no records and installs `version`.
     package var installsVersion = false
     /// The wall-clock time of the slice, in ms.
     package var wallTime: Int64
-    /// The time, in ms, as of which every input was known to be read to its end offset. It is nil if some input was
-    /// behind.
+    /// The time in ms at which all inputs were known to be read up to their end offsets, or nil if any input was
+    /// lagging.
     package var caughtUpAt: Int64?
     /// The half-open range of offsets for each input of the rules version, ordered by topic name.
     package var ranges: [Range<Int64>]
@@ -68,7 +68,7 @@ package struct JournalRecord: Sendable, Equatable {
     package var slices: [Slice]
     /// The next offset of every input after the batch, by topic.
     package var offsets: [String: Int64]
-    /// The rules version that is in effect after the batch.
+    /// The active rules version after the batch.
     package var version: Digest
     /// The shard's clock after the batch. It is nil until the first record has been accepted.
     package var clock: Int64?
@@ -96,7 +96,8 @@ package struct JournalRecord: Sendable, Equatable {
     /// journal stays in the format of its genesis.
     private var format: UInt8 { genesis.hasFixedHashKey ? 3 : 2 }
 
-    /// Computes `chain` from the previous record's chain, which is zero for a genesis, and returns the encoded record.
+    /// Computes `chain` from the previous record's chain and returns the encoded record. For a genesis, `previous` is
+    /// zero.
     package mutating func seal(after previous: Digest) -> [UInt8] {
         let buffer = ByteBuffer(capacity: 512)
         buffer.append(previous)

@@ -1,5 +1,5 @@
-// Validates a rules version (the stored form of the configured rules) that was read from Kafka, as strictly as a
-// configuration file. A corrupt one must be rejected here, or it could crash the process later.
+// Validates a rules version, the stored form of the configured rules, after it is read from Kafka. The checks are as
+// strict as those for a configuration file, because a corrupt version could otherwise crash the process later.
 import Model
 import Rules
 

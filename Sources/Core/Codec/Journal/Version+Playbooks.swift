@@ -1,6 +1,6 @@
-// Encodes the section of a rules version (the stored form of the configured rules) that holds the playbooks (automated
-// campaigns) and the policy that limits how customers are contacted. docs/development/formats/version.md describes the
-// format. `Ruleset` checks the values.
+// Encodes the playbook section of a rules version, the stored form of the configured rules. The section holds the
+// playbooks (automated campaigns) and the contact policy, which limits how customers are contacted.
+// docs/development/formats/version.md describes the format. `Ruleset` checks the values.
 import Model
 import Rules
 

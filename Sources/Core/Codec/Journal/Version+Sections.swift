@@ -1,5 +1,5 @@
-// Encodes the optional, tagged sections at the end of a rules version (the stored form of the configured rules) in
-// format 3. A section is written only if it is needed, so that a configuration that uses none of them keeps its digest.
+// Encodes the optional tagged sections that end a format 3 rules version, the stored form of the configured rules.
+// Unused sections are omitted, so a configuration that needs none of them keeps its digest.
 import Model
 import Rules
 
@@ -12,18 +12,19 @@ extension Version {
         case fit
         /// An empty section whose presence means that `readsSignsOfLife` is true.
         case signsOfLife
-        /// The hold of every ladder and warning, which is how long an unpaid or refunded order delays a downgrade or
-        /// the warning. It also lists which warnings are raised at most once between two orders.
+        /// The hold of every ladder and warning. A hold is how long an unpaid or refunded order delays a downgrade or a
+        /// warning. The section also marks the warnings that are raised at most once between two orders.
         case holds
         /// The declared attributes, dimensions and actions, the tags, and where each mapping finds their values in a
         /// record.
         case portraits
         /// The contact policy and the playbooks.
         case playbooks
-        /// Where each mapping finds the fields of feedback.
+        /// Where each mapping finds the feedback fields.
         case feedback
-        /// Two empty sections whose presence means that `mergesCustomers` or `erasesCustomers` is true.
+        /// An empty section whose presence means that `mergesCustomers` is true.
         case identity
+        /// An empty section whose presence means that `erasesCustomers` is true.
         case erasure
     }
 

@@ -1,19 +1,20 @@
-// Defines and encodes a rules version, which is all the configuration that can change an emitted event or the rejection
-// of a record. The topic rfm.versions stores it, and the journal (rfmd's recovery log) refers to it by its digest.
+// Defines and encodes a rules version: all the configuration that affects which events are emitted and which records
+// are rejected. Versions are stored in the `rfm.versions` topic, and the journal (rfmd's recovery log) refers to them
+// by digest.
 import Model
 import Rules
 
 package enum ClockMode: UInt8, Sendable { case wall, event }
 
 package struct Version: Sendable, Equatable {
-    /// The `Engine.number` of the program that created this version.
+    /// The `Engine.revision` of the program that created this version.
     package var engineNumber: UInt32
-    /// The built-in limits of that program that affect records and effects, in the order of
+    /// That program's built-in limits that affect records and effects, in the order listed in
     /// docs/development/formats/version.md.
     package var programLimits = Version.builtInLimits
     package var ladders: [LadderSource]
     package var warnings: [WarningSource]
-    /// The two half-lives with which click activity decays, in ms and in ascending order.
+    /// The two half-lives of click activity in ms, shorter first.
     package var halfLives: [Int64]
     package var zone: ZoneTable
     package var clockMode: ClockMode
@@ -25,20 +26,20 @@ package struct Version: Sendable, Equatable {
     package var mappings: [Mapping]
     /// The `scores` section of the configuration, or nil if there is none.
     package var scores: ScoreSettings?
-    /// The fit (the learnt churn model and statistics) that is in force, or nil if there is none or the rules need
-    /// none.
+    /// The active fit (the learned churn model and statistics), or nil if there is no fit or the rules do not use one.
     package var fit: Fit?
     /// True if an unpaid order of a known customer counts as customer activity (a "sign of life") and a refund does
-    /// not. It is false only in the versions of earlier releases, which did the opposite, so that their batches replay
-    /// unchanged.
+    /// not. Earlier releases did the opposite. The flag is false only in their rules versions, so that their batches
+    /// replay unchanged.
     package var readsSignsOfLife = true
     package var schema = PortraitSchema()
     package var tags: [TagSource] = []
     package var playbooks: [PlaybookSource] = []
     package var contact = ContactPolicy()
-    /// Whether `identity` and `erasure` are configured. Their other settings are not stored here, because only the
-    /// intake (the mapping and repartition stage) uses them.
+    /// True if `identity` is configured. Its settings are not stored here, because only the intake (the mapping and
+    /// repartition stage) uses them.
     package var mergesCustomers = false
+    /// True if `erasure` is configured. Its settings are likewise used only by the intake.
     package var erasesCustomers = false
 
     package init(
@@ -67,7 +68,7 @@ package struct Version: Sendable, Equatable {
             playbooks: playbooks, contact: contact, mergesCustomers: mergesCustomers)
     }
 
-    /// Returns this version with another fit.
+    /// Returns a copy of this version with a different fit.
     package func with(_ fit: Fit?) -> Version {
         var version = self
         version.fit = fit
@@ -81,8 +82,8 @@ package struct Version: Sendable, Equatable {
 
     // MARK: Encoding (docs/development/formats/version.md)
 
-    /// The lowest format that can hold this version, so that a new format changes no existing digest. Format 2 adds the
-    /// state limits, and format 3 the tagged sections.
+    /// The lowest format that can hold this version, so that adding a format does not change existing digests. Format 2
+    /// adds the state limits, and format 3 the tagged sections.
     private var format: UInt8 { hasSections ? 3 : limits != StateLimits() ? 2 : 1 }
 
     package var encoded: [UInt8] {
@@ -238,8 +239,7 @@ extension Mapping {
         buffer.appendStrings(backfillValues.sorted())
         buffer.appendStrings(skipPointers)
         buffer.appendStrings(skippedValues.sorted())
-        // These flags are written only up to the last one that is set, so that a mapping that predates them keeps its
-        // digest.
+        // Trailing false flags are omitted, so that a mapping that predates these flags keeps its digest.
         var optionalFlags = [amountsAreInMinorUnits, listsProducts, ignoresPlaceholderAddresses]
         while optionalFlags.last == false { optionalFlags.removeLast() }
         buffer.appendIntegers(

@@ -1,5 +1,5 @@
-// Handles the `data_base64` attribute of CloudEvents by decoding it and parsing the record again. It is rarely needed,
-// so it is simple rather than fast.
+// Handles the `data_base64` attribute of CloudEvents by decoding it and parsing the record again. This is rarely
+// needed, so the code favours simplicity over speed.
 import CSimdJSON
 import Model
 
@@ -14,8 +14,8 @@ package final class Base64Data {
     }
 
     /// Decodes the Base64 in `text`, inserts it into `record` at `/data`, and replaces `values` with the values that
-    /// `plan` then finds. They are valid until the next call. If the data is not a JSON object, it has no fields to
-    /// read and nothing changes.
+    /// `plan` then finds. The new values are valid until the next call. If the data is not a JSON object, it has no
+    /// fields to read and nothing changes.
     func unpack(
         _ text: UnsafeRawBufferPointer, of record: UnsafeRawBufferPointer, _ plan: OpaquePointer,
         into values: UnsafeMutablePointer<csj_value>
@@ -25,7 +25,7 @@ package final class Base64Data {
         else { return }
         // If a key occurs twice the last one wins, so this overrides any existing `data`.
         let rebuiltRecord = record[..<end] + Array(",\"data\":".utf8) + data + [UInt8(ascii: "}")]
-        // Check the record first, because the data is now one level deeper and may exceed the depth limit.
+        // Validate the rebuilt record first, because the data is now one level deeper and may exceed the depth limit.
         if read(Array(rebuiltRecord), emptyPlan, values) { _ = read(Array(rebuiltRecord), plan, values) }
     }
 

@@ -1,17 +1,18 @@
-// The control records that carry out erasures and merges of customers (docs/development/formats/intake.md). They are
-// exchanged between the intake, the stage that routes records to partitions, and the shards, which each hold one
-// partition's customers. Their key is a customer id. Their value is never JSON, so an event cannot be mistaken for one.
+// The control records that erase and merge customers (docs/development/formats/intake.md). They travel between the
+// intake and the shards. The intake is the stage that routes records to partitions, and a shard holds one partition's
+// customers. A control record's key is a customer id. Its value is never JSON, so an event cannot be mistaken for a
+// control record.
 import Model
 
 package struct ControlRecord: Equatable, Sendable {
     package enum Kind: UInt8, Sendable {
         /// Tells a shard to erase the customer.
         case erase = 1
-        /// Tells a shard to remove a customer who is merged into `survivor`, and to reply with a `state` record.
+        /// Tells a shard to remove a customer who is being merged into `survivor`, and to reply with a `state` record.
         case leave
         /// A shard's reply to `leave`, on the relay topic. It carries the removed customer's state.
         case state
-        /// Tells a shard to decide nothing about the surviving customer until a `join` with `isLast` arrives.
+        /// Tells a shard to stop evaluating rules for the surviving customer until a `join` with `isLast` arrives.
         case suspend
         /// Tells a shard to add a removed customer's state to the surviving customer.
         case join
@@ -26,14 +27,14 @@ package struct ControlRecord: Equatable, Sendable {
     package var announcesUnknown = false
     /// Whether this `join` is the last one that the surviving customer is waiting for.
     package var isLast = false
-    /// The merge's number, which matches a `state` reply to its `leave`.
+    /// The merge number, which correlates a `state` reply with its `leave`.
     package var merge: Int64 = 0
     /// In a `leave`, the id that the customer is merged into.
     package var survivor: [UInt8] = []
     /// In a `state` or a `join`, the removed customer's state as encoded by `Engine.leave`.
     package var state: [UInt8] = []
 
-    /// The bytes that every control record starts with. The last one is the format version.
+    /// The bytes that every control record starts with. The last byte is the format version.
     private static let prefix = Array("\u{7F}rfmd\u{1}".utf8)
 
     package init(_ kind: Kind, time: Int64? = nil) { (self.kind, self.time) = (kind, time) }

@@ -1,6 +1,6 @@
-// Decodes campaign feedback, which is a marketing system's report that a customer has, for example, opened a message or
-// unsubscribed. The campaign, the kind of feedback and the arm (the campaign's variant) are encoded as a
-// `PortraitUpdate`, the list of extra values that an event carries to the engine.
+// Decodes campaign feedback: a marketing system's report that a customer has opened a message, unsubscribed, and so on.
+// The campaign, the feedback kind and the arm (campaign variant) are encoded as a `PortraitUpdate`, which is the list
+// of extra values that an event carries to the engine.
 import CSimdJSON
 import Model
 
@@ -27,8 +27,8 @@ final class FeedbackDecoder {
 
     deinit { for constant in constants.values { constant.deallocate() } }
 
-    /// Returns the kind and the update, which is valid until the next call. An unsubscribe is never rejected: its update
-    /// leaves out a campaign or an arm that is unusable.
+    /// Returns the feedback kind and the encoded update. The update is valid until the next call. An unsubscribe is
+    /// never rejected: if its campaign or arm is unusable, that value is left out of the update.
     func decode(_ values: UnsafePointer<csj_value>) throws(Rejection) -> (FeedbackKind, UnsafeRawBufferPointer) {
         update.removeAll()
         guard let name = try text(.feedback, values) else { throw FeedbackField.feedback.rejection(isMissing: true) }

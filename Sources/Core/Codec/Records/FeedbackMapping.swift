@@ -1,8 +1,8 @@
-// Describes where a topic's feedback events hold their campaign, their kind and their arm (the campaign's variant).
+// Describes where to find the campaign, the feedback kind and the arm (campaign variant) in a topic's feedback events.
 // Feedback is a marketing system's report that a customer has, for example, opened a message (docs/inputs.md).
 import Model
 
-/// The fields that only feedback has.
+/// The fields specific to feedback events.
 package enum FeedbackField: String, CaseIterable, Sendable {
     case campaign, feedback, arm
 
@@ -12,7 +12,7 @@ package enum FeedbackField: String, CaseIterable, Sendable {
         let expected =
             self == .feedback
             ? "one of \(FeedbackKind.allCases.map(\.rawValue).joined(separator: ", "))"
-            : "the name of the \(rawValue), as a string of at most \(Limits.portraitTextBytes) bytes"
+            : "the \(rawValue) name, as a string of at most \(Limits.portraitTextBytes) bytes"
         return Rejection(isMissing ? .missingField : .wrongField, field: rawValue, expected: expected + paths)
     }
 }
@@ -29,7 +29,7 @@ extension FeedbackKind {
 /// The sources of the feedback fields in one topic. The mapping is empty if the topic's feedback is not read.
 package struct FeedbackMapping: Sendable, Equatable {
     package var sources: [FeedbackField: Mapping.Source] = [:]
-    /// Maps lower-case record values to kinds of feedback. A kind's own name is accepted without being listed.
+    /// Maps lower-case record values to feedback kinds. A kind's own name is always accepted and need not be listed.
     package var words: [String: FeedbackKind] = [:]
 
     package init() {}
@@ -64,7 +64,7 @@ package struct FeedbackMapping: Sendable, Equatable {
 }
 
 extension Mapping {
-    /// Returns this mapping with feedback events in the native format.
+    /// Returns a copy of this mapping that also reads feedback events in the native format.
     package func readingNativeFeedback() -> Mapping {
         var mapping = self
         (mapping.kinds["feedback"], mapping.feedback) = (.feedback, FeedbackMapping(under: [""]))

@@ -2,8 +2,8 @@
 // normalised id. Lookups apply the same rules, so that a customer can be found by the id as it appears in the export.
 
 package enum IDSpelling {
-    /// Returns the ids under which the import may have stored the customer that `text` names, the likeliest first.
-    /// The list does not contain `text` itself.
+    /// Returns the ids that the import may have normalised `text` to, most likely first. The list does not contain
+    /// `text` itself.
     package static func alternatives(to text: String) -> [String] {
         let trimmed = String(text.drop(while: \.isWhitespace).reversed().drop(while: \.isWhitespace).reversed())
         var ids: [String] = []
@@ -14,7 +14,7 @@ package enum IDSpelling {
         return ids
     }
 
-    /// Returns the normalised customer id. Email addresses are in lower case.
+    /// Returns the normalised customer id. Email addresses are lowercased.
     package static func customer(_ text: String, isPhone: Bool) -> String {
         let id = number(normalised(text, isPhone))
         return text.utf8.contains(0x40) ? id.lowercased() : id

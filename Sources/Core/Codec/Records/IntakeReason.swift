@@ -19,13 +19,13 @@ package enum IntakeReason: String, CaseIterable, Sendable {
         }
     }
 
-    /// Diagnoses a rejected record by the names of its headers.
+    /// Diagnoses a rejected record from its header names.
     init?(_ rejection: Rejection, headerNames: [String]) {
         guard rejection.reason == .notJSON, headerNames.contains("__value_schema_id") else { return nil }
         self = .schema
     }
 
-    /// Returns the reason that a rejection's message already names, or nil if it names none.
+    /// Returns the reason already mentioned in a rejection's message, if any.
     package init?(mentionedIn rejection: Rejection) {
         guard let reason = [IntakeReason.schema, .document].first(where: { $0.expected == rejection.expected }) else {
             return nil

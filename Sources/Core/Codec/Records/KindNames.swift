@@ -1,4 +1,4 @@
-// Looks up the kind of an event (purchase, refund, click or order update) by the name that its record uses.
+// Maps the kind name in a record to an event kind: purchase, refund, click or order update.
 import Model
 
 /// A lookup table in raw memory, which avoids reference counting. The owner must call `deallocate`.

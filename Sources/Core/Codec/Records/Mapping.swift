@@ -41,7 +41,7 @@ package struct Mapping: Sendable, Equatable {
         /// A marketing system's report about a customer and a campaign, such as an opened email or an unsubscribe.
         case feedback
         /// A request to erase a customer. Only the intake (the mapping and repartition stage) can carry it out, so it
-        /// is rejected in an input that is read directly.
+        /// is rejected on inputs that bypass the intake.
         case erase
 
         package var name: String {
@@ -65,27 +65,27 @@ package struct Mapping: Sendable, Equatable {
     }
 
     package var topic: String
-    /// Where to find the value that names the kind of the event.
+    /// Where to find the value that names the event kind.
     package var kindSource: Source
     package var kinds: [String: Kind]
     /// If true, kind names are trimmed and compared case-insensitively. `kinds` then holds normalised names.
     package var kindsIgnoreCase = true
-    /// If true, an address such as `deleted@site.invalid` counts as a missing customer id. It is false only in the rules
-    /// versions of earlier releases, whose batches must replay unchanged.
+    /// If true, an address such as `deleted@site.invalid` counts as a missing customer id. This flag is false only in
+    /// rules versions from earlier releases, whose batches must replay unchanged.
     package var ignoresPlaceholderAddresses = true
     package var fields: [Field: Source]
     package var timeUnit: TimeUnit
     /// If true, amounts are integers in the smallest unit of their currency, such as cents.
     package var amountsAreInMinorUnits = false
     package var addsToOrder: Bool
-    /// The period for which clicks are deduplicated, in ms. 0 disables deduplication.
+    /// The deduplication window for clicks, in ms. 0 disables deduplication.
     package var clickDeduplicationMilliseconds: Int64
     /// A record is backfill if its value at this pointer is in `backfillValues`. It then updates the state but emits no
     /// events. The Debezium format uses this for snapshot reads.
     package var backfillPointer: String?
     package var backfillValues: Set<String> = []
-    /// A record is skipped if its value at the first of these pointers that is present is in `skippedValues`. Such a
-    /// record is not a customer event. Examples are a deleted row in Debezium and an `identify` call in Segment.
+    /// A record is skipped if its value at these pointers is in `skippedValues`. Only the first value found is checked.
+    /// This filters out records that are not customer events, such as Debezium deletes and Segment `identify` calls.
     package var skipPointers: [String] = []
     package var skippedValues: Set<String> = []
     /// If true, a refund without an amount may list the refunded products at `ProductList.pointer`, as in Segment.
@@ -118,8 +118,8 @@ package struct Mapping: Sendable, Equatable {
         }
     }
 
-    /// Sets the names of the kinds. Case and surrounding blanks are ignored, unless the names of two kinds differ only
-    /// in those.
+    /// Sets the kind names. Case and surrounding whitespace are ignored, unless that would make two kinds
+    /// indistinguishable.
     package mutating func setKinds(_ names: [String: Kind]) {
         kindsIgnoreCase = true
         kinds = Dictionary(names.map { (normalisedKind($0.key), $0.value) }) { first, _ in first }
@@ -134,8 +134,8 @@ package struct Mapping: Sendable, Equatable {
     /// True if the topic may contain order updates.
     package var readsOrders: Bool { kinds.values.contains(.order) }
 
-    /// The mapping without the order fields if it reads no order updates. This gives a mapping one canonical form,
-    /// whichever fields its format supports.
+    /// The canonical form of the mapping. The order fields are dropped unless the mapping reads order updates, even if
+    /// its format supports them.
     var withoutUnusedFields: Mapping {
         if readsOrders { return self }
         var mapping = self
@@ -143,8 +143,8 @@ package struct Mapping: Sendable, Equatable {
         return mapping
     }
 
-    /// The kinds that all flat formats share. Only the native format adds order updates, unless the configuration maps
-    /// a name to that kind.
+    /// The kinds that all flat formats share. The native format also has order updates. Other formats have them only if
+    /// the configuration maps a name to `order`.
     private static let commonKinds: [String: Kind] = ["purchase": .purchase, "refund": .refund, "click": .click]
 
     /// Returns the mapping for flat JSON with the field names of docs/inputs.md.
@@ -165,7 +165,8 @@ package struct Mapping: Sendable, Equatable {
     /// in binary mode.
     ///
     /// The `type` attribute names the kind, either alone (`purchase`) or after a dotted prefix
-    /// (`com.example.purchase`). The attributes `id`, `subject` and `time` supply fields that the data lacks.
+    /// (`com.example.purchase`). The `id`, `subject` and `time` attributes are fallbacks for fields that are missing
+    /// from the data.
     package static func cloudEvents(topic: String) -> Mapping {
         var mapping = flat(topic: topic, under: ["/data", ""])
         mapping.kindSource = .pointers(["/type"])
@@ -225,7 +226,8 @@ package struct MoneyRules: Sendable, Equatable {
     package var currency: String
     /// The number of decimal places of the base currency (ISO 4217).
     package var exponent: Int
-    /// For each foreign currency, the price of one unit in the base currency and its number of decimal places.
+    /// The exchange rate and decimal places of each foreign currency. A rate is the price of one unit in the base
+    /// currency.
     package var rates: [String: Rate]
 
     package struct Rate: Sendable, Equatable {

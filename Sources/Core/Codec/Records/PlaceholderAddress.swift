@@ -1,19 +1,19 @@
-// Recognises the email addresses that many orders share because they stand for a missing or erased address.
+// Recognises placeholder email addresses, which stand in for a missing or erased address and are shared by many orders.
 
 extension UnsafeRawBufferPointer {
-    /// Returns true if `bytes` is a placeholder that identifies no customer, in any letter case and with any blanks
-    /// around it.
+    /// Returns true if `bytes` is a placeholder address rather than a real customer's. Case and surrounding whitespace
+    /// are ignored.
     ///
     /// An address that is unique to one customer, such as a marketplace's relay address or `5550123@noemail.com`, is
-    /// not a placeholder. The domains reserved for examples and tests count as real, too.
+    /// not a placeholder. Addresses at the reserved example and test domains also count as real.
     package static func isPlaceholderAddress(_ bytes: UnsafeRawBufferPointer) -> Bool {
-        // No address ends with a digit, so most other ids are not searched at all.
+        // An email address never ends with a digit, which rules out most other ids without scanning them.
         guard let last = bytes.last, last < 0x30 || last > 0x39 else { return false }
         guard let at = bytes.lastIndex(of: 0x40) else { return AddressWord(bytes) == AddressWord.withheld }
         return isPlaceholder(mailbox: bytes[..<at], domain: bytes[(at + 1)...])
     }
 
-    /// True if the bytes identify no customer, because they are a placeholder id or a placeholder address.
+    /// True if the bytes are a placeholder id or a placeholder address, and so do not identify a customer.
     package var isPlaceholderCustomer: Bool { isPlaceholderID || UnsafeRawBufferPointer.isPlaceholderAddress(self) }
 
     @inline(never)
@@ -45,13 +45,14 @@ private struct AddressWord: Equatable {
         notiene sememail naotem pasdemail geenemail
         """)
 
-    /// Words that may be a real mailbox or a real host, but not both at once, as in `na@na.com` or `no@email.com`.
+    /// Words that mark a placeholder only if both the mailbox and the host are such words, as in `na@na.com` or
+    /// `no@email.com`. Either part alone could be real.
     static let fillers = words("na no nil xx xxx test fake email mail customer")
 
     private var letters: UInt128 = 0
 
-    /// Packs the letters of a word, ignoring blanks and separators. Returns nil if it has more than 16 letters, a digit
-    /// or any other character.
+    /// Packs the letters of a word, ignoring blanks and separators. Returns nil if the word has more than 16 letters or
+    /// contains any other character, such as a digit.
     init?(_ bytes: some Sequence<UInt8>) {
         for byte in bytes {
             switch byte {

@@ -21,8 +21,8 @@ final class PortraitDecoder {
 
     private var attributes: [Source] = []
     private var dimensions: [Source] = []
-    /// The slots of all attributes, in raw memory. Most records have no attributes, and this list allows checking for
-    /// that without reference counting.
+    /// The slots of all attributes, in raw memory. Most records have no attributes, and this list lets the decoder
+    /// detect that without reference counting.
     private let attributeSlots: UnsafeMutableBufferPointer<Int>
     private let hasConstantAttribute: Bool
     private var action: Source?
@@ -95,8 +95,8 @@ final class PortraitDecoder {
         return update.bytes
     }
 
-    /// Calls `body` with the source's first value that is neither null nor empty. Returns true if there is none, but the
-    /// record states a null or an empty string.
+    /// Calls `body` with the source's first value that is neither null nor empty. Returns true if the record has only
+    /// an explicit null or an empty string for the source.
     @inline(__always)
     private func withText(
         of source: Source, _ values: UnsafePointer<csj_value>, _ body: (UnsafeRawBufferPointer) -> Void
@@ -142,7 +142,7 @@ final class PortraitDecoder {
         if !text.isEmpty { update.appendPortraitValue(kind, field: field, text) }
     }
 
-    /// Reads the values at the first of the source's pointers that has any.
+    /// Tries the source's pointers in order, and stops at the first pointer that yields any values.
     private func readDimension(_ source: Source, _ values: UnsafePointer<csj_value>) {
         let start = update.count
         for index in source.lookups.indices where update.count == start {
@@ -162,8 +162,8 @@ final class PortraitDecoder {
         source.constant?.withUnsafeBytes { appendText(.dimension, source.field, $0) }
     }
 
-    /// Appends the values at the path `members` below `node`. Where the path meets a list, it continues in every
-    /// element.
+    /// Appends the values at the path `members` below `node`. If a node along the path is an array, all of its elements
+    /// are searched.
     private func readValues(at members: ArraySlice<[UInt8]>, in node: UnsafePointer<csj_node>, _ field: Int) {
         guard node.pointee.type == CSJ_CONTAINER.rawValue else {
             guard members.isEmpty, node.pointee.type > CSJ_NULL.rawValue else { return }

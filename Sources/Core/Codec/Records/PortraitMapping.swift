@@ -1,15 +1,16 @@
-// Describes where the records of a topic hold the data for customer portraits (docs/portraits.md): a customer's
-// attributes, an order's dimensions (such as its category) and a click's action (such as `cart`).
+// Describes where to find customer portrait data in a topic's records (docs/portraits.md): a customer's attributes, an
+// order's dimensions (such as its category) and a click's action (such as `cart`).
 import Model
 
 /// The mapping lists only the names that the configuration declares, so it is empty if portraits are not used.
 package struct PortraitMapping: Sendable, Equatable {
-    /// The source of each attribute and each dimension, by name. A dimension's pointer may lead to a list. It may also
-    /// have one `*` for the elements of a list, followed by member names, as in /line_items/*/sku.
+    /// The source of each attribute and each dimension, by name. A dimension's pointer may refer to an array. The
+    /// pointer may also contain one `*` wildcard for the array index, followed by member names: `/line_items/*/sku`.
     package var attributes: [String: Mapping.Source] = [:]
     package var dimensions: [String: Mapping.Source] = [:]
     package var action: Mapping.Source?
-    /// Maps lower-case record values to actions. A declared action's own name is accepted without being listed.
+    /// Maps lower-case record values to actions. A declared action's own name is always accepted and need not be
+    /// listed.
     package var actionWords: [String: String] = [:]
 
     package init() {}
@@ -60,7 +61,8 @@ package struct PortraitMapping: Sendable, Equatable {
 }
 
 extension Mapping {
-    /// Returns this mapping with profile events and the native portrait fields, as far as `schema` declares them.
+    /// Returns a copy of this mapping that also reads the native portrait fields that `schema` declares. If there are
+    /// any attributes, it reads profile events too.
     package func readingNativePortraits(_ schema: PortraitSchema, under prefixes: [String] = [""]) -> Mapping {
         var mapping = self
         mapping.portrait = PortraitMapping(schema, under: prefixes)

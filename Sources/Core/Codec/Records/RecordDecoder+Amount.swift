@@ -1,11 +1,11 @@
-// Reads the amounts of a record, both in the configured base currency and in the currency that was paid. Minor units
-// are a currency's smallest unit, such as cents.
+// Reads a record's amounts, both in the configured base currency and in the currency that was paid. Minor units are a
+// currency's smallest unit, such as cents.
 import CSimdJSON
 import Model
 
 extension RecordDecoder {
-    /// Returns the amount in minor units of the base currency, or nil for a refund of the order's whole remaining
-    /// amount. If this sets `event.isForeignCurrency`, `paid` holds the original amount.
+    /// Returns the amount in minor units of the base currency, or nil if the record refunds the order's entire
+    /// remaining balance. If this sets `event.isForeignCurrency`, `paid` holds the original amount.
     func amount(ofRefund isRefund: Bool) throws(Rejection) -> Int64? {
         let field = Field.amount.name
         guard let (text, isNumber) = try scalar(.amount) else {
@@ -51,7 +51,8 @@ extension RecordDecoder {
         return isNumber ? amount.withoutFloatNoise : amount
     }
 
-    /// Returns the total price of the products that a refund without an amount lists, or nil if it lists none.
+    /// Returns the total price of the products listed in a refund, or nil if there are none. Used when the refund has
+    /// no amount.
     private func productSum() throws(Rejection) -> Decimal? {
         guard let products, let value = first(products.slots), value.type == CSJ_CONTAINER.rawValue, value.length > 0
         else { return nil }
@@ -124,8 +125,8 @@ extension RecordDecoder {
         }
     }
 
-    /// Handles a refund without a currency, which is in the currency of its order. It stores the amount as written in
-    /// `paid`, and returns its value if that currency is the base currency.
+    /// Handles a refund that names no currency and is therefore in its order's currency. Stores the amount unconverted
+    /// in `paid`, and returns the value that applies if the order is in the base currency.
     private func amountInOrderCurrency(_ amount: Decimal, isMinor: Bool) throws(Decimal.MoneyFailure) -> Int64 {
         let digits = isMinor ? 0 : maxDecimalPlaces
         let decimalPlaces = min(max(0, amount.scale), digits)

@@ -1,13 +1,13 @@
 // Decodes feedback events, in which a marketing system reports a customer's reaction to a campaign. An unsubscribe
-// requires only a customer id, so that a problem in another field can never cause it to be lost.
+// requires only a customer id, so that a problem in another field never causes the unsubscribe to be lost.
 import CSimdJSON
 import Model
 
 extension RecordDecoder {
-    /// The time that is given to an unsubscribe without a usable time. It is too far in the future to be accepted, so
-    /// the caller has to replace it with `redateUnsubscribe`.
+    /// The fallback time for an unsubscribe that has no usable time. It is too far in the future to be accepted, so the
+    /// caller has to replace it by calling `redateUnsubscribe`.
     package static let unknownTime = Limits.latestTime
-    /// The event id that is given to an unsubscribe without a usable id.
+    /// The fallback event id for an unsubscribe that has no usable id.
     private static let unknownID: StaticString = "unknown"
 
     @inline(never)
@@ -28,8 +28,8 @@ extension RecordDecoder {
         return .event
     }
 
-    /// Replaces the time of the decoded event if it is an unsubscribe, and returns whether it is one. Call it instead of
-    /// rejecting an event that is too far in the future.
+    /// If the decoded event is an unsubscribe, replaces its time and returns true. Call this instead of rejecting an
+    /// event that is too far in the future.
     package func redateUnsubscribe(to time: Int64) -> Bool {
         guard event.pointee.kind == .feedback, isUnsubscribe else { return false }
         writableEvent.pointee.occurredAt = time

@@ -1,12 +1,12 @@
 // Builds the rejections that describe a missing or invalid field. Only bad records reach this code.
 
 extension RecordDecoder {
-    /// The rejection for a record that does not name its kind of event. The usual cause is an input that has another
-    /// system's records but no configured format.
+    /// The rejection for a record with no event kind. This usually means that the input carries another system's
+    /// records and has no format configured.
     static let missingKind = Rejection(
         .missingField, field: "type",
         expected:
-            "the kind of the event. For records from another system, set the input's format ('rfmd formats' lists "
+            "the event kind. For records from another system, set the input's format ('rfmd formats' lists "
             + "them). For a table of orders, set 'intake: true'")
 
     func invalidField(_ field: Field) -> Rejection {
@@ -14,7 +14,7 @@ extension RecordDecoder {
             switch field {
             case .eventID, .customerID, .orderID: "a string, or an integer without a fraction or exponent"
             case .amount, .returned: "a decimal such as \"12.50\""
-            case .status: "counts, gone or pending"
+            case .status: "'counts', 'gone' or 'pending'"
             case .currency: "a currency code as a string"
             case .occurredAt, .updatedAt:
                 switch mapping.timeUnit {

@@ -1,4 +1,4 @@
-// Reads the times of a record, and rejects those that are out of range or stand for a missing date.
+// Reads a record's timestamps, and rejects those that are out of range or are placeholders for a missing date.
 import Model
 
 extension RecordDecoder {
@@ -36,7 +36,8 @@ extension RecordDecoder {
         return timestamp
     }
 
-    /// Returns true for 1970-01-01 and 1900-01-01 in any time zone, which systems write for a missing date.
+    /// Returns true for 1970-01-01 and 1900-01-01 in any time zone. Many systems use these as placeholders for a
+    /// missing date.
     @inline(__always)
     private static func isPlaceholderDate(_ timestamp: Int64) -> Bool {
         let day = CivilTime.millisecondsPerDay

@@ -1,6 +1,6 @@
 // Decodes a JSON input record into an event, or reports that the record is rejected or skipped. The topic's mapping
-// gives the JSON pointers of each field. They are compiled into a plan, with which the parser extracts all values in
-// one call. A slot is the index of one pointer's value in the result.
+// gives the JSON pointers of each field. The pointers are compiled into a plan, which lets the parser extract all
+// values in one call. A slot is the index of one pointer's value in the result.
 import CSimdJSON
 import Model
 import Rules
@@ -8,8 +8,8 @@ import Rules
 /// Decodes the records of one topic. It is not thread-safe.
 package final class RecordDecoder {
     package let mapping: Mapping
-    /// The event for which `decode` has just returned `.event`. It is valid until the next `decode` or `readAhead`.
-    /// Callers read it in place, because a copy would stall on the preceding writes (docs/development/performance.md).
+    /// The decoded event, after `decode` returns `.event`. It is valid until the next `decode` or `readAhead`. Callers
+    /// read it in place, because a copy would stall on the preceding writes (docs/development/performance.md).
     package let event: UnsafePointer<DecodedEvent>
     let writableEvent: UnsafeMutablePointer<DecodedEvent>
     /// The amount in its original currency, if `event.isForeignCurrency` is set.
@@ -22,7 +22,7 @@ package final class RecordDecoder {
     private let plan: OpaquePointer
     private let parser: OpaquePointer
     private let values: UnsafeMutablePointer<csj_value>
-    /// The number of records that were read ahead and are not decoded yet. Records without a value do not count.
+    /// The number of records read ahead but not yet decoded. Records without a value do not count.
     private var queuedRecords = 0
     // The tables that every record needs are in raw memory, which avoids reference counting.
     private let slots: UnsafeMutablePointer<Int>
@@ -36,34 +36,35 @@ package final class RecordDecoder {
     /// Copies of the mapping's constants, so that they can be returned as buffers like the strings in a record.
     private let constants: UnsafeMutablePointer<UnsafeRawBufferPointer?>
     private let kinds: KindNames
-    /// The kind of every record, if the mapping has a constant kind. It is nil if each record names its own kind, or if
-    /// the constant is not a mapped name.
+    /// The event kind, if the mapping gives all records the same one. It is nil if each record names its own kind, or
+    /// if the configured name is not in `mapping.kinds`.
     private let constantKind: Mapping.Kind?
     private let kindIsConstant: Bool
     /// True if the kind comes from the CloudEvents `type` attribute, which may be in a header.
     private let kindIsAttribute: Bool
     /// For each field, the slot of its CloudEvents attribute, or -1 if it has none.
     private let attributeSlots: [Int]
-    /// For each field, the value of its attribute's header in binary mode.
+    /// The CloudEvents header value for each field, in binary mode.
     private(set) var attributes: [UnsafeRawBufferPointer?]
     private let attributeBytes = ByteBuffer()
     private(set) var isBinary = false
-    /// The first few kind names that were seen but are not in the mapping, each truncated to `skippedKindBytes`.
+    /// The first few unmapped kind names seen, each truncated to `skippedKindBytes`.
     package private(set) var skippedKinds: [[UInt8]] = []
     package static let maxSkippedKinds = 8
-    /// The reasons found so far why this topic needs the intake, the stage that converts records to rfmd's own format.
+    /// Why this topic needs the intake, judging by the records so far. The intake is the stage that converts records to
+    /// rfmd's own format.
     package private(set) var intakeNeeds: Set<IntakeReason> = []
     private static let skippedKindBytes = 64
     let currencyName: UnsafeRawBufferPointer
     let rates: [(name: [UInt8], rate: ExchangeRate)]
-    /// The most decimal places of any configured currency. A refund without a currency may have this many, because it
-    /// is in the currency of its order.
+    /// The largest number of decimal places among the configured currencies. A refund that names no currency may have
+    /// this many, because its order could be in any of them.
     let maxDecimalPlaces: Int
     /// The slots of a refund's product list, and the parser that sums it. It is nil if the mapping has no product list.
     let products: (slots: SlotRange, list: ProductList)?
     private let portraits: PortraitDecoder?
     let feedback: FeedbackDecoder?
-    /// True if the feedback that was decoded last is an unsubscribe.
+    /// True if the most recently decoded feedback is an unsubscribe.
     var isUnsubscribe = false
     private let slotCount: Int
 
@@ -164,13 +165,13 @@ package final class RecordDecoder {
         currencyName.deallocate()
     }
 
-    /// The number of attribute and dimension values that could not be used.
+    /// The number of attribute and dimension values dropped as unusable.
     package var droppedPortraitValues: UInt64 { portraits?.droppedValues ?? 0 }
 
-    /// The slots of a mapping, plus one for `data_base64` and one for a product list.
+    /// The maximum number of slots: one per mapping pointer, plus one for `data_base64` and one for a product list.
     private static let maxSlots = Mapping.maxPointers + 2
 
-    /// The range of `slots` in which one field is looked up, in order of preference.
+    /// The range of `slots` to try for one field, in order of preference.
     struct SlotRange: BitwiseCopyable {
         var first: Int
         var end: Int
@@ -192,8 +193,9 @@ package final class RecordDecoder {
     package static let maxReadAhead = 8
     private static let maxReadAheadBytes = 16_384
 
-    /// Queues up to `count` records for parsing together, which is faster than one by one, and returns how many it
-    /// took. `value` returns the value of record n. The caller must decode exactly those records next, in order.
+    /// Queues up to `count` records to be parsed as a batch, which is faster than parsing them one at a time. Returns
+    /// the number of records taken. `value` returns the value of record n. The caller must decode exactly those records
+    /// next, in order.
     @inline(__always)
     package func readAhead(_ count: Int, _ value: (Int) -> UnsafeRawBufferPointer?) -> Int {
         precondition(queuedRecords == 0, "records that were read ahead must be decoded before more are read")
@@ -245,14 +247,14 @@ package final class RecordDecoder {
         }
     }
 
-    /// Adds advice to set `intake: true` to a rejection, if the intake could read the record.
+    /// If the intake could read the record, makes the rejection suggest `intake: true`.
     @inline(never)
     private func withIntakeAdvice(_ rejection: Rejection, _ value: UnsafeRawBufferPointer?) -> Rejection {
         guard let value, let need = IntakeReason(rejection, value) else { return rejection }
         return advising(need, rejection)
     }
 
-    /// Adds advice to set `intake: true` to a rejection, if the record's headers show that the intake could read it.
+    /// If the headers show that the intake could read the record, makes the rejection suggest `intake: true`.
     package func withIntakeAdvice(_ rejection: Rejection, headerNames: [String]) -> Rejection {
         IntakeReason(rejection, headerNames: headerNames).map { advising($0, rejection) } ?? rejection
     }
@@ -324,7 +326,7 @@ package final class RecordDecoder {
         writableEvent.pointee.event = id
         let order =
             kind.concernsOrder ? try eventIdentifier(.orderID, required: kind == .refund || kind == .order) : id
-        // Producers also write placeholders such as 0 or undefined for a missing order id. Taking them as ids would
+        // Producers also write placeholders such as 0 or undefined for a missing order id. Treating them as ids would
         // merge all of a customer's orders into one.
         let hasOrderID = order.count > 0 && !order.isPlaceholderID
         if !hasOrderID && (kind == .refund || kind == .order) {
@@ -339,7 +341,8 @@ package final class RecordDecoder {
         writableEvent.pointee.occurredAt = occurredAt
     }
 
-    /// Reads an unpaid order. Such a record may lack any field, so an unusable one is skipped instead of rejected.
+    /// Reads an unpaid order. Such a record may lack any field, so it is skipped rather than rejected if it is
+    /// unusable.
     @inline(never)
     private func readPendingOrder() -> Decoded {
         writableEvent.pointee.amount = nil

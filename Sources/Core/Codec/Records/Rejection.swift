@@ -67,7 +67,7 @@ package enum RejectionReason: UInt8, CaseIterable, Sendable {
             "occurred_at is more than time.max_future ahead of the record's timestamp, or more than that plus a day ahead of the system clock"
         case .negativeAmount: "the amount is negative; send returned money as a refund with a positive amount"
         case .tooManyDigits:
-            "the amount has more decimal places than its currency allows, or has a fraction although it is in cents"
+            "the amount has more decimal places than its currency allows, or includes a fraction of a cent"
         case .amountOutOfRange: "the amount is larger than rfmd supports"
         case .unknownCurrency:
             "the currency is neither money.currency nor in money.rates: add a rate for it to money.rates"
@@ -86,17 +86,17 @@ package enum RejectionReason: UInt8, CaseIterable, Sendable {
         case .erasesAlias:
             "the id was merged into another customer: to erase that whole person, run 'rfmd erase ID' or send \"person\": true"
         case .limitErasures:
-            "there were more erasures in an hour than erasure.max_per_hour: check their source, and replay this dead letter"
+            "the erasure rate exceeded erasure.max_per_hour: check where the requests came from, then replay this dead letter"
         case .limitIDs: "the merged customer would have more ids than identity.max_ids"
         }
     }
 }
 
-/// The reason why a record was rejected, and the field that caused it, if there is one.
+/// Why a record was rejected, and the offending field, if any.
 package struct Rejection: Error, Equatable, Sendable {
     package var reason: RejectionReason
     package var field: String?
-    /// A description for users of what the field should have contained.
+    /// A user-facing description of what the field should have contained.
     package var expected: String?
 
     package init(_ reason: RejectionReason, field: String? = nil, expected: String? = nil) {

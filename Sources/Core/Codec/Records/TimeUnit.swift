@@ -1,9 +1,9 @@
-// The formats and units in which a record can give a time.
+// The timestamp formats and units that a record can use.
 import Model
 
 package enum TimeUnit: String, Sendable, CaseIterable {
     case rfc3339
-    /// Like RFC 3339, except that a time without a zone is taken as UTC.
+    /// Like RFC 3339, except that a time without a zone is treated as UTC.
     case utc
     case seconds = "s"
     case milliseconds = "ms"

@@ -27,7 +27,7 @@ extension Engine {
                 updateEventTimes(input, row)
                 if !input.portrait.isEmpty { _ = applyPortrait(input, .accepted, ordinal, row, at: now) }
                 // A new rules version or a fired timer may just have changed `due`. Without this update the wheel could
-                // fire too late, or report the customer as due in every slice although they are not.
+                // fire too late, or wrongly report the customer as due in every slice.
                 wheel.update(ordinal, table.rows)
                 return .accepted
             }
@@ -74,9 +74,9 @@ extension Engine {
         return outcome
     }
 
-    /// Returns true if the rules must be evaluated after a click, because it changes portrait data (attributes or
-    /// counts of actions) that rules read, or because the customer has had only profile events so far. In the second
-    /// case, the click can move the feature `idle` in either direction.
+    /// Returns true if the rules must be evaluated after a click. There are two cases. The click may change portrait
+    /// data that rules read (attributes or action counts). Or the customer may have had only profile events so far, in
+    /// which case the click can move the `idle` feature in either direction.
     @inline(__always)
     private func needsPortraitDecision(
         _ input: EngineInput, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>
@@ -84,7 +84,8 @@ extension Engine {
         !input.portrait.isEmpty && rules.readsPortraits || hasOnlyProfiles(ordinal, row)
     }
 
-    /// The most entries that one event adds: an order, its foreign-currency amount, and its line or its order state.
+    /// The maximum number of entries that one event can add: an order, its foreign-currency amount, and its line or its
+    /// order state.
     static let maxEntriesPerEvent = 3
 
     @inline(__always)
@@ -94,8 +95,8 @@ extension Engine {
         row.pointee.lastEvent = max(row.pointee.lastEvent, input.occurredAt)
     }
 
-    /// Returns true if the customer is known only from refunds that wait for their orders. `lastEvent` is then the time
-    /// of a refund, which the first order must replace even if it is older.
+    /// Returns true if the customer is known only from refunds whose orders have not arrived yet. `lastEvent` then
+    /// holds a refund's time, and the first order must overwrite it even if the order is older.
     @inline(__always)
     func hasOnlyRefunds(_ row: UnsafeMutablePointer<CustomerRow>) -> Bool {
         guard row.pointee.contents.intersection([.pendingRefunds, .activity, .rolledUp]) == .pendingRefunds,
@@ -163,8 +164,8 @@ extension Engine {
             }
     }
 
-    /// Counts the entries that the rules' time windows need at `now`, plus clicks. Orders that are retained beyond the
-    /// windows never cause a refusal, and neither does an order's foreign-currency entry.
+    /// Counts the entries that the rules' time windows need at `now`, plus clicks. Orders retained beyond the windows
+    /// and foreign-currency entries are not counted, so they never cause a refusal.
     private func requiredEntryCount(_ row: UnsafeMutablePointer<CustomerRow>, at now: Int64) -> Int {
         var count = 0
         forEachRetainedEntry(row, windowsHorizon(at: now)) {
@@ -287,7 +288,7 @@ extension Engine {
         let isKnownLine = input.addsToOrder && hasAppliedEvent(eventKey, row) { $0.isLine(eventKey) }
         if let order = find(.order, orderKey, row) {
             order.pointee.markRead(at: now)
-            // An order update describes the whole order, so a purchase cannot add to an order that has one.
+            // An order update describes the whole order, so a purchase cannot add to an order that has had an update.
             if isKnownLine || find(.latest, of: orderKey, row) != nil { return .duplicate }
             if isReopened(order.pointee, by: input, row) {
                 reopen(order, input, row, at: now)
@@ -348,8 +349,8 @@ extension Engine {
         return first <= last && occurred(input, between: first, and: last)
     }
 
-    /// Adds a new order and applies its pending refunds. Returns false if the order has already expired under
-    /// `horizon`. It is then rolled up instead of stored.
+    /// Adds a new order and applies its pending refunds. If the order has already expired under `horizon`, rolls it up
+    /// instead of storing it and returns false.
     private func addOrder(
         _ input: EngineInput, _ key: UInt64, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>,
         _ horizon: RetentionHorizon
@@ -394,14 +395,14 @@ extension Engine {
         }
     }
 
-    /// Returns true if the event pays a fully refunded order again. It must be a different event that occurred after
-    /// all of the order's refunds.
+    /// Returns true if the event is a new payment for a fully refunded order. The event must differ from the original
+    /// purchase and be later than all of the order's refunds.
     ///
     /// With `addsToOrder`, only a voided order is reopened. For any other order, the event is just another line.
     ///
-    /// Without `addsToOrder`, event ids are not stored. An event then counts as the original purchase if it has the
-    /// order's id or is no later than the order. The time check is needed because a refund may be dated before its
-    /// order, if it has only a date or comes from another clock.
+    /// Without `addsToOrder`, event ids are not stored. An event then counts as the original purchase if its id equals
+    /// the order id, or if it is no later than the order. The time check is needed because a refund may be dated before
+    /// its order, which happens when the refund has no time of day or was stamped by a different clock.
     private func isReopened(
         _ order: Entry, by input: EngineInput, _ row: UnsafeMutablePointer<CustomerRow>
     ) -> Bool {

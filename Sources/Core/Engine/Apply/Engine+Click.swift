@@ -1,4 +1,4 @@
-// Applies a click to a customer's activity, which is a count of their clicks in which older ones weigh less.
+// Applies a click to a customer's activity, which is a click count that decays over time.
 import Model
 import Rules
 
@@ -20,12 +20,12 @@ extension Engine {
         return .accepted
     }
 
-    /// Counts a click without evaluating the rules. This is the fast path for a customer whose decisions an in-order
-    /// click cannot change (`ignoresClicks`).
+    /// Counts a click without evaluating the rules. This is the fast path for customers with `ignoresClicks` set, where
+    /// an in-order click cannot change any decision.
     ///
-    /// Returns false and does nothing if this click might change them. That is the case if a rule reads activity_trend
-    /// and the click is older than the latest one, or so close after it that rounding may keep it from raising the
-    /// trend.
+    /// Returns false and does nothing if this particular click might change a decision. That can happen only if a rule
+    /// reads `activity_trend`. The click must then be either out of order, or so close to the previous click that
+    /// rounding could cancel the rise in the trend.
     ///
     /// If the sums decayed to now are s0 and s1, the click raises the trend by (s1 - s0) / (s0 (s1 + 1)). The rounding
     /// error is less than one part in 10^12 (docs/development/decisions/0020).

@@ -62,8 +62,8 @@ extension Entry {
 extension Engine {
     private var baseExponent: Int { rules.currencyExponent }
 
-    /// Returns the index of the amount's rate, and adds the rate if it is new. Returns nil if the amount is in the base
-    /// currency, or has to be stored in it because the rate table is full.
+    /// Returns the index of the amount's rate, and adds the rate if it is new. Returns nil if the amount is stored in
+    /// the base currency, either because it was paid in that currency or because the rate table is full.
     func rateIndex(_ paid: UnsafePointer<PaidAmount>?) -> Int? {
         guard let rate = paid?.pointee.rate, !rate.isOrderCurrency else { return nil }
         return rateIndex(of: rate)
@@ -76,7 +76,7 @@ extension Engine {
         return paidRates.count - 1
     }
 
-    /// Returns the amount of a refund in the form in which it can be stored. The refund must have an amount.
+    /// Returns a refund's amount in its storable form. The refund must have an amount.
     func pendingAmount(_ input: EngineInput) -> PendingAmount {
         if let paid = input.paid?.pointee {
             if paid.rate.isOrderCurrency { return PendingAmount(paid.units, .order(digits: paid.digits)) }
@@ -108,12 +108,12 @@ extension Engine {
         convert(&order, remaining)
     }
 
-    /// Converts the remainder of a refunded order to the base currency as a whole.
+    /// Converts a refunded order's remaining balance to the base currency in one step, rather than line by line.
     func convert(_ order: inout Entry, _ paid: Entry) {
         order.sum = paidRates[paid.rateIndex].toBase(max(0, paid.value), places: baseExponent)
     }
 
-    /// Returns the refund in minor units of the currency of an order that was paid at `rate`. A nil `rate` means the
+    /// Returns the refund in minor units of the order's currency. `rate` is the order's exchange rate, or nil for the
     /// base currency.
     func units(_ refund: PendingAmount, at rate: ExchangeRate?) -> Int64 {
         let own: ExchangeRate? = if case .rate(let index) = refund.currency { paidRates[index] } else { nil }
@@ -122,8 +122,8 @@ extension Engine {
 }
 
 extension PendingAmount {
-    /// Returns this amount in minor units of the currency that has `rate`, like `Engine.units(_:at:)`. `own` is the
-    /// rate of this amount's currency, and `places` is the number of decimal places of the base currency.
+    /// Converts this amount to minor units of `rate`'s currency, like `Engine.units(_:at:)`. `own` is the rate of this
+    /// amount's currency, and `places` is the number of decimal places of the base currency.
     func units(at rate: ExchangeRate?, own: ExchangeRate?, places: Int) -> Int64 {
         if case .order(let digits) = currency {
             return PaidAmount(units: units, digits: digits).minorUnits(places: rate.map { Int($0.exponent) } ?? places)

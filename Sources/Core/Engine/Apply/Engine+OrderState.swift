@@ -1,6 +1,6 @@
 // Applies order updates: events that carry the whole current state of an order, like an upsert. The newest update wins.
-// An update may state the total refunded so far (`returned`), and refunds that this total does not include are deducted
-// as well.
+// An update may state the total refunded so far (`returned`). Any refunds not covered by that total are deducted on top
+// of it.
 import Model
 import Rules
 
@@ -55,7 +55,7 @@ extension Engine {
 
         var remaining = (rate == nil ? input.amount ?? 0 : input.paid?.pointee.units ?? 0) - refunds.units
         if refunds.isAmountUnknown {
-            // An older rfmd did not store the amount of each refund. Cap the remainder at its previous value.
+            // Earlier releases did not store the amount of each refund. Cap the remainder at its previous value.
             let net = latest == nil && order.flags.contains(.voided) ? 0 : max(0, previousPaid?.value ?? order.sum)
             remaining = min(remaining, conversion.units(net))
         }
@@ -81,13 +81,13 @@ extension Engine {
 
     /// The total refunded amount of an order, in minor units of the order's currency.
     private struct RefundTotal {
-        /// The `returned` amount of an order update includes all refunds up to this time. It is .min if no update had
-        /// such an amount.
+        /// The `returned` amount of an order update includes all refunds up to this time. The time is `.min` if no
+        /// update had a `returned` amount.
         let until: Int64
         var units: Int64
         /// True if there was any refund, whether from a refund event or from an order update.
         var hasRefund: Bool
-        /// True if a refund took the whole remainder.
+        /// True if a refund covered the entire remaining balance.
         var isFullRefund = false
         /// True if the amount of at least one refund is unknown.
         var isAmountUnknown = false

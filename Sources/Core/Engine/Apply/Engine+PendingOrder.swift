@@ -1,6 +1,6 @@
-// Remembers a customer's latest unpaid ("pending") order, and finds their recent unpaid or fully refunded orders. These
-// do not count towards orders or spend, but they show that the customer is active, so they can delay warnings and
-// downgrades (see Hold.swift).
+// Remembers a customer's latest unpaid ("pending") order, and finds their recent unpaid or fully refunded orders. Such
+// orders do not count towards the order count or spend, but they show that the customer is active, so they can delay
+// warnings and downgrades (see Hold.swift).
 import Model
 import Rules
 
@@ -13,8 +13,8 @@ extension Entry {
 }
 
 extension Engine {
-    /// Stores an unpaid order in place of an earlier one. It does not count as one of the customer's orders. If the
-    /// same order is already stored as a real order, the event is a duplicate.
+    /// Stores an unpaid order, replacing any earlier one. An unpaid order does not count as one of the customer's
+    /// orders. If the same order is already stored as a real order, the event is a duplicate.
     func applyPendingOrder(_ input: EngineInput, _ row: UnsafeMutablePointer<CustomerRow>) -> Outcome {
         let key = orderKey(input)
         if find(.order, key, row) != nil { return .duplicate }
@@ -40,7 +40,7 @@ extension Engine {
             if entry.kind == .order && entry.isFullyRefunded { refundedAt = max(entry.time, refundedAt ?? .min) }
         }
         if let key = pending.map({ UInt64(bitPattern: $0.value) }) {
-            // An order that has been paid or cancelled since is no longer pending.
+            // An order that has since been paid or cancelled is no longer pending.
             store.forEach(of: row) { if $0.kind == .order && $0.key == key { pending = nil } }
         }
         return UncountedOrders(pending: pending?.time, refunded: refundedAt)

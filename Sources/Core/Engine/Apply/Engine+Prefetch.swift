@@ -10,7 +10,7 @@ struct PrefetchQueue {
     static let groupSize = 8
     /// The number of steps that a group goes through (`Engine.prefetchGroups`). Must be a power of two.
     static let steps = 4
-    /// The most cache lines that are prefetched for one customer.
+    /// The maximum number of cache lines prefetched per customer.
     static let maxLines = 9
     /// Ring buffers that hold one group for each step.
     private let hashes: UnsafeMutablePointer<UInt64>
@@ -126,8 +126,8 @@ extension Engine {
         return at
     }
 
-    /// Queues the cache lines besides the row that an event or a timer may read, and those that a first click would
-    /// write.
+    /// Queues the cache lines that an event or a timer may read, apart from the row itself. Also queues the lines that
+    /// a first click would write.
     @inline(__always)
     private func queueCacheLines(_ ordinal: Int, mayClick: Bool) {
         let row = table.row(ordinal)

@@ -9,7 +9,7 @@ extension Engine {
         var now: Int64
         /// Orders and pending refunds expire if their `Entry.retentionStart` is less than this.
         var cutoff: Int64
-        /// Entries from later days in the configured time zone are kept regardless of `cutoff`.
+        /// Entries dated after this local day are kept regardless of `cutoff`.
         var lastDayBeforeWindow: Int64
 
         /// Returns true for an order, a pending refund or a click that is due for removal.
@@ -22,8 +22,8 @@ extension Engine {
             }
         }
 
-        /// Returns whether a refund dated `time` may be stored until its order arrives. It may not if only the entries
-        /// that the windows need are kept and the refund is older than the windows.
+        /// Returns whether a refund dated `time` may be stored until its order arrives. When retention is limited to
+        /// the windows, a refund older than the longest window is not stored.
         func allowsPendingRefund(_ time: Int64, _ zone: ZoneCalendar) -> Bool {
             !isWindowsOnly || zone.day(of: time) > lastDayBeforeWindow
         }
@@ -53,8 +53,8 @@ extension Engine {
         return RetentionHorizon(now: now, cutoff: .max, lastDayBeforeWindow: lastDayBeforeWindow)
     }
 
-    /// Rolls up an order that has expired by the time it arrives. Of the days of earlier rolled-up orders only the first
-    /// and the last are known, so an order from any other day counts as a new purchase day.
+    /// Rolls up an order that is already expired on arrival. Only the first and last days of the rolled-up orders are
+    /// known, so an order on any other day counts as a new purchase day.
     func rollUpOnArrival(_ order: Entry, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>) {
         let earlier = row.pointee.contents.contains(.rolledUp) ? table.rolledUpOrders(ordinal).pointee : nil
         rollUp(ordinal, row, time: order.time, net: order.net)
@@ -66,7 +66,7 @@ extension Engine {
     }
 
     /// Adds an order to the customer's rolled-up orders, which keep only a count, a net sum, and the first and last
-    /// time. The caller counts its day.
+    /// time. The caller is responsible for counting the purchase day.
     private func rollUp(_ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, time: Int64, net: Int64) {
         let rolledUp = table.rolledUpOrders(ordinal)
         if !row.pointee.contents.contains(.rolledUp) {
@@ -93,8 +93,8 @@ extension Engine {
         var entries = store.first(of: row)
         while index < Int(row.pointee.entryCount) {
             let entry = entries[index]
-            // Most orders were placed recently, and those are retained no matter when they were last read. The full
-            // check is only needed for them when a summary's `earliest` must be computed.
+            // Most orders were placed recently, and those are retained no matter when they were last read. They need
+            // the full check only when a summary's `earliest` must be computed.
             if !hasSummary && entry.timeAndFlags >= horizon.cutoff && entry.kind != .click {
                 index += 1
                 continue
@@ -149,7 +149,7 @@ extension Engine {
         prune(ordinal, row, horizon)
     }
 
-    /// Prunes the next few customers in turn. It is called when the state is low on space, to drop the orders that no
+    /// Prunes the next few customers, round-robin. Called when the state is low on space, to drop the orders that no
     /// window needs.
     func pruneOtherCustomers(_ horizon: RetentionHorizon) {
         for _ in 0..<min(Engine.pruneBatchSize, table.count) {

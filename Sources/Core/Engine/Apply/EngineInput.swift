@@ -19,28 +19,27 @@ public struct EngineInput {
     public var order: UnsafeRawBufferPointer
     /// The event time in ms UTC, within `Limits.earliestTime ..< Limits.latestTime`.
     public var occurredAt: Int64
-    /// The amount in minor units of the base currency, from 0 to `Limits.amountMinorUnits`. It is nil for a refund of
-    /// the whole remainder.
+    /// The amount in minor units of the base currency, from 0 to `Limits.amountMinorUnits`. It is nil if a refund
+    /// covers the entire remaining balance.
     public var amount: Int64?
-    /// If true, a further purchase event for a known order adds a line to it instead of being a duplicate.
+    /// If true, another purchase event for a known order adds a line to that order instead of counting as a duplicate.
     public var addsToOrder: Bool
-    /// For clicks, the time in ms during which a repeated event id is a duplicate. 0 disables deduplication.
+    /// The window in ms within which clicks are deduplicated by event id. 0 disables deduplication.
     public var clickDeduplication: Int64
-    /// Whether the output events that this event causes are suppressed, and why.
+    /// Whether the resulting output events are suppressed, and why.
     public var mute: Mute
-    /// The original amount if it was in a foreign currency. A refund that names no currency may also have one, in the
-    /// currency of its order. It is nil if the amount is in the base currency.
+    /// The original amount if it was in a foreign currency. It may also be set for a refund that names no currency, and
+    /// is then in the order's currency. It is nil for an amount in the base currency.
     public var paid: UnsafePointer<PaidAmount>?
     /// The state of the order. Set only for events of kind `order`.
     public var orderState: UnsafePointer<OrderState>?
     /// True if the record is marked as backfill (header `rfm-backfill`). An unknown order then counts as new, however
     /// old it is.
     public var isBackfill: Bool
-    /// True if an import found that the order was, or may have been, sent before. If the order is unknown, it is
-    /// compared with the rolled-up orders with a day of slack, because only its date may be accurate.
+    /// True if an import found that the order may have been sent before. An unknown order is then matched against the
+    /// rolled-up orders with a day of slack, because its time of day may be inaccurate.
     public var isReimported: Bool
-    /// True for a profile event that is not marked as backfill. Only such an event can grant a consent that was
-    /// refused.
+    /// True for a profile event that is not marked as backfill. Only such an event can grant consent after a refusal.
     public var isLiveProfile: Bool
     /// The customer's attributes, the order's dimensions and the click's action, encoded as a `PortraitUpdate`. It is
     /// empty if the event has none.

@@ -6,14 +6,15 @@ import CMemory
 /// A timing wheel with eight levels of 128 slots. A slot spans 1 ms in the lowest level, and 64 times as long in each
 /// level above.
 ///
-/// A customer is scheduled in the lowest level in which their slot is less than 128 slots away. They are scheduled for
-/// `row.queued`, which is never later than `row.due`. If the deadline moves further away, the customer stays in the
-/// slot and is rescheduled when it expires. An event therefore rarely touches the wheel.
+/// A customer is scheduled in the lowest level that puts them fewer than 128 slots ahead. The scheduled time is
+/// `row.queued`, which is never later than `row.due`. If the deadline is postponed, the customer stays put and is
+/// rescheduled when the slot expires. An event therefore rarely touches the wheel.
 ///
-/// Above the lowest level, a customer is always scheduled at least two slots ahead, because otherwise the level below
-/// would do. The next slot of a level ends at most 127 slots of the level below from now. Its customers can therefore
-/// cascade down gradually while the preceding slot passes, and large numbers rarely have to move at once. That happens
-/// only to those who are left when the slot expires, and to customers who are all due at the same time.
+/// Above the lowest level, a customer is always scheduled at least two slots ahead, because anything sooner fits in the
+/// level below. A level's next slot therefore lies entirely within the range of the level below: it ends at most 127
+/// lower-level slots from now. The customers in that slot can cascade down gradually during the current slot, so large
+/// numbers rarely have to move at once. Bulk moves are needed only for customers who are still in a slot when it
+/// expires, and for customers who are all due at the same time.
 ///
 /// The customers in a slot are linked through their rows. Neither the slot nor the order within it affects the output,
 /// because only `row.due` determines who is due.
@@ -24,17 +25,17 @@ struct DeadlineWheel {
     private static let none = UInt32.max
     /// Set in `row.previous` for the first customer of a slot. The lower bits then hold the slot's index.
     private static let headFlag: UInt32 = 0x8000_0000
-    /// The most customers that cascade ahead of time when the clock advances once.
+    /// The maximum number of customers that cascade early on each clock advance.
     private static let maxCascadeAhead = 16_384
 
     private let heads: UnsafeMutablePointer<UInt32>
-    /// An upper bound on the number of customers in each slot. Only the first customer of a list knows its slot, so one
-    /// who is removed from the middle is still counted until the slot expires.
+    /// An upper bound on the number of customers in each slot. Only the first customer of a list knows its slot, so a
+    /// customer removed from the middle of the list is still counted until the slot expires.
     private let counts: UnsafeMutablePointer<Int>
     /// The time up to which all due customers have been collected, in ms since `PackedTimestamp.origin`.
     private var now: Int64 = 0
     private(set) var due = OrdinalSet()
-    /// How many times a customer was put in a slot, by an event or by cascading. Used by tests.
+    /// The total number of slot insertions, whether caused by events or by cascading. Used by tests.
     private(set) var scheduleCount = 0
 
     init() {
@@ -156,8 +157,8 @@ struct DeadlineWheel {
         }
     }
 
-    /// Cascades a part of the next slot of each level. If a tenth of the time until that slot has elapsed, a tenth of
-    /// its customers move.
+    /// Cascades part of each level's next slot early. For example, if a tenth of the time remaining until that slot has
+    /// just elapsed, a tenth of the slot's customers move.
     private mutating func cascadeAhead(elapsed: Int64, _ rows: SegmentedArray<CustomerRow>) {
         var budget = DeadlineWheel.maxCascadeAhead
         for level in 1..<DeadlineWheel.levels where budget > 0 {

@@ -67,7 +67,7 @@ extension Engine {
         row.pointee.ignoresClicks = !dependsOnClicks
     }
 
-    /// The circumstances of one evaluation of the rules, which all of its effects share.
+    /// The context of one rule evaluation, shared by all the effects that it emits.
     struct Decision {
         var ordinal: Int
         var decidedAt: Int64

@@ -1,6 +1,6 @@
-// Adds the "distance" to the event for a customer who moved to another rung (segment). The distance shows how close the
-// customer is to moving again: it lists their value and the threshold for each comparison in the rules of the new rung
-// and of the rung above it (docs/development/decisions/0015).
+// Adds the "distance" to the event emitted when a customer moves to another rung (segment). The distance shows how
+// close the customer is to moving again. It covers the rules of the new rung and the rung above, and lists the
+// customer's value and the threshold for each comparison (docs/development/decisions/0015).
 import Model
 import Rules
 

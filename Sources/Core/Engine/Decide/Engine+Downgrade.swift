@@ -1,18 +1,19 @@
-// Delays a customer's move to a lower rung (segment) of a ladder (segmentation). A ladder may have a margin, which
-// loosens the thresholds of the customer's current rung, a hold after an unpaid or refunded order, and a grace period,
-// for which a downgrade waits before it takes effect.
+// Delays a customer's move to a lower rung (segment) of a ladder (segmentation). A ladder has three ways to do this. A
+// margin loosens the thresholds of the customer's current rung. A hold delays a downgrade after an unpaid or refunded
+// order. A grace period makes a downgrade wait before it takes effect.
+//
 // A "fit" is the churn model and the statistics that were learned from the shop's customers.
 import Model
 import Rules
 
 extension Engine {
-    /// Records why a customer changed rung and whether that event was suppressed, so that rules that refer to the
-    /// ladder inherit both within one evaluation. This matters when a grace period ends: changes in those rules then
-    /// follow from the downgrade, and not from the timer.
+    /// Records the cause of each rung change and whether its event was muted. Within one evaluation, rules that refer
+    /// to the ladder inherit both. This matters when a grace period ends, because changes in those rules are then
+    /// caused by the downgrade rather than by the timer.
     struct InheritedCauses {
-        /// In these masks, bit n is set if the move on ladder n was caused by a new rules version, or is muted as
-        /// backfill.
+        /// Bit n is set if the move on ladder n was caused by a new rules version.
         private var laddersMovedByVersion: UInt8 = 0
+        /// Bit n is set if the move on ladder n is muted as backfill.
         private var mutedLadders: UInt8 = 0
 
         @inline(__always)
@@ -33,8 +34,9 @@ extension Engine {
     /// Changes `placement` to the customer's current rung if their downgrade must wait. Starts, withdraws or ends the
     /// grace period as needed.
     ///
-    /// Returns the decision to report a rung change with. At the end of a grace period, that is the cause and the muting
-    /// with which the period began. Otherwise a new fit or a backfill would flood subscribers a month later.
+    /// Returns the decision to use when reporting a rung change. At the end of a grace period, it carries the cause and
+    /// mute state from the start of the period. Otherwise a new fit or a backfill would flood subscribers a month
+    /// later.
     @inline(never)
     func delayDowngrade(
         _ placement: inout LadderCode.Placement, on ladder: Int, _ row: UnsafeMutablePointer<CustomerRow>,
@@ -88,9 +90,9 @@ extension Engine {
         return original
     }
 
-    /// Drops the pending downgrades of ladders that the current rules version lacks or that have no grace period in it.
-    /// They are not withdrawn with an event, because the version may have no topic for one. It also drops a pending
-    /// order if the version has no hold.
+    /// Drops a pending downgrade if its ladder was removed or no longer has a grace period. No withdrawal event is
+    /// emitted, because the current rules version may have no topic for it. Also drops the pending order if the version
+    /// has no hold.
     func dropObsoleteDowngrades(_ row: UnsafeMutablePointer<CustomerRow>) {
         for index in (0..<Int(row.pointee.entryCount)).reversed() {
             let entry = store.first(of: row)[index]

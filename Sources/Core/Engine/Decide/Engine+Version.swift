@@ -1,6 +1,6 @@
-// Switches the engine to a new version of the rules. A "sweep" then re-evaluates every customer as of the time of the
-// switch, a limited number in each slice (one step of the engine's work). Customers keep their rung (segment) on each
-// ladder (segmentation) by name until they are re-evaluated.
+// Switches the engine to a new version of the rules. A "sweep" then re-evaluates every customer as of the switch. The
+// engine works in steps called slices, and the sweep handles a limited number of customers in each. Until they are
+// re-evaluated, customers keep their rung (segment) on each ladder (segmentation), matched by name.
 import Model
 import Rules
 
@@ -10,7 +10,7 @@ extension Engine {
 
     /// The reason why a rules version cannot replace the current one.
     package enum VersionRefusal: Error, Equatable, Sendable {
-        /// The named rules have windows longer than the `kept` days for which orders are retained.
+        /// The listed rules have windows longer than the order retention period, which is `kept` days.
         case longerWindow(kept: Int, rules: [String])
         case otherHalfLives
     }
@@ -30,8 +30,9 @@ extension Engine {
         if old.halfLife0 != changed.halfLife0 || old.halfLife1 != changed.halfLife1 { throw .otherHalfLives }
     }
 
-    /// Makes `new` the current rules. No timer may be due and no sweep in progress (`isSettled`), and `check` must
-    /// accept the rules. Limits that are below the current size of the state do not remove anything.
+    /// Makes `new` the current rules. The engine must be settled (`isSettled`), with no timer due and no sweep in
+    /// progress, and `check` must accept the rules. Lowering a limit below the current state size does not evict
+    /// anything.
     package func install(_ new: Ruleset, limits: StateLimits) {
         precondition(isSettled, "cannot install a rules version while timers are due or a sweep is running")
         self.limits = limits
@@ -52,8 +53,8 @@ extension Engine {
         )
     }
 
-    /// The time until which the longest window may lack orders, or nil if it is complete. A limit on the state can
-    /// reduce orders to totals early, and a later rules version may have a window that would include them.
+    /// The time until which the longest window may be missing orders, or nil if the window is complete. Orders can be
+    /// missing if a state limit rolled them up early and a later rules version has a window that covers them.
     package var windowsIncompleteUntil: Int64? {
         guard let clock, latestRolledUpAt != .min else { return nil }
         let zone = rules.constants.zone
@@ -133,7 +134,7 @@ extension Engine {
         return sweep.oldNames.rung(Int(rung) - Engine.firstRemovedRung, of: oldIndex)
     }
 
-    /// Returns the decision with which a removed warning or tag ends, and computes the values for its effect.
+    /// Returns the decision that ends a removed warning or tag. Also computes the values that its effect reports.
     private func removal(_ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, _ sweep: Sweep, _ mute: Mute)
         -> Decision
     {

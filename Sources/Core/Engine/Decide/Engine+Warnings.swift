@@ -1,6 +1,6 @@
 // Raises a customer's churn warning when its rule becomes true, and resolves it when the rule becomes false. A cooldown
-// limits how often it is raised. A rule may read the "fit", which is the churn model and the statistics learned from
-// the shop's customers. Such a warning is raised at most once between two orders.
+// limits how often the warning is raised. A rule may read the "fit", which is the churn model and the statistics
+// learned from the shop's customers. A warning whose rule reads the fit is raised at most once between two orders.
 import Model
 import Rules
 
@@ -72,8 +72,8 @@ extension Entry {
 
     static let lastOrderMarkers: ClosedRange<Int64> = 0...1 << 21
 
-    /// Returns true if the customer has not ordered on a later day since this warning was raised. A warning that was
-    /// raised before it was limited to once between two orders has no `lastOrderMarker`, so its time is compared
+    /// Returns true if the day of the customer's last order has not advanced since this warning was raised. A warning
+    /// raised before the once-between-orders limit applied has no `lastOrderMarker`, so timestamps are compared
     /// instead.
     func wasRaised(sinceLastOrderOf features: Features) -> Bool {
         if value != 0 { return Entry.lastOrderMarker(of: features) <= value }
@@ -82,7 +82,8 @@ extension Entry {
 }
 
 extension Ruleset {
-    /// Returns true if these rules are the first to have a fit, a churn model, or a value for one of their statistics.
+    /// Returns true if these rules gain something that `previous` lacked: a fit, a churn model, or a value for a
+    /// statistic that they use.
     func hasFirstFit(after previous: Ruleset) -> Bool {
         fit.map { gainsValue(from: previous.fit, to: $0) } ?? false
     }

@@ -1,5 +1,5 @@
 // The names of the configured ladders (segmentations), rungs (segments), warnings and tags. They are stored as bytes at
-// fixed addresses, from which the engine copies them into output events.
+// fixed addresses, and the engine copies them from there into output events.
 import Rules
 
 /// Owns the names in manually managed memory, which avoids reference counting. The buffers are valid for the lifetime

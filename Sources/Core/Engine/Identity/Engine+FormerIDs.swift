@@ -1,5 +1,5 @@
-// Sets a customer's former ids (the ids that were merged into them) directly. This is for analyses that assign all
-// events to the surviving id beforehand, so that the engine never sees the merge.
+// Directly sets a customer's former ids, which are the ids that were merged into that customer. This is for analyses
+// that assign all events to the surviving id beforehand, so that the engine never sees the merge.
 import Model
 
 extension Engine {

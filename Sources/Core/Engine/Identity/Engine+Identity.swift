@@ -1,7 +1,7 @@
-// Erases customers, and merges an old customer id into the id that remains, the survivor. The two may be in different
-// shards, so a merge has three steps (docs/development/decisions/0051). `leave` removes the old id from its shard,
-// `suspend` stops the evaluation of rules for the survivor, and `join` adds the old id's state to the survivor. No
-// limit on the state's size ever causes one of these operations to be refused.
+// Erases and merges customers. A merge folds an old customer id into the id that remains, called the survivor. The two
+// ids may be in different shards, so a merge has three steps (docs/development/decisions/0051). `leave` removes the old
+// id from its shard, `suspend` stops the evaluation of rules for the survivor, and `join` adds the old id's state to
+// the survivor. These operations are never refused because of a state size limit.
 //
 // An operation takes effect at the later of the engine's clock and its `time`. If `time` is nil, the clock does not
 // change. To "decide" a customer means to evaluate the rules for them and emit the changes as effects.
@@ -10,8 +10,8 @@ import Rules
 
 extension Engine {
     /// Removes a customer, and emits an effect for the erasure. For an unknown id, the effect is emitted only if
-    /// `announcedAt` is given, which also serves as its time if the shard has no clock yet. Only a rebuild mutes this
-    /// effect, and backfill does not.
+    /// `announcedAt` is set. If the shard has no clock yet, `announcedAt` is also used as the effect's time. A rebuild
+    /// mutes this effect, but backfill does not.
     package func erase(_ id: UnsafeRawBufferPointer, at time: Int64?, announcedAt: Int64?, mute: Mute) {
         let ordinal = catchUp(id, to: time)
         suspensions[Array(id)] = nil
@@ -23,8 +23,8 @@ extension Engine {
         emitDeparture(.customerErased, of: id, at: now)
     }
 
-    /// Removes a customer who is merged into `survivor`, and returns their state for `join`. The result is empty for an
-    /// unknown id, unless `announcedAt` is given as in `erase`.
+    /// Removes a customer who is being merged into `survivor`, and returns their state for `join`. The result is empty
+    /// for an unknown id, unless `announcedAt` is given as in `erase`.
     package func leave(
         _ id: UnsafeRawBufferPointer, into survivor: UnsafeRawBufferPointer, at time: Int64?, announcedAt: Int64?,
         mute: Mute
@@ -68,11 +68,11 @@ extension Engine {
         suspensions[Array(id)] = suspension
     }
 
-    /// Adds a state that `leave` returned to the survivor `id`. `isLast` means that the survivor waits for no other
-    /// state, so the suspension ends and the rules are evaluated once. With `followsSender`, the clock first advances
-    /// to that of the shard that the state comes from.
+    /// Adds the state returned by `leave` to the survivor `id`. `isLast` means that no more states are expected, so the
+    /// suspension ends and the rules are evaluated once. If `followsSender` is true, the clock first advances to the
+    /// sending shard's clock.
     ///
-    /// Returns false if the state is damaged. The suspension ends nevertheless.
+    /// Returns false if the state is corrupt. A corrupt state does not keep the suspension from ending.
     package func join(
         _ id: UnsafeRawBufferPointer, state bytes: UnsafeRawBufferPointer, isLast: Bool, followsSender: Bool,
         wasSentBefore: Bool
@@ -87,7 +87,7 @@ extension Engine {
             unite(body, with: survivor, isNew: ordinal == nil, &suspension)
             // Merging an id without orders, such as a cookie, does not change the purchase history. The event that
             // linked the id then remains the cause of the changes, so that a first order still triggers playbooks
-            // (configured follow-up actions). Changes that are caused by a merge trigger none.
+            // (configured follow-up actions). Changes caused by a merge never trigger playbooks.
             if body.hasOrders || suspension.cause != .event { suspension.note(.merge) }
             archive?.endMove(to: survivor)
             ordinal = survivor
@@ -102,8 +102,8 @@ extension Engine {
         return bytes.isEmpty || state != nil
     }
 
-    /// Returns true if the customer is suspended, so that the rules must not be evaluated now. In that case, it stores
-    /// the cause for the evaluation at the end of the suspension.
+    /// Returns true if the customer is suspended, in which case the rules must not be evaluated now. The cause is then
+    /// saved for the evaluation that runs when the suspension ends.
     @inline(never)
     func defersDecision(_ ordinal: Int, cause: Cause, mute: Mute, event: UnsafeRawBufferPointer?) -> Bool {
         let id = table.withID(ordinal) { Array($0) }
@@ -113,7 +113,7 @@ extension Engine {
         if isApplyingFirstFit { suspension.isFirstFit = true }
         suspensions[id] = suspension
         // Take the customer off any rung (segment) that the current rules no longer have. The names of such rungs are
-        // kept only until the sweep, which re-evaluates all customers under new rules, has ended.
+        // kept only until the end of the sweep, which re-evaluates all customers under the new rules.
         let row = table.row(ordinal)
         for ladder in 0..<Limits.ladders where Int(row.pointee.rung(ladder)) >= Engine.firstRemovedRung {
             row.pointee.setRung(ladder, CustomerRow.noRung)
@@ -152,9 +152,9 @@ extension Engine {
         wheel.update(ordinal, table.rows)
     }
 
-    /// Reopens the warnings that were open for a merged id and whose rules still hold for the survivor, but that cannot
-    /// be raised again because of their cooldown. No event is emitted, because subscribers have already received these
-    /// warnings. Returns true if any warning was reopened.
+    /// Reopens a warning that was open for a merged id if its rule still holds for the survivor but its cooldown
+    /// prevents it from being raised again. No event is emitted, because subscribers have already received the warning.
+    /// Returns true if any warning was reopened.
     private func reopen(_ keys: [UInt64], _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at now: Int64)
         -> Bool
     {
@@ -171,8 +171,8 @@ extension Engine {
 
     // MARK: Effects
 
-    /// Opens the customer's stored entries, and calls `body` with the features and the `Decision` that are needed to
-    /// emit effects about the customer's removal.
+    /// Opens the customer's stored entries, and calls `body` with the features and the `Decision` needed to emit
+    /// effects about the customer's removal.
     private func withDecision(_ ordinal: Int, mute: Mute, _ body: (Features, Decision) -> Void) {
         let (row, now) = (table.row(ordinal), clock ?? 0)
         let savedBlock = store.open(row)

@@ -1,10 +1,10 @@
-// Adds the portrait of a merged id to that of the surviving customer. A portrait holds a customer's attributes, their
-// click counts, and the dimension values of their orders, such as product categories.
+// Adds the portrait of a merged id to the surviving customer's portrait. A portrait holds a customer's attributes,
+// their click counts, and the dimension values of their orders, such as product categories.
 import Model
 import Rules
 
 extension Engine {
-    /// Adds the items in `moved` to the portrait of the customer at `ordinal`. For each order that both ids know,
+    /// Adds the items in `moved` to the portrait of the customer at `ordinal`. For each order that both ids share,
     /// `orders` says whose dimension values are kept. `mergedAt` is the time of the merge, in ms.
     func unitePortrait(
         _ moved: [MovedCustomer.NamedItem], _ ordinal: Int, orders: [UInt64: OrderSource], mergedAt: Int64, now: Int64
@@ -15,8 +15,8 @@ extension Engine {
             .attribute: schema.names(of: .attribute), .clicks: schema.actions, .orderValue: schema.dimensions,
         ]
         // The values of one order and dimension are consecutive. `group` identifies the current run of values, and
-        // `isTaken` says whether they are copied to the survivor.
-        var (group, isTaken) = (nil as (order: UInt64, dimension: Int)?, false)
+        // `storesValues` says whether they are copied to the survivor.
+        var (group, storesValues) = (nil as (order: UInt64, dimension: Int)?, false)
         for named in moved {
             guard let field = fields[named.item.kind]?.firstIndex(of: named.name) else { continue }
             var item = named.item
@@ -30,9 +30,9 @@ extension Engine {
                 if group?.order != order || group?.dimension != field {
                     if orders[order] == .mergedID { removeValues(of: order, dimension: field, ordinal) }
                     let isEmpty = portraits.items(ordinal).values(ofOrder: order, dimension: field).isEmpty
-                    (group, isTaken) = ((order, field), isEmpty || orders[order] == .both)
+                    (group, storesValues) = ((order, field), isEmpty || orders[order] == .both)
                 }
-                if isTaken { named.text.withUnsafeBytes { addValue($0, dimension: field, to: order, ordinal) } }
+                if storesValues { named.text.withUnsafeBytes { addValue($0, dimension: field, to: order, ordinal) } }
             case .onlyProfiles, .tags: continue
             }
         }
@@ -62,8 +62,8 @@ extension Engine {
         }
     }
 
-    /// Returns a refused consent with its time moved forward to that of the merge, so that only a grant after the merge
-    /// overturns it. Any other consent is returned unchanged.
+    /// Moves a refusal's time forward to the merge time, so that only consent granted after the merge overrides it.
+    /// Granted consent is returned unchanged.
     private static func redated(_ consent: PortraitItem, to time: Int64) -> PortraitItem {
         guard consent.value == 0, time > consent.time else { return consent }
         return PortraitItem(.attribute, field: Int(consent.field), time: min(time, Limits.latestTime))

@@ -27,14 +27,14 @@ extension Engine {
         playbookStates[ordinal] = state
     }
 
-    /// Combines the first-seen and last-event times of the two ids. Profile updates and refunds that wait for their
-    /// order do not show that a customer is active, so their times count only if the other id has nothing better.
+    /// Combines the first-seen and last-event times of the two ids. Profile updates and unmatched refunds do not show
+    /// that a customer is active, so their times count only if the other id has nothing better.
     private func uniteEventTimes(
         _ moved: MovedCustomer.Body, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, isNew: Bool
     ) {
         let isActive = moved.hasOrders || moved.activity != nil
-        // Rank each id by what is known of it: 2 for orders or clicks, 1 for refunds only, 0 for profile updates only,
-        // and -1 for nothing. The higher rank supplies the last-event time.
+        // Rank each id by what is known about it: 2 for orders or clicks, 1 for refunds only, 0 for profile updates
+        // only, and -1 for nothing. The higher rank supplies the last-event time.
         let theirs = moved.portrait.first?.item.kind == .onlyProfiles ? 0 : isActive ? 2 : 1
         let own = isNew ? -1 : hasOnlyProfiles(ordinal, row) ? 0 : hasOnlyRefunds(row) ? 1 : 2
         row.pointee.firstSeen = min(row.pointee.firstSeen, moved.firstSeen)
@@ -74,11 +74,11 @@ extension Engine {
 
     // MARK: Entries
 
-    /// For an order that both ids know, the id whose dimension values (such as product categories) are kept.
+    /// Says which id supplies the dimension values, such as product categories, of an order that both ids share.
     enum OrderSource { case survivor, mergedID, both }
 
-    /// Replaces the survivor's entries with the union of both ids' entries. Returns the `OrderSource` of each order
-    /// that both ids know, by its key.
+    /// Replaces the survivor's entries with the union of both ids' entries. Returns the `OrderSource` of each shared
+    /// order, by order key.
     private func uniteEntries(
         _ moved: MovedCustomer.Body, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>,
         _ suspension: inout Suspension
@@ -134,7 +134,7 @@ extension Engine {
     }
 
     /// Copies a warning's cooldown or an unpaid order from the merged id, unless the survivor has a later one. The
-    /// merged id's pending downgrades are not copied, so the survivor's own grace periods stay.
+    /// merged id's pending downgrades are not copied, so the survivor's own grace periods are unaffected.
     private func carry(_ moved: Entry, _ row: UnsafeMutablePointer<CustomerRow>, _ suspension: inout Suspension) {
         var entry = moved
         if moved.kind == .warning {

@@ -1,4 +1,5 @@
-// Remembers the ids that were merged into each customer of a shard, so that queries find the customer by them.
+// Remembers the ids that were merged into each customer of a shard, so that queries can look a customer up by a former
+// id.
 import Model
 
 struct FormerIDs {
@@ -42,7 +43,7 @@ struct FormerIDs {
 }
 
 extension ByteBuffer {
-    /// Appends a length byte and then the text, which must have 1 to 255 bytes.
+    /// Appends a length byte and then the text, which must be 1 to 255 bytes long.
     func appendShortText(_ text: [UInt8]) {
         append(UInt8(text.count))
         append(contentsOf: text)
@@ -63,8 +64,8 @@ extension CustomerReader {
 
     package func formerIDs(of ordinal: Int) -> [[UInt8]] { engine.formerIDs[ordinal] }
 
-    /// Returns true while a merge into this customer is under way. Their rungs (segments) and warnings are then those
-    /// from before the merge, and a new customer has no rung yet.
+    /// Returns true while a merge into this customer is under way. Until it ends, the customer keeps their pre-merge
+    /// rungs (segments) and warnings, and a new customer has no rung yet.
     package func isBeingMerged(_ ordinal: Int) -> Bool {
         !engine.suspensions.isEmpty && withID(ordinal) { engine.suspensions[Array($0)] != nil }
     }

@@ -5,8 +5,8 @@ import Model
 import Rules
 
 struct MovedCustomer {
-    /// One item of the customer's portrait (an attribute, a click count or a dimension value of an order), with its
-    /// field's name and its text. An attribute's name is followed by its type.
+    /// One portrait item, together with its field name and its text. An item is an attribute, a click count or an
+    /// order's dimension value. For an attribute, `name` also includes the type.
     struct NamedItem {
         var item: PortraitItem
         var name: String
@@ -19,7 +19,7 @@ struct MovedCustomer {
         var lastEvent: Int64
         var rolledUp: RolledUpOrders?
         var activity: Activity?
-        /// The rates to which `entries` refer.
+        /// The exchange rates that `entries` refer to.
         var rates: [ExchangeRate] = []
         var entries: [Entry] = []
         var playbookEntries: [PlaybookState.Entry] = []
@@ -143,7 +143,7 @@ extension MovedCustomer.Body {
 }
 
 extension PortraitSchema {
-    /// Returns the names by which moved items of this kind are matched, in the order of their fields.
+    /// Returns the names used to match moved items of this kind, in field order.
     func names(of kind: PortraitItem.Kind) -> [String] {
         switch kind {
         case .attribute: attributes.map { "\($0.name) \($0.type.rawValue)" }
@@ -155,7 +155,7 @@ extension PortraitSchema {
 }
 
 extension Entry {
-    /// Returns the index of the exchange rate to which this entry refers, if any.
+    /// Returns the index of the exchange rate that this entry refers to, if any.
     func rateIndex(among rates: Int) -> Int? {
         if kind == .paid { return rateIndex }
         guard kind == .pendingRefund, case .rate(let index)? = PendingAmount(value: value, rates: rates)?.currency
@@ -166,7 +166,7 @@ extension Entry {
     fileprivate func with(rateIndex index: Int) -> Entry {
         if kind == .paid { return Entry(paid: value, rateIndex: index, order: key) }
         // Changing the rate index changes the pending refund's `pendingID`, while its `appliedEvent` entry keeps the
-        // old one. `OrderRecords` pairs the two entries nevertheless.
+        // old one. `OrderRecords` can still pair the two entries.
         var entry = self
         entry.value =
             PendingAmount(PendingAmount(value: value, rates: Limits.paidRates)?.units ?? 0, .rate(index)).value

@@ -1,6 +1,6 @@
-// Collects what a customer's stored entries say about one order: its amount, lines, refunds and updates. The form is
-// independent of any shard. When two customer ids are merged and both know an order, their `OrderRecords` are combined
-// as if the old id's events had been read before those of the surviving id (the survivor).
+// Collects what a customer's stored entries say about one order: its amount, lines, refunds and updates. This
+// representation is independent of any shard. When two customer ids are merged and both have the same order, their
+// `OrderRecords` are combined as if the old id's events had been read before those of the surviving id (the survivor).
 import Model
 import Rules
 
@@ -24,8 +24,8 @@ struct OrderRecords {
     /// The number of decimal places of the base currency.
     private let places: Int
 
-    /// Groups the entries by the order that they belong to, in the sequence in which the orders first appear. `tag`
-    /// identifies an order within one customer.
+    /// Groups the entries by order. The groups are sorted by first appearance. `tag` identifies an order within one
+    /// customer.
     static func all(in entries: [Entry], rates: [ExchangeRate], places: Int) -> [(tag: UInt64, records: OrderRecords)] {
         var (tags, groups) = ([UInt64](), [UInt64: [Entry]]())
         for entry in entries where entry.isOrderOrPendingRefund || entry.isAttachedToOrder {
@@ -100,9 +100,9 @@ struct OrderRecords {
             && refunds.allSatisfy { $0.applied.time < purchase.time }
     }
 
-    /// Returns true if the version of the order in `later` wins over this one. The newer update wins, and in a tie the
-    /// one that is not voided. Ties occur when an order moves between customers: the same update voids it for one id
-    /// and counts it for the other.
+    /// Returns true if `later`'s version of the order wins over this one. The newer update wins, and a tie goes to the
+    /// version that is not voided. Ties occur when an order moves between customers: the same update voids it for one
+    /// id and counts it for the other.
     private func yields(to later: OrderRecords) -> Bool {
         guard let order, let other = later.order else { return later.order != nil }
         if latest != nil || later.latest != nil {
@@ -120,15 +120,18 @@ struct OrderRecords {
     }
 
     /// Returns amounts that add up to the total of the given lines, in the order's currency. A line stores its own
-    /// amount only if it was read while `identity` was configured, so for all lines together the order's total is used.
-    private func amounts(of some: [Entry]) -> [Int64] {
-        if !some.isEmpty && some.count == lines.count { return [gross] }
-        return some.filter { $0.flags.contains(.hasAmount) }.map(\.payload)
+    /// amount only if it was read while `identity` was configured. If `subset` has all of the order's lines, the
+    /// order's total is therefore used instead.
+    private func amounts(of subset: [Entry]) -> [Int64] {
+        if !subset.isEmpty && subset.count == lines.count { return [gross] }
+        return subset.filter { $0.flags.contains(.hasAmount) }.map(\.payload)
     }
 
-    private func baseAmount(of some: [Entry]) -> Int64 {
-        if let order, !some.isEmpty, some.count == lines.count, !order.flags.contains(.refunded) { return order.sum }
-        return amounts(of: some).reduce(0) { $0 + (paid?.rate.toBase(max(0, $1), places: places) ?? $1) }
+    private func baseAmount(of subset: [Entry]) -> Int64 {
+        if let order, !subset.isEmpty, subset.count == lines.count, !order.flags.contains(.refunded) {
+            return order.sum
+        }
+        return amounts(of: subset).reduce(0) { $0 + (paid?.rate.toBase(max(0, $1), places: places) ?? $1) }
     }
 
     /// Adds the lines and refunds that this order lacks. `other` must be in the same currency.

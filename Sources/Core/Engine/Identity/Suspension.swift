@@ -4,23 +4,25 @@
 import Model
 
 struct Suspension: Equatable {
-    /// The shard's clock at the latest merge, in ms, or .min if it had none.
+    /// The shard's clock at the latest merge, in ms, or `.min` if the shard had no clock yet.
     var since: Int64
     /// False if the merges and all events since then were backfill. The final evaluation then emits no events.
     var isLive: Bool
-    /// The cause that the final evaluation reports: of all causes so far, the one that comes first in `precedence`.
+    /// The cause that the final evaluation reports, which is the highest-precedence cause seen so far.
     private(set) var cause = Cause.deadline
     /// The id of the latest event if `cause` is `.event`, and otherwise empty.
     private(set) var event: [UInt8] = []
-    /// True if the customer's first evaluation with a fit (the model learned from the shop's customers) was deferred.
+    /// True if the suspension deferred the customer's first evaluation with a fit (the model learned from the shop's
+    /// customers).
     var isFirstFit = false
     /// The keys of the warnings that were open for the merged ids.
     var openWarnings: [UInt64] = []
 
     init(since: Int64, isLive: Bool) { (self.since, self.isLive) = (since, isLive) }
 
-    /// The causes, from the highest precedence to the lowest. A new rules version comes first, so that the changes that
-    /// it causes trigger no playbook (a configured follow-up action), just as for customers who are not suspended.
+    /// The causes, from the highest precedence to the lowest. A new rules version comes first, so that its changes do
+    /// not trigger playbooks (configured follow-up actions). This matches the behaviour for customers who are not
+    /// suspended.
     private static let precedence: [Cause] = [.version, .merge, .event, .deadline]
 
     /// Records the cause of a deferred evaluation, unless an earlier cause takes precedence.
@@ -31,7 +33,7 @@ struct Suspension: Equatable {
 }
 
 extension [[UInt8]: Suspension] {
-    /// Writes the suspensions in the order of their customers' ids (docs/development/formats/snapshot.md).
+    /// Writes the suspensions sorted by customer id (docs/development/formats/snapshot.md).
     func append(to buffer: ByteBuffer) {
         for (customer, suspension) in sorted(by: { $0.key.lexicographicallyPrecedes($1.key) }) {
             buffer.appendShortText(customer)

@@ -1,16 +1,18 @@
 // Runs the playbooks, which are automated campaigns, for one customer (docs/playbooks.md).
 //
 // When a playbook's trigger fires, the customer first waits, and then enters the playbook unless they are skipped. Such
-// an entry is called a trial. On entry they are assigned either to an arm (a variant of the action), whose action is
-// then due, or to the holdout (the control group). An action that becomes pointless, for example because the customer
-// has ordered, is withdrawn. An effect is an output event, and an ordinal is the index of a customer's row.
+// an entry is called a trial. On entry, the customer is assigned to an arm (a variant of the action) or to the holdout
+// (the control group). For an arm, the action becomes due immediately. An action that becomes pointless, for example
+// because the customer has ordered, is withdrawn. An effect is an output event, and an ordinal is the index of a
+// customer's row.
 import Model
 import Rules
 
 extension Engine {
     /// Records which playbooks a change has triggered, for `decidePlaybooks` at the end of the same decision. Changes
     /// that are repeated during a rebuild also trigger playbooks, so that the rebuild produces the same entries.
-    /// Changes caused by a merge do not, because the person may already have had them under their other id.
+    /// Changes caused by a merge do not, because the same changes may already have happened under the person's other
+    /// id.
     @inline(never)
     func noteTriggers(_ decision: Decision, where isFired: (Playbook) -> Bool) {
         if decision.cause == .version || decision.cause == .merge || decision.mute == .backfill { return }
@@ -18,7 +20,7 @@ extension Engine {
     }
 
     /// Advances the customer's waits and actions, and starts a wait for each playbook that was triggered. Returns the
-    /// time at which the customer's next wait ends.
+    /// end time of the customer's next wait.
     @inline(never)
     func decidePlaybooks(_ features: Features, _ decision: Decision) -> Int64 {
         let (ordinal, fired) = (decision.ordinal, exchange(&firedTriggers, with: 0))
@@ -49,8 +51,8 @@ extension Engine {
         while !pass.state.steps.isEmpty { pass.end(0, reason) }
     }
 
-    /// Emits a marketing system's feedback about a campaign to the topic of trials. Feedback from backfill is emitted
-    /// too, so that past campaigns can be measured.
+    /// Emits a marketing system's feedback about a campaign to the trials topic. Feedback from backfill is emitted too,
+    /// so that past campaigns can be measured.
     @inline(never)
     func emitFeedback(_ input: EngineInput, _ ordinal: Int, at now: Int64) {
         var (campaign, arm) = (nil as (kind: FeedbackKind, name: String)?, "")
@@ -72,8 +74,8 @@ extension Engine {
     /// Emits an effect about a trial, an action or feedback. `name` is the playbook or campaign. `word` is the reason
     /// for a skip or a withdrawal, or the kind of feedback. EffectTrial.swift describes the other arguments.
     ///
-    /// Backfill does not mute these effects, because it never triggers a playbook, and a withdrawal must reach the
-    /// destination of the action.
+    /// Backfill does not mute these effects, because backfill never triggers a playbook, and a withdrawal must always
+    /// reach the action's destination.
     fileprivate func emitTrial(
         _ kind: EffectKind, _ name: String, arm: String = "", word: String = "", at time: Int64, triggeredAt: Int64 = 0,
         favourite: [UInt8] = [], _ features: Features, _ decision: Decision
@@ -220,6 +222,7 @@ private struct PlaybookPass {
 }
 
 extension CustomerReader {
-    /// Returns a customer's remembered entries, and their waits and actions. An action may have expired since.
+    /// Returns a customer's past playbook entries, waits and actions. The result may include actions that have since
+    /// expired.
     package func playbooks(of ordinal: Int) -> PlaybookState { engine.playbookStates[ordinal] }
 }

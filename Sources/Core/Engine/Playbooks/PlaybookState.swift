@@ -19,7 +19,7 @@ package struct PlaybookState: Equatable, Sendable {
         package var since: Int64
         /// For a wait, the time at which the customer is due to enter. For an action, the time at which it expires.
         package var until: Int64
-        /// The time of the customer's latest order when the trigger fired, or .min if they had none.
+        /// The time of the customer's last order before the trigger fired, or `.min` if there was none.
         var lastOrder: Int64
 
         package var isAction: Bool { !arm.isEmpty }
@@ -37,7 +37,7 @@ package struct PlaybookState: Equatable, Sendable {
     }
 
     /// Adds an entry, and drops the old ones that are no longer needed. The frequency cap needs the latest
-    /// `Limits.cappedEntries` entries, and the setting `again` needs the latest entry of each playbook.
+    /// `Limits.cappedEntries` entries, and the `again` setting needs the latest entry of each playbook.
     mutating func enter(_ playbook: String, at time: Int64) {
         entries.append(Entry(playbook: playbook, time: time))
         for index in entries.indices.dropLast(Limits.cappedEntries).reversed()

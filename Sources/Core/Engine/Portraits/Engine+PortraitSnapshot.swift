@@ -25,7 +25,8 @@ extension Engine {
         }
     }
 
-    /// Restores the items of a customer whose row has been restored. Throws unless an engine could have written them.
+    /// Restores a customer's portrait items. The row must be restored first. Throws unless an engine could have written
+    /// the items.
     func restorePortrait(_ bytes: UnsafeRawBufferPointer, of ordinal: Int) throws(ByteReader.CorruptDataError) {
         let rules = storedRules(of: table.row(ordinal))
         var reader = ByteReader(bytes)
@@ -38,7 +39,7 @@ extension Engine {
             var item = PortraitItem(kind, field: field, value: value, time: time)
             let earlier = portraits.items(ordinal)
             if kind == .orderValue { orderValues += 1 }
-            // Only the values of one order may be equal in the sort order.
+            // Items must be strictly ascending, except that the dimension values of one order may compare equal.
             let isInOrder = earlier.last.map { kind == .orderValue ? !item.precedes($0) : $0.precedes(item) } ?? true
             guard Engine.isValidTime(time), Engine.isValid(item, rules), isInOrder,
                 orderValues <= Limits.valuesPerCustomer

@@ -16,8 +16,9 @@ extension Engine {
         var hasChanged = false
         let isOrder = input.kind == .purchase || input.kind == .order
         var order: UInt64?
-        // The current dimension, whether its values are stored for the order, and how many of them have been read.
-        var (dimension, isTaken, count) = (-1, false, 0)
+        // `dimension` is the dimension being read, `storesValues` says whether its values are stored for the order, and
+        // `count` is the number of values read so far.
+        var (dimension, storesValues, count) = (-1, false, 0)
         for value in PortraitUpdate(input.portrait) {
             switch value.kind {
             case .text, .integer, .cleared:
@@ -28,8 +29,8 @@ extension Engine {
                 let isFirst = value.field != dimension
                 dimension = value.field
                 guard let order else { continue }
-                if isFirst { isTaken = beginDimension(dimension, of: order, input, outcome, ordinal) }
-                guard isTaken else { continue }
+                if isFirst { storesValues = beginDimension(dimension, of: order, input, outcome, ordinal) }
+                guard storesValues else { continue }
                 count = isFirst ? 1 : count + 1
                 // Repeated values count towards this limit too, because each value has to be compared with the order's
                 // other values.
@@ -51,8 +52,8 @@ extension Engine {
         return hasChanged
     }
 
-    /// Returns true if the memory budget has room for one more item with a new string of this length. Otherwise it
-    /// counts a dropped value. The result does not depend on whether the string is already stored.
+    /// Returns true if the memory budget has room for one more item with a new string of this length. Otherwise the
+    /// value is counted as dropped. The result does not depend on whether the string is already stored.
     private func hasRoomForItem(textLength: Int = 0) -> Bool {
         let needed = StateSize.portrait(items: 1) + StateSize.text(length: textLength, isShared: true)
         if let budget = limits.bytes, size + needed > budget {
@@ -74,7 +75,7 @@ extension Engine {
         let index = items.lowerBound(new)
         let old = index < items.count && !new.precedes(items[index]) ? items[index] : nil
         if type == .consent {
-            // Many systems send null for what they do not know, and that must not erase a refusal.
+            // Many systems send null for unknown values, and that must not erase a refusal.
             if update.kind == .cleared { return false }
             if new.value != 0 && !input.isLiveProfile { new.value = PortraitItem.impliedConsent }
             if let old, !Engine.consent(new, replaces: old) { return false }
@@ -104,9 +105,8 @@ extension Engine {
         return old?.value != new.value
     }
 
-    /// Returns whether a new value of a consent replaces the stored one. An explicit value beats an implied one, then
-    /// the later time wins, and then a refusal wins. The result therefore does not depend on the order in which they
-    /// arrive.
+    /// Returns whether a new consent value replaces the stored one. An explicit value beats an implied one. Ties go to
+    /// the later value, and then to a refusal. The result therefore does not depend on arrival order.
     static func consent(_ new: PortraitItem, replaces old: PortraitItem) -> Bool {
         func rank(_ item: PortraitItem) -> (Int, Int64, Int) {
             (item.value == PortraitItem.impliedConsent ? 0 : 1, item.time, item.value == 0 ? 1 : 0)
@@ -116,7 +116,8 @@ extension Engine {
 
     // MARK: Dimensions
 
-    /// Removes the values that the event replaces. Returns false if the order keeps its values instead.
+    /// Removes the values that the event replaces. Returns false if the order keeps its existing values and the event's
+    /// values must be ignored.
     private func beginDimension(
         _ dimension: Int, of order: UInt64, _ input: EngineInput, _ outcome: Outcome, _ ordinal: Int
     ) -> Bool {
@@ -177,8 +178,8 @@ extension Engine {
         let days = items.clicks(ofAction: action)
         var click = PortraitItem(.clicks, field: action, value: count, time: time)
         let next = items.lowerBound(click)
-        // If there is an item for the same day, it is next to the insertion point. After a change of the time zone,
-        // both neighbours may be on that day. Updating the later one keeps their times distinct.
+        // If there is an item for the same day, it is next to the insertion point. After a time zone change, both
+        // neighbours may be on that day. Updating the later one keeps their times distinct.
         for index in (next - 1..<next + 1).clamped(to: days).reversed()
         where zone.day(of: items[index].time) == clickDay {
             click = PortraitItem(
@@ -188,8 +189,8 @@ extension Engine {
         }
         guard hasRoomForItem() else { return }
         portraits.insert(click, at: next, of: ordinal)
-        // One more day is kept, because the date can move backwards. The latest item always stays, because the rule
-        // function `since` needs it.
+        // One extra day is kept, because the date can move backwards. The latest item always stays, because the `since`
+        // rule function needs it.
         let lastExpiredDay = day(at: now).day - Limits.actionDays - 1
         let expired = portraits.items(ordinal)[days].prefix { zone.day(of: $0.time) <= lastExpiredDay }
         portraits.remove(expired.indices, of: ordinal)
@@ -205,8 +206,8 @@ extension Engine {
             && portraits.items(ordinal).first?.kind == .onlyProfiles
     }
 
-    /// Updates the customer's event times for a profile event, or for the first other event of a customer who has had
-    /// only profile events.
+    /// Updates the customer's event times for a profile event, or for the customer's first non-profile event after only
+    /// profile events.
     @inline(never)
     func updateProfileTimes(
         _ input: EngineInput, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, followsOnlyProfiles: Bool
@@ -250,6 +251,6 @@ extension Engine {
 }
 
 extension UnsafeBufferPointer<PortraitItem> {
-    /// The index at which the values of orders begin. They come last.
+    /// The index of the first order value. Order values sort after all other items.
     var firstOrderValue: Int { lowerBound(PortraitItem(.orderValue, value: .min)) }
 }

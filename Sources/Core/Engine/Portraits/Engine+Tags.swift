@@ -5,8 +5,8 @@ import Model
 import Rules
 
 extension Engine {
-    /// Updates the customer's tags. Returns the time at which a tag can next change, and whether a click could change
-    /// one sooner. Storing the tags can move the portrait items that `features` points to.
+    /// Updates the customer's tags. Returns the earliest time at which a tag can change, and whether a click could
+    /// change a tag before then. Storing the tags can move the portrait items that `features` points to.
     @inline(never)
     func decideTags(_ features: Features, _ decision: Decision, _ causes: InheritedCauses) -> (
         until: Int64, dependsOnClicks: Bool

@@ -5,7 +5,7 @@ import Model
 import Rules
 
 struct FieldTranslation {
-    /// For each old index, the new one, or nil if the name is gone or has another type.
+    /// Each array maps an old index to the new one, or to nil if the field was removed or its type changed.
     private let attributes: [Int?]
     private let dimensions: [Int?]
     private let actions: [Int?]
@@ -22,7 +22,7 @@ struct FieldTranslation {
         }
     }
 
-    /// Returns the item with its new index, or nil if nothing of it remains.
+    /// Returns the item with its new index, or nil if the item no longer applies.
     func translated(_ item: PortraitItem) -> PortraitItem? {
         var item = item
         let field: Int?
@@ -47,8 +47,8 @@ struct FieldTranslation {
 }
 
 extension Engine {
-    /// Translates a customer's items to the current version, and deletes those that it no longer declares. Returns the
-    /// old indexes of the customer's tags that were removed.
+    /// Translates a customer's items to the current version, and deletes the items whose fields are no longer declared.
+    /// Returns the old indexes of the customer's tags that were removed.
     func translatePortrait(_ ordinal: Int, _ translation: FieldTranslation, from old: Ruleset) -> [Int] {
         let items = portraits.items(ordinal)
         let tags = items.index(of: .tags).map { items[$0].value } ?? 0

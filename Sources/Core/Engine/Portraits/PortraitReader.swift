@@ -1,5 +1,5 @@
-// Loads portraits (each customer's attributes, tags and preferences) for a query. The query's rules may declare
-// different fields from the rules under which a customer is stored, so the field indexes are translated if necessary.
+// Loads portraits (each customer's attributes, tags and preferences) for a query. A customer may be stored under rules
+// that declare different fields from the query's rules, so field indexes are translated when necessary.
 import Model
 import Rules
 

@@ -1,5 +1,5 @@
 // Stores portraits, which are sorted lists of items with each customer's attributes, tags and preferences. Each
-// customer's items have a memory block of their own, apart from the orders. The orders can therefore stay in their
+// customer's items have their own memory block, separate from the orders. The orders can therefore stay in their
 // compact encoding, and nothing is allocated if portraits are not used. An ordinal is the index of a customer's row.
 import CMemory
 import Model
@@ -28,8 +28,8 @@ struct PortraitStore {
         return UnsafeBufferPointer(start: block.start, count: Int(block.count))
     }
 
-    /// Prefetches the first cache lines of a customer's items together, since a binary search would wait for each in
-    /// turn.
+    /// Prefetches the first cache lines of a customer's items all at once, because a binary search would otherwise
+    /// stall on each line in turn.
     @inline(__always)
     func prefetchItems(_ ordinal: Int) {
         let bytes = UnsafeRawBufferPointer(items(ordinal))
@@ -92,7 +92,8 @@ struct PortraitStore {
 }
 
 extension PortraitItem {
-    /// Returns the code of the item's text, or nil if it has none. `schema` is the one under which it was stored.
+    /// Returns the code of the item's text, or nil if it has none. `schema` must be the schema that the item was stored
+    /// under.
     func textCode(_ schema: PortraitSchema) -> UInt32? {
         if kind == .orderValue { return code }
         let hasText = kind == .attribute && value != PortraitItem.cleared && schema.attributes[Int(field)].type.isText

@@ -19,12 +19,12 @@ struct PortraitTexts {
     /// The size of the texts according to `StateSize`.
     private(set) var size = 0
 
-    /// The texts by their codes. The buffer is valid until a text is added.
+    /// All texts, indexed by code. The buffer is valid until a text is added.
     var all: UnsafeBufferPointer<PortraitText> { UnsafeBufferPointer(slots) }
 
     subscript(code: UInt32) -> UnsafeRawBufferPointer { slots[Int(code)].bytes }
 
-    /// Returns the code of a text, and counts one more reference to it.
+    /// Increments a text's reference count and returns its code.
     mutating func retain(_ text: UnsafeRawBufferPointer, isShared: Bool) -> UInt32 {
         if isShared, let code = sharedCodes[Key(bytes: text)] {
             slots[Int(code)].references += 1

@@ -9,14 +9,16 @@ extension CustomerReader {
         /// For each ladder, the string ids of the customer's rung before and after. -1 means no rung, or a rung that
         /// the query's rules do not have.
         ///
-        /// A downgrade counts even if it would wait for a grace period, unless it is pending already.
+        /// A downgrade counts as a change even if it would have to wait out a grace period. A downgrade that is already
+        /// pending does not count.
+        ///
         /// `selected` is the rung that the rules alone select, without a margin, a hold or a grace period.
         package var rungs: [(before: Int32, after: Int32, selected: Int32)]
         /// The number of warnings that would be raised or resolved.
         package var warnings: Int
         package var hasOrder = false
-        /// The number of warnings that would be raised without an event, because the rules have their first fit (the
-        /// model and statistics learned from the shop's customers).
+        /// The number of warnings that would be raised without an event, because these are the first rules with a fit
+        /// (the model and statistics learned from the shop's customers).
         package var mutedWarnings = 0
     }
 
@@ -67,7 +69,7 @@ extension CustomerReader {
         for (index, warning) in rules.warnings.enumerated() {
             let isOpen = features.openWarnings & 1 << UInt32(index) != 0
             let holds = warning.compiled.holds(features, constants)
-            // A warning that backfill raised emits no resolution and starts no cooldown.
+            // A warning raised by backfill emits no resolution and starts no cooldown.
             let emittedAt = warningEntries[index].flatMap { $0.flags.contains(.muted) ? nil : $0.time }
             let isCooldownOver = emittedAt.map { $0 + warning.source.cooldown <= timestamp } ?? true
             if isOpen && !holds && emittedAt != nil { change.warnings += 1 }

@@ -129,8 +129,8 @@ package final class CustomerReader {
     /// It is valid until the portrait or the features of another customer are read.
     package func portrait(of ordinal: Int) -> Portrait { portraits.load(ordinal, day: day) }
 
-    /// Returns the number of days on which the customer ordered, and the days from their first order to their last.
-    /// `features` must belong to the same customer.
+    /// Returns the number of days on which the customer ordered, and the number of days between their first and last
+    /// orders. `features` must belong to the same customer.
     package func purchases(of ordinal: Int, _ features: Features) -> (days: Int64, span: Int64) {
         let row = engine.table.row(ordinal)
         let recomputesDays = hasDifferentZone || row.pointee.version != UInt8(truncatingIfNeeded: engine.versionNumber)
@@ -152,7 +152,7 @@ package final class CustomerReader {
         return (Int64(totals.count), Int64(totals.days), totals.net, totals.first, totals.last)
     }
 
-    /// Returns true if the longest window lacks some of the customer's orders, because a limit reduced them to totals
+    /// Returns true if the longest window is missing some of the customer's orders because a limit rolled them up
     /// early.
     package func hasIncompleteWindow(_ ordinal: Int) -> Bool {
         rolledUp(of: ordinal).map { constants.zone.day(of: $0.last) > lastDayBeforeWindows } ?? false
@@ -172,8 +172,8 @@ package final class CustomerReader {
 
     /// Returns the rung that a ladder selects for a customer who is on `current`. This includes the margin, which
     /// loosens the current rung's thresholds, and the hold, which delays a downgrade after an unpaid or refunded order.
-    /// `heldUntil` is the end of the hold, if the rung would be lower without it. `features` must belong to the same
-    /// customer.
+    /// `heldUntil` is the end of the hold, and is set only if the hold is preventing a downgrade. `features` must
+    /// belong to the same customer.
     package func placement(of ordinal: Int, on ladder: Int, from current: Int, _ features: Features) -> (
         placement: LadderCode.Placement, heldUntil: Int64?
     ) {
@@ -185,14 +185,15 @@ package final class CustomerReader {
         return (placement, heldUntil)
     }
 
-    /// Returns the time until which an unpaid or refunded order keeps a warning from being raised, or nil if none does.
+    /// Returns the end of a warning's hold, or nil if no hold is active. During a hold, an unpaid or refunded order
+    /// keeps the warning from being raised.
     package func holdEnd(of ordinal: Int, warning: Int, _ features: Features) -> Int64? {
         engine.uncountedOrders(engine.table.row(ordinal), features)
             .end(ofHold: query.rules.warnings[warning].source.hold, at: features.time)
     }
 
-    /// Returns the first time before `end` at which the customer would move to another rung without any new event, and
-    /// that rung. The ladder must not refer to another ladder.
+    /// Returns the time and the new rung of the customer's next rung change before `end`, assuming that no further
+    /// event arrives. The ladder must not refer to another ladder.
     package func nextRungChange(of ordinal: Int, on ladder: Int, before end: Int64) -> (at: Int64, rung: Int)? {
         let now = timestamp
         defer { setTime(at: now) }
@@ -232,8 +233,8 @@ package final class CustomerReader {
         return found
     }
 
-    /// Returns true if a retained order from before `end` has a refund that came as an event of its own. The refunds of an
-    /// imported order are part of an order update instead.
+    /// Returns true if a retained order placed before `end` was refunded by a separate refund event. Imported orders
+    /// carry their refunds in an order update instead.
     package func hasRefundEvent(_ ordinal: Int, ofOrderBefore end: Int64) -> Bool {
         var (refunded, updated) = (Set<UInt64>(), Set<UInt64>())
         engine.store.forEach(of: engine.table.row(ordinal)) { entry in
@@ -255,8 +256,8 @@ package final class CustomerReader {
 
     package func hasClicked(_ ordinal: Int) -> Bool { engine.table.row(ordinal).pointee.contents.contains(.activity) }
 
-    /// Calls `body` for each of the customer's retained orders, unsorted. It receives the order's day, its net amount
-    /// in minor units, and whether it counts as an order.
+    /// Calls `body` for each of the customer's retained orders, unsorted. `body` receives the order's day, its net
+    /// amount in minor units, and whether it counts as an order.
     package func forEachOrder(of ordinal: Int, _ body: (_ day: Int64, _ net: Int64, _ isCounted: Bool) -> Void) {
         engine.store.forEach(of: engine.table.row(ordinal)) { entry in
             if entry.kind == .order { body(entry.day, entry.net, !entry.isFullyRefunded) }
@@ -275,8 +276,8 @@ package final class CustomerReader {
         return raised
     }
 
-    /// Returns the names of the customer's open warnings that backfill raised. No event was emitted for them, and none
-    /// will be when they are resolved.
+    /// Returns the names of the customer's open warnings that were raised by backfill. Such warnings emit no event when
+    /// they are raised or resolved.
     package func mutedWarnings(of ordinal: Int) -> [String] {
         var keys: [UInt64] = []
         engine.store.forEach(of: engine.table.row(ordinal)) { entry in
@@ -309,8 +310,8 @@ package final class CustomerReader {
         }
     }
 
-    /// Returns the name of the customer's stored rung on the ladder that has this index in the query's rules. Returns
-    /// nil if the engine's rules have no ladder of that name.
+    /// Returns the name of the customer's stored rung on a ladder. `ladder` is an index into the query's ladders.
+    /// Returns nil if the engine's rules have no ladder with the same name.
     package func rung(of ordinal: Int, on ladder: Int) -> String? {
         let row = engine.table.row(ordinal)
         let hasOldVersion = row.pointee.version != UInt8(truncatingIfNeeded: engine.versionNumber)
@@ -351,8 +352,9 @@ package final class CustomerReader {
 
 /// Maps the rung indexes stored in rows to the string ids that the query's rules use for those rungs.
 private struct RungStringIDs {
-    /// One element for each ladder of the query's rules. It holds the ladder's index in the rules that wrote the rows,
-    /// and the string id of each rung of that ladder. The id is -1 for a rung that the query's rules lack.
+    /// One element for each ladder of the query's rules. `index` is the ladder's index in the rules that the rows were
+    /// stored under, and `texts` holds the string id of each of its rungs. The id is -1 for a rung that the query's
+    /// rules lack.
     private let ladders: [(index: Int, texts: [Int32])]
 
     init(_ queryRules: Ruleset, of rows: Ruleset) {

@@ -3,8 +3,8 @@ import Model
 import Rules
 
 extension Engine {
-    /// Returns an engine that holds only the customer at index `ordinal`, as of the current clock. The copy suppresses
-    /// none of its output events, and this engine is not changed.
+    /// Returns an engine that holds only the customer at index `ordinal`, as of the current clock. The copy never mutes
+    /// output events. This engine is left unchanged.
     package func isolatedCopy(_ ordinal: Int) -> Engine {
         let single = Engine(rules: rules, limits: limits, hashKey: hashKey)
         let (header, customer) = (ByteBuffer(capacity: 256), ByteBuffer(capacity: 4_096))

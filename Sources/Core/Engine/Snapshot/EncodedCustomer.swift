@@ -38,7 +38,7 @@ struct EncodedCustomerHeader: BitwiseCopyable {
     enum Section: UInt16 {
         /// `RolledUpOrders.days`, if it differs from `estimatedDays`.
         case rolledUpDays = 1
-        /// The items of the portrait, if there are any.
+        /// The portrait items, if there are any.
         case portrait
         /// The `PlaybookState`, unless it is empty.
         case playbooks
@@ -94,7 +94,7 @@ struct EncodedCustomer {
     let header: EncodedCustomerHeader
     /// The whole encoded customer.
     let bytes: UnsafeRawBufferPointer
-    /// The number of days with a rolled-up order, if a section states it.
+    /// The number of days with a rolled-up order. Set only if the `rolledUpDays` section is present.
     fileprivate var rolledUpDays: UInt32?
     fileprivate(set) var portrait: UnsafeRawBufferPointer?
     fileprivate(set) var playbooks: UnsafeRawBufferPointer?
@@ -123,7 +123,7 @@ struct EncodedCustomer {
         return rolledUp
     }
 
-    /// Reads the sections. Returns false unless an engine would have written exactly these.
+    /// Reads the sections. Returns false if they are corrupt or not in canonical form.
     fileprivate mutating func readSections() -> Bool {
         let estimate = rolledUp?.estimatedDays
         var reader = ByteReader(UnsafeRawBufferPointer(rebasing: bytes[(header.bytesBeforeSections + 4)...]))
@@ -149,7 +149,7 @@ struct EncodedCustomer {
     }
 }
 
-/// Iterates over encoded customers in bytes that may be corrupt.
+/// Iterates over encoded customers. The input may be corrupt.
 struct EncodedCustomerIterator {
     private var remaining: UnsafeRawBufferPointer
 

@@ -1,11 +1,11 @@
-// Writes the engine's state to a snapshot incrementally while the state keeps changing (copy-on-write), and restores
-// it. Customers are identified by ordinal, which is their index in the customer table. A sweep is the re-evaluation of
-// all customers after the rules have changed.
+// Writes and restores snapshots of the engine's state. A snapshot is written incrementally, using copy-on-write, while
+// the state keeps changing. Customers are identified by ordinal, which is their index in the customer table. A sweep is
+// the re-evaluation of all customers after the rules have changed.
 import CXXHash
 import Model
 import Rules
 
-/// The progress of a snapshot that is being written. The snapshot captures the state at the moment when it began.
+/// The progress of a snapshot that is being written. The snapshot captures the state as of the moment it began.
 struct SnapshotCursor {
     /// The number of customers when the snapshot began.
     var count: Int
@@ -57,7 +57,7 @@ extension Engine {
         if !suspensions.isEmpty { buffer.appendSection(HeaderSection.suspensions) { suspensions.append(to: buffer) } }
     }
 
-    /// Appends the header up to its sections. It holds all state that does not belong to a single customer.
+    /// Appends the header without its sections. The header holds all state that does not belong to a single customer.
     func appendHeader(
         to buffer: ByteBuffer, customers: Int, fireCursor: Int = 0, sweepCursor: Int = 0, pruneCursor: Int = 0
     ) {
@@ -93,7 +93,7 @@ extension Engine {
     /// change before the snapshot reaches them.
     package var snapshotBufferedBytes: Int { snapshot?.bufferedBytes ?? 0 }
 
-    /// Writes about `limit` bytes of the next customers. Returns false when no customer is left.
+    /// Writes the next chunk of customers, about `limit` bytes in size. Returns false when there are none left.
     package func continueSnapshot(into buffer: ByteBuffer, limit: Int) -> Bool {
         guard var cursor = snapshot else { return false }
         if let buffered = cursor.buffered.popLast() {
@@ -200,8 +200,8 @@ extension Engine {
 
     // MARK: Restoring
 
-    /// Restores the header that `beginSnapshot` wrote, into an engine without customers. `oldRules` is the previous
-    /// rules version, which is needed if a sweep was in progress.
+    /// Restores the header written by `beginSnapshot`. The engine must be empty. `oldRules` is the previous rules
+    /// version, which is needed if a sweep was in progress.
     package func restoreHeader(_ bytes: UnsafeRawBufferPointer, oldRules: Ruleset?) throws(CorruptState) {
         do {
             var reader = ByteReader(bytes)
@@ -233,7 +233,7 @@ extension Engine {
             self.clock = hasClock == 1 ? clock : nil
             // Advance the wheel before any customer is scheduled. Otherwise each of them would be scheduled twice.
             if hasClock == 1 { wheel.collect(upTo: clock, table.rows) }
-            // Reserve no memory for the customers yet, because a corrupt file may claim any number of them.
+            // Do not reserve memory for the customers yet, because a corrupt file may claim any number of them.
             restoring = RestoreState(expected: Int(count))
             if hasSweep == 1 {
                 guard let oldRules else {
@@ -303,7 +303,7 @@ extension Engine {
         if let activity = customer.activity { table.startActivity(ordinal, activity) }
         row.pointee.contents = contents
         store.place(customer.entries, epoch: customer.epoch, row)
-        // A mismatch would be a second encoding of the same state, with a different digest.
+        // A mismatch would allow a second encoding of the same state, with a different digest.
         guard row.pointee.contents.contains(.packed) == (customer.epoch != nil) else {
             throw Engine.invalidCustomer(ordinal)
         }
@@ -336,7 +336,7 @@ extension Engine {
     }
 
     /// Returns a batch of restored customers that can be indexed while the restore continues. Usually returns nil.
-    /// Calling it is optional, because `finishRestore` indexes the remaining customers.
+    /// Calling this method is optional, because `finishRestore` indexes the remaining customers.
     package func takeIndexingTask() -> IndexingTask? {
         guard let restoring, restoring.unindexed.count >= restoring.indexBatchSize, restoring.canAllocateIndex else {
             return nil
@@ -371,8 +371,8 @@ extension Engine {
         let index: RestoredIndex
         /// The placed customers that have not been handed out for indexing yet.
         var unindexed: [PlacedCustomer] = []
-        /// A fraction of all customers, so that the index is ready soon after the last one is placed. It is capped to
-        /// keep the backlog small.
+        /// The number of customers per indexing task. It is a fraction of the total, so that the index is ready soon
+        /// after the last customer is placed, and it is capped to keep the backlog small.
         let indexBatchSize: Int
 
         init(expected: Int) {
@@ -384,8 +384,8 @@ extension Engine {
         deinit { placed.deallocate() }
 
         /// Rows are allocated only below this ordinal. A snapshot starts with the customers who changed while it was
-        /// written, who may have any ordinal, and the others follow in order. The limit therefore runs ahead of the
-        /// number of customers placed so far, but by a bounded amount.
+        /// being written, and those can have any ordinal. The rest follow in order. The limit therefore runs ahead of
+        /// the number of customers placed so far, but by a bounded amount.
         var ordinalLimit: Int { isComplete ? expected : placed.count * 16 + 1 << 18 }
 
         /// True once enough customers have been placed to justify allocating an index for the expected number.
