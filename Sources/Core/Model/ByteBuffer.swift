@@ -73,7 +73,7 @@ public final class ByteBuffer {
         more.withUnsafeBytes { append(contentsOf: $0) }
     }
 
-    /// Appends a literal. Its bytes are part of the binary, so they need no counting or validation.
+    /// Appends a literal. Its bytes are compiled into the binary, so there is no need to count or validate them.
     @inlinable @inline(__always)
     public func append(contentsOf text: StaticString) {
         append(contentsOf: UnsafeRawBufferPointer(start: text.utf8Start, count: text.utf8CodeUnitCount))
@@ -159,7 +159,7 @@ public final class ByteBuffer {
         for digit in [byte >> 4, byte & 15] { append(digit < 10 ? 0x30 + digit : 0x57 + digit) }
     }
 
-    /// Appends the length in 4 bytes, followed by the bytes.
+    /// Appends a 4-byte length prefix, followed by the bytes.
     public func appendLengthPrefixed(_ more: UnsafeRawBufferPointer) {
         append(UInt32(more.count))
         append(contentsOf: more)
@@ -187,7 +187,7 @@ public final class ByteBuffer {
     }
 }
 
-/// Reads the bytes that a `ByteBuffer` wrote. They may be corrupt, so every read is bounds-checked.
+/// Reads the bytes that a `ByteBuffer` wrote. The data may be corrupt, so every read is bounds-checked.
 public struct ByteReader {
     /// The error for a value that is truncated or out of range.
     public struct CorruptDataError: Error {

@@ -12,7 +12,7 @@ public enum CivilTime {
     }
 
     /// Returns the day number of a date in the proleptic Gregorian calendar. Source: Howard Hinnant, "chrono-Compatible
-    /// Low-Level Date Algorithms", days_from_civil.
+    /// Low-Level Date Algorithms", `days_from_civil`.
     public static func day(year: Int64, month: Int64, day: Int64) -> Int64 {
         let y = month <= 2 ? year - 1 : year
         let era = floorDivide(y, 400)
@@ -22,7 +22,7 @@ public enum CivilTime {
         return era * 146_097 + dayOfEra - 719_468
     }
 
-    /// The inverse of `day(year:month:day:)`. It is civil_from_days from the same source.
+    /// The inverse of `day(year:month:day:)`. This is `civil_from_days` from the same source.
     public static func date(ofDay number: Int64) -> (year: Int64, month: Int64, day: Int64) {
         let z = number + 719_468
         let era = floorDivide(z, 146_097)
@@ -46,7 +46,7 @@ public enum CivilTime {
     /// milliseconds. Returns nil if it is invalid.
     ///
     /// It also accepts the ISO 8601 offsets that many programs write: `+0800` (Java) and `+08` (PostgreSQL). Fractions
-    /// are truncated to three digits, and second 60 is the first second of the next minute.
+    /// are truncated to three digits, and second 60 is treated as the first second of the next minute.
     public static func parse(_ text: UnsafeRawBufferPointer, assumingUTC: Bool = false) -> Int64? {
         guard text.count != 24 else { return parseCommonForm(text) ?? parseAny(text, assumingUTC) }
         return parseAny(text, assumingUTC)
@@ -56,7 +56,7 @@ public enum CivilTime {
     /// form, valid or not. `text` must be 24 bytes long.
     @inline(__always)
     private static func parseCommonForm(_ text: UnsafeRawBufferPointer) -> Int64? {
-        // XOR eight bytes at a time with a template. A digit then leaves 0 to 9, and a matching separator leaves 0.
+        // XOR eight bytes at a time with a template. A digit then becomes 0 to 9, and a matching separator becomes 0.
         func part(_ at: Int, _ template: UInt64, _ digits: UInt64) -> UInt64? {
             let bytes = UInt64(littleEndian: text.loadUnaligned(fromByteOffset: at, as: UInt64.self)) ^ template
             let aboveNine = (bytes | (bytes &+ 0x7676_7676_7676_7676)) & 0x8080_8080_8080_8080

@@ -1,8 +1,8 @@
-// The number of decimal places of each currency. Sources: ISO 4217, list one with amendments up to 179 (2025), and Java
-// 17's Currency for withdrawn currencies.
+// The number of decimal places in each currency. Sources: ISO 4217, list one with amendments up to 179 (2025), and Java
+// 17's `Currency` class for withdrawn currencies.
 
 package enum Currencies {
-    /// Returns the number of decimal places of a currency, or nil if the code is unknown.
+    /// Returns a currency's number of decimal places, or nil if the code is unknown.
     package static func exponent(_ code: String) -> Int? {
         if zeroPlaces.contains(code) { return 0 }
         if threePlaces.contains(code) { return 3 }

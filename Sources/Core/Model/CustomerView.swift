@@ -1,12 +1,12 @@
-// A customer's state in the form in which it is shown to users. A ladder is a customer segmentation, such as tiers, and
-// a rung is one of its segments.
+// A customer's state as it is shown to users. A ladder is a customer segmentation, such as tiers, and a rung is one of
+// its segments.
 
 /// One customer at one point in time. `id` is valid only during the call that provides the view.
 package struct CustomerView {
     package var id: UnsafeRawBufferPointer
     /// The name of the customer's rung on each ladder.
     package var rungs: [String]
-    /// The days since the last order, or nil if there is none.
+    /// The number of days since the last order, or nil if there is none.
     package var recency: Int64?
     package var ordersTotal: Int64
     /// The total spend in minor currency units, such as cents.
@@ -18,9 +18,9 @@ package struct CustomerView {
     package var lastOrder: Int64?
     /// The names of the warnings that are raised and not yet resolved, in configuration order.
     package var warnings: [String]
-    /// The value of each `Score`, in the order of its cases. It is empty if the rules compute no scores.
+    /// The value of each `Score`, in `Score.allCases` order. The array is empty if the rules compute no scores.
     package var scores: [Int64?] = []
-    /// The ladders on which a downgrade is pending, and the time at which each takes effect.
+    /// The pending downgrades, each with its ladder and the time at which it takes effect.
     package var pendingDowngrades: [(ladder: String, at: Int64)] = []
 
     package init(

@@ -11,7 +11,7 @@ package struct Decimal: Sendable, Equatable {
         self.scale = scale
     }
 
-    /// The reason why a string is not a usable decimal.
+    /// The reason a string cannot be parsed as a decimal.
     package enum Failure: Error, Equatable { case notANumber, tooLarge }
 
     /// Parses a JSON number, such as `-12.50` or `1e3`, with at most 18 significant digits. Trailing zeros in the
@@ -152,7 +152,7 @@ package struct Decimal: Sendable, Equatable {
         self = try result.get()
     }
 
-    /// The largest number of decimal places that any currency has.
+    /// The maximum number of decimal places in any currency.
     package static let maxPlaces = 4
 
     /// Parses a number of any length, for callers that truncate it anyway. It keeps the first 17 significant digits,
@@ -198,7 +198,7 @@ package struct Decimal: Sendable, Equatable {
         return max(0, isNegativeExponent ? fraction + exponent : fraction - exponent)
     }
 
-    /// The reason why a decimal is not a valid amount in a currency.
+    /// The reason a decimal is not a valid amount in a currency.
     package enum MoneyFailure: Error, Equatable { case tooManyDigits, outOfRange }
 
     /// Converts to minor units of a currency with `exponent` decimal places. It throws rather than rounds.
@@ -217,7 +217,7 @@ package struct Decimal: Sendable, Equatable {
         return value
     }
 
-    /// Rounds half to even to at most `digits` decimal places.
+    /// Rounds to at most `digits` decimal places, with ties to even.
     package func rounded(to digits: Int) -> Decimal {
         guard scale > digits, let divisor = Int128.power(ofTen: scale - digits) else { return self }
         let value = Int128(coefficient).dividedHalfToEven(by: divisor)
@@ -242,8 +242,8 @@ package struct Decimal: Sendable, Equatable {
         return value
     }
 
-    /// The number without the noise of binary floating point. A number with 16 or 17 digits is rounded half to even to
-    /// 15 digits. Shorter numbers have no such noise and are returned unchanged.
+    /// The number with binary floating-point noise removed. A number with 16 or 17 digits is rounded to 15 digits, with
+    /// ties to even. Shorter numbers have no such noise and are returned unchanged.
     package var withoutFloatNoise: Decimal {
         let tenToThe15: UInt64 = 1_000_000_000_000_000
         guard coefficient.magnitude >= tenToThe15, coefficient.magnitude < tenToThe15 * 100 else { return self }

@@ -30,7 +30,7 @@ public struct Digest: Hashable, Sendable, CustomStringConvertible {
         return String(decoding: buffer.bytes, as: UTF8.self)
     }
 
-    /// The first 12 hexadecimal digits. Events identify a rules version by them.
+    /// The first 12 hexadecimal digits. Events use this form to identify a rules version.
     public var short: String { String(description.prefix(12)) }
 
     /// Appends the same digits as `description`.
@@ -43,8 +43,8 @@ public struct Digest: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// Returns eight hexadecimal digits, the first in the highest byte. It spreads the nibbles over the bytes and
-    /// converts them all at once.
+    /// Returns eight hexadecimal digits, with the first digit in the most significant byte. It spreads the nibbles over
+    /// the bytes and converts them all at once.
     private static func hexadecimal(_ value: UInt32) -> UInt64 {
         var nibbles = UInt64(value)
         nibbles = (nibbles | nibbles << 16) & 0x0000_FFFF_0000_FFFF

@@ -1,4 +1,4 @@
-// The binary encoding of effects. An effect is one decision of the engine, which rfmd later emits as an event: a
+// The binary encoding of effects. An effect is a decision made by the engine, which rfmd later emits as an event: a
 // warning is raised or resolved, or a customer moves to another rung (segment) of a ladder (segmentation). Applying the
 // same input to the same state always produces the same bytes.
 
@@ -13,8 +13,8 @@ public enum EffectKind: UInt8, Sendable {
     case tagEntered, tagLeft
     /// The effects of playbooks (automated campaigns) and of campaign feedback. EffectTrial.swift describes them.
     case actionDue, actionWithdrawn, trialEntered, trialSkipped, feedback
-    /// A customer id was merged into another, or erased. Both effects carry the id and the time. A merge also has the
-    /// surviving id in `to`, and the old id's rungs in `name`.
+    /// A customer id was merged into another, or erased. Both effects carry the id and the time. A merge also stores
+    /// the surviving id in `to`, and the old id's rungs in `name`.
     case customerMerged, customerErased
 
     /// True for the effects of playbooks and for campaign feedback. Only these carry an `EffectTrial`.
@@ -29,7 +29,8 @@ public enum EffectKind: UInt8, Sendable {
     static let hasConsentsFlag: UInt8 = 0x40
 }
 
-/// One decoded effect. Its strings point into the buffer that it was read from, and are valid until that changes.
+/// One decoded effect. Its strings point into the buffer that it was read from, and are valid until that buffer
+/// changes.
 public struct Effect {
     public var kind: EffectKind
     public var cause: Cause
@@ -45,16 +46,16 @@ public struct Effect {
     public var decidedAt: Int64
     /// For a warning, the time at which it was raised, in ms. For a downgrade, it is the end of the grace period.
     public var raisedAt: Int64
-    /// The days since the last order, or nil if there is none.
+    /// The number of days since the last order, or nil if there is none.
     public var recency: Int32?
     public var customer: UnsafeRawBufferPointer
-    /// The id of the event that caused the effect, if an event did.
+    /// The id of the event that caused the effect, if any.
     public var event: UnsafeRawBufferPointer
     /// The order count and the spend in minor units for each time window that the rules use.
     public var windows: EffectWindows
     /// The customer's predictions and scores, or nil if the rules compute none.
     public var scores: EffectScores?
-    /// The customer's consents, or nil if none is declared.
+    /// The customer's consents, or nil if the configuration declares none.
     public var consents: EffectConsents?
     /// For a rung change, the distance to the neighbouring rungs. For a pending downgrade, `next` holds the conditions
     /// for avoiding the downgrade. It is empty for other kinds.
@@ -63,7 +64,7 @@ public struct Effect {
 }
 
 extension Effect {
-    /// For a merge, the rungs that the old id had.
+    /// The old id's rungs just before a merge.
     public var lastRungs: [(ladder: String, rung: String)] {
         var (reader, rungs) = (ByteReader(name), [(ladder: String, rung: String)]())
         while let ladder = try? reader.readString(), let rung = try? reader.readString() {

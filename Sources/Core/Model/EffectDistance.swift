@@ -1,6 +1,6 @@
-// Records how far a customer is from the rungs (customer segments) above and below their own. This distance is part of
-// an effect, which is an encoded decision of the engine. It holds both sides of each comparison in the rungs' rules as
-// numbers, without the rules' text.
+// Records how far a customer is from the rungs (customer segments) above and below their own. This distance is stored
+// in an effect, which is an encoded engine decision. It consists of the numeric values on both sides of each comparison
+// in the rungs' rules. The rule text is not included.
 
 /// One comparison in a rule, evaluated at the time of a decision.
 public struct EffectCondition: Equatable, Sendable {
@@ -44,8 +44,8 @@ public struct EffectConditions: RandomAccessCollection {
     }
 }
 
-/// The comparisons for a rung change. `next` is for the rule of the rung above, and `previous` for the rule of the
-/// customer's own rung. Either is empty if there is no such rule.
+/// The comparisons for a rung change. `next` comes from the rule of the rung above, and `previous` comes from the rule
+/// of the customer's own rung. Either is empty if there is no such rule.
 public struct EffectDistance {
     public var next: EffectConditions
     public var previous: EffectConditions
@@ -56,9 +56,9 @@ public struct EffectDistance {
     }
 }
 
-// The layout is little-endian, with sizes in bytes. The rung above comes first, then the customer's own rung. Each has
-// the number of conditions (2), and for each condition the flags (1), the value (8) and the threshold (8). An absent
-// value or threshold is written as 0.
+// The layout is little-endian, with sizes in bytes. The rung above comes first, then the customer's own rung. Each
+// starts with the number of conditions (2). Each condition then consists of the flags (1), the value (8) and the
+// threshold (8). An absent value or threshold is written as 0.
 
 extension ByteBuffer {
     public func appendConditionCount(_ count: Int) { append(UInt16(count)) }

@@ -1,8 +1,8 @@
 // All of rfmd's limits, with their units. docs/limits.md describes what happens when one is reached. Intervals and
-// waits between components are defined in the component that waits.
+// timeouts between components are defined in the component that does the waiting.
 //
 // A shard holds the customers of one input partition. A slice is the input that a shard applies in one step, and a
-// batch is the slices that are committed in one Kafka transaction.
+// batch is the group of slices that are committed in one Kafka transaction.
 
 package enum Limits {
     // Records.
@@ -11,13 +11,15 @@ package enum Limits {
     package static let customerIDBytes = 255
     /// The longest event or order id, in bytes of UTF-8.
     package static let eventIDBytes = 1_024
-    /// The deepest nesting of a JSON record.
+    /// The maximum nesting depth of a JSON record.
     package static let jsonDepth = 64
-    /// The most JSON that one Avro record may decode to, in bytes, in addition to 32 bytes for each byte of the record.
+    /// The maximum size of the JSON decoded from one Avro record, in bytes. Each byte of the record raises the limit by
+    /// another 32 bytes.
     package static let avroTextBytes = 1 << 20
     /// The largest response from a schema registry, in bytes.
     package static let schemaBytes = 4 << 20
-    /// The most strings in one record that the intake (the mapping stage) parses as embedded documents.
+    /// The maximum number of strings per record that are parsed as embedded documents by the intake (the mapping
+    /// stage).
     package static let documentsPerRecord = 512
     /// The earliest and the latest time that a record may contain, in ms since 1970 (1900-01-01 and 2200-01-01, UTC).
     package static let earliestTime: Int64 = -2_208_988_800_000
@@ -26,33 +28,33 @@ package enum Limits {
     /// Int64.
     package static let amountMinorUnits: Int64 = 1_000_000_000_000_00
 
-    /// The longest line in a file that `rfmd replay` reads, in bytes. It is more than a broker is likely to accept as
-    /// one record.
+    /// The longest input line that `rfmd replay` accepts, in bytes. A broker is unlikely to accept a record this large.
     package static let replayLineBytes = 16 << 20
-    /// The longest cell in a table that `rfmd import` reads, in bytes. Without it, an unclosed quote would swallow the
-    /// rest of the file.
+    /// The longest table cell that `rfmd import` accepts, in bytes. Without this limit, an unclosed quote would swallow
+    /// the rest of the file.
     package static let importCellBytes = 1 << 20
-    /// The most columns in an imported table, which is as many as a spreadsheet can have.
+    /// The maximum number of columns in an imported table. Spreadsheets have the same limit.
     package static let importColumns = 16_384
-    /// The total size of a workbook's shared strings, in bytes.
+    /// The maximum total size of a workbook's shared strings, in bytes.
     package static let importSharedBytes = 1 << 30
 
     // State.
 
-    /// The most customers in one shard.
+    /// The maximum number of customers per shard.
     package static let customersPerShard = 100_000_000
-    /// The most entries for one customer, not counting warnings. Entries are retained orders, the order lines and
-    /// refunds that were already applied, pending refunds, and clicks that are kept for deduplication.
+    /// The maximum number of entries per customer, not counting warnings. Entries are retained orders, the order lines
+    /// and refunds that were already applied, pending refunds, and clicks that are kept for deduplication.
     package static let entriesPerCustomer = 8_192
-    /// The most orders of one customer that are rolled up, that is, kept only as a count and a sum. It is far below the
-    /// range of their 32-bit counter.
+    /// The maximum number of rolled-up orders per customer. Rolled-up orders are kept only as a count and a sum. The
+    /// limit is well within the range of the 32-bit counter.
     package static let rolledUpOrders: UInt32 = 2_000_000_000
     /// The largest sum of one order's lines, in minor units. A line that would exceed it is rejected.
     package static let orderMinorUnits: Int64 = 1 << 55 - 1
-    /// How long an order is retained after it was placed and after it was last read, in days of 24 h.
+    /// How long an order is retained, in 24-hour days. The period starts when the order was placed or last read,
+    /// whichever is later.
     package static let orderRetentionDays = 400
-    /// The most combinations of currency and exchange rate in one shard. Orders with a further combination are stored
-    /// in the base currency.
+    /// The maximum number of distinct (currency, exchange rate) pairs per shard. An order that would need another pair
+    /// is stored in the base currency.
     package static let paidRates = 8_000
     /// The largest rolled-up spend of one customer, in minor units. Once it is exceeded, the customer's records are
     /// rejected.
@@ -60,29 +62,33 @@ package enum Limits {
 
     // Configuration.
 
-    /// The size of the configuration file in bytes, its number of keys and values, and their nesting depth.
+    /// The maximum size of the configuration file, in bytes.
     package static let configurationBytes = 1 << 20
+    /// The maximum number of keys and values in the configuration.
     package static let configurationNodes = 20_000
+    /// The maximum nesting depth of the configuration.
     package static let configurationDepth = 32
-    /// The size of a file that holds a secret, in bytes.
+    /// The maximum size of a file that holds a secret, in bytes.
     package static let secretBytes = 64 << 10
     /// The longest window, in days.
     package static let windowDays = 1_100
-    /// The engine treats the longest window as at least this many days, even if the rules only use shorter ones.
+    /// The engine assumes a longest window of at least this many days, even if the rules only use shorter ones.
     package static let minLongestWindowDays = 90
     package static let windows = 8
-    /// The most windows that the current rules and a query may use together.
+    /// The maximum number of windows that the current rules and a query may use together.
     package static let queryWindows = 24
     package static let ladders = 4
     package static let rungsPerLadder = 64
     package static let warnings = 16
     package static let tags = 32
     package static let playbooks = 16
-    /// The most arms (variants of the action) in one playbook (automated campaign), not counting its control group.
+    /// The maximum number of arms per playbook, not counting the control group. A playbook is an automated campaign,
+    /// and its arms are the variants of its action.
     package static let arms = 8
-    /// The most parameters that one arm may list under `with`, and the most bytes in their keys and values together.
-    /// The parameters of all arms must fit into the single Kafka record that stores the rules version.
+    /// The maximum number of parameters that one arm may list under `with`. The parameters of all arms must fit into
+    /// the single Kafka record that stores the rules version.
     package static let armParameters = 32
+    /// The maximum total size of one arm's parameter keys and values, in bytes.
     package static let armParameterBytes = 2_048
     /// The longest name of a playbook, a campaign or an arm.
     package static let campaignNameBytes = 255
@@ -91,93 +97,93 @@ package enum Limits {
     package static let attributes = 32
     package static let dimensions = 8
     package static let actions = 16
-    /// The longest value of a text attribute, a contact attribute (such as a name) or an order dimension, in bytes.
+    /// The maximum length in bytes of a text attribute, an order dimension value, or a contact attribute such as a
+    /// name.
     package static let portraitTextBytes = 255
-    /// The most values that one order may have in one dimension (such as its categories), and the most that all of a
-    /// customer's orders may have in all dimensions together.
+    /// The maximum number of values that an order may have in one dimension, such as `category`.
     package static let valuesPerOrder = 2_048
+    /// The maximum number of dimension values across all of a customer's orders and all dimensions.
     package static let valuesPerCustomer = 32_768
-    /// The number of days for which clicks are counted by action.
+    /// How many days of per-action click counts are kept.
     package static let actionDays: Int64 = 90
     package static let inputs = 16
     /// The upper bound of `identity.max_ids`.
     package static let idsPerCustomer = 1_000
-    /// The most customer merges that may be in progress at once. At this limit, the intake stops reading its source
-    /// topics.
+    /// The maximum number of concurrent customer merges. At this limit, the intake stops reading its source topics.
     package static let openMerges = 10_000
     /// The largest state that a merge transfers from one customer id to another, in bytes. It must fit into Kafka's
     /// default message size, so dimension values beyond this limit are dropped.
     package static let movedCustomerBytes = 900 << 10
     package static let expressionBytes = 2_048
     package static let expressionDepth = 64
-    /// The most digits in a number literal in a rule, before and after the decimal point together.
+    /// The maximum number of digits in a rule's number literal, counting both sides of the decimal point.
     package static let literalDigits = 18
-    /// The longest duration literal in a rule, in days of 24 h.
+    /// The longest duration literal in a rule, in 24-hour days.
     package static let literalDays: Int64 = 365_000
 
     // Slices and batches (docs/ARCHITECTURE.md).
 
-    /// The most timers that one slice fires after its records.
+    /// The maximum number of timers that one slice fires after its records.
     package static let deadlinesPerSlice = 2_000
-    /// The most records in one slice, over all inputs of its shard.
+    /// The maximum number of records per slice, across all of the shard's inputs.
     package static let recordsPerSlice = 20_000
-    /// The most records in one slice while timers are due, so that a backlog of timers alternates with incoming
-    /// records.
+    /// The maximum number of records per slice while timers are due, so that a backlog of timers alternates with
+    /// incoming records.
     package static let recordsPerSliceWhileDue = 2_000
-    /// The most records of one partition that are buffered while their shard waits for another input. A partition that
-    /// is this far ahead is not read further. It must be at least the `recordsPerSlice` of every release that wrote a
-    /// journal, or that journal's slices could not be replayed.
+    /// The maximum number of records buffered per partition while the shard waits for another input. Reading pauses for
+    /// a partition that is this far ahead. The limit must be at least the `recordsPerSlice` of every release that has
+    /// written a journal. Otherwise that journal's slices could not be replayed.
     package static let recordsWaiting = 20_000
-    /// The size of the keys and values in one slice, in bytes. No record is added to a slice that has reached it.
+    /// The limit on key and value bytes per slice. A slice that reaches the limit accepts no more records.
     package static let recordBytesPerSlice = 8 << 20
-    /// The size of the buffered keys and values of one partition, in bytes. A partition that has reached it is not read
-    /// further, except during journal replay.
+    /// The limit on buffered key and value bytes per partition. Reading pauses for a partition that reaches the limit,
+    /// except during journal replay.
     package static let recordBytesWaiting = 8 << 20
-    /// How long an input's end offset stays fresh, in ms. While it is fresh, the records of other inputs proceed
-    /// without waiting for that input. End offsets are requested a few times a second, and a leader that does not
-    /// respond stalls the shard.
+    /// How long an input's sampled end offset is considered fresh, in ms. While it is fresh, records from the other
+    /// inputs are applied without waiting for this one. End offsets are requested a few times a second, so an
+    /// unresponsive leader stalls the shard.
     package static let endOffsetMaxAgeMilliseconds: Int64 = 3_000
-    /// The most slices of one shard in one batch.
+    /// The maximum number of slices per shard in one batch.
     package static let slicesPerBatch = 256
-    /// The most records in one batch, over all of its shards.
+    /// The maximum number of records per batch, across all of its shards.
     package static let recordsPerBatch = 400_000
-    /// The size of the effects (encoded decisions) and dead letters in one batch, in bytes. Nothing more is applied to
-    /// a batch that has reached any of the batch limits.
+    /// The limit on the total size of a batch's effects (encoded decisions) and dead letters, in bytes. A batch stops
+    /// growing once it reaches any of the batch limits.
     package static let effectBytesPerBatch = 4 << 20
-    /// The time after a batch's first slice at which nothing more is applied to it, in ms.
+    /// How long a batch may keep growing after its first slice, in ms.
     package static let batchMilliseconds: Int64 = 1_000
-    /// A worker that applies this many records in one loop iteration, over all of its shards, is lagging. At half its
-    /// maximum throughput, an iteration has a few hundred.
+    /// A worker is considered to be lagging if it applies this many records in one loop iteration, across all of its
+    /// shards. At half of maximum throughput, an iteration applies a few hundred.
     package static let recordsPerFullIteration = 4_000
-    /// How long after a batch's first slice a lagging worker keeps adding to it even though the committer is idle, in
-    /// ms.
+    /// How long a lagging worker keeps growing a batch even though the committer is idle, in ms from the batch's first
+    /// slice.
     package static let batchGrowMilliseconds: Int64 = 100
-    /// The time within which a batch must be committed, in ms. Twice `transaction.timeout.ms` applies if that is
-    /// longer. Brokers abort a transaction sooner than this, even counting the few retries for oversized dead letters,
-    /// but a client may block for ever (docs/development/decisions/0002).
+    /// The timeout for committing a batch, in ms. It is raised to twice `transaction.timeout.ms` if that is longer.
+    /// Brokers abort a transaction sooner than this, even allowing for the few retries of oversized dead letters, but a
+    /// client may block forever (docs/development/decisions/0002).
     package static let commitMilliseconds: Int64 = 90_000
 
     // Memory and messages outside the state.
 
-    /// The most records that one worker's consumer prefetches, over all partitions that it may be assigned. With all of
-    /// those partitions assigned, the records last for the 150 ms that librdkafka 2.0.2 sleeps when no partition needs
-    /// fetching (docs/development/performance.md).
+    /// The maximum number of records that a worker's consumer prefetches, across all partitions that it may be
+    /// assigned. When all of them are assigned, this is enough to cover the 150 ms that librdkafka 2.0.2 sleeps if no
+    /// partition needs fetching (docs/development/performance.md).
     package static let waitingRecords = 160_000
-    /// The size of the records that are queued in one worker's consumer, over all of its partitions, in kilobytes
-    /// (1,024 bytes).
+    /// The maximum size of the records queued in a worker's consumer, across all of its partitions, in kilobytes (1,024
+    /// bytes).
     package static let waitingKilobytes = 262_144
-    /// The freed bytes that the allocator keeps for reuse at the top of each arena. There is usually one arena per
-    /// thread.
+    /// How much freed memory the allocator keeps for reuse at the top of each arena, in bytes. There is usually one
+    /// arena per thread.
     package static let freedBytesKept = 64 << 20
-    /// The applied records of one worker that wait for librdkafka to free them. This is about one fetch response for
-    /// four partitions with 4:1 compression.
+    /// The maximum number of applied records per worker that may be waiting for librdkafka to free them. This is about
+    /// one fetch response for four partitions with 4:1 compression.
     package static let returnedRecords = 80_000
-    /// The size of the keys and values of those records, in kilobytes (1,024 bytes).
+    /// The maximum total size of those records' keys and values, in kilobytes (1,024 bytes).
     package static let returnedKilobytes = 32_768
-    /// The size of the unacknowledged messages in one worker's producer, in kilobytes. It is small enough that their
-    /// memory is reused many times within a transaction, and large enough to keep the brokers busy.
+    /// The maximum total size of the unacknowledged messages in one worker's producer, in kilobytes. It is small enough
+    /// that their memory is reused many times within a transaction, and large enough to keep the brokers busy.
     package static let unconfirmedKilobytes = 16_384
-    /// How much larger than its record a dead letter may be, in bytes. The margin is for the headers and the reason.
+    /// How many bytes a dead letter may add to the original record. The margin is for the headers and the reason.
     package static let deadLetterMarginBytes = 64 << 10
 
     // Shutdown.
@@ -189,12 +195,13 @@ package enum Limits {
 
     // Snapshots.
 
-    /// The most bytes that a snapshot may buffer in memory while its writer catches up.
+    /// The maximum number of bytes that a snapshot may buffer in memory while its writer catches up.
     package static let snapshotBufferBytes = 64 << 20
-    /// The largest snapshot chunk before compression, in bytes. A chunk holds buffered copies and the next customers.
+    /// The largest snapshot chunk before compression, in bytes. A chunk holds the buffered copies of customers, plus
+    /// the customers that are next in line.
     package static let snapshotChunkBytes = 2 * snapshotBufferBytes
-    /// The largest metadata section before a snapshot file's chunks, in bytes. It consists mostly of the journal
-    /// record.
+    /// The maximum size of the metadata that precedes a snapshot file's chunks, in bytes. Most of the metadata is the
+    /// journal record.
     package static let snapshotIdentityBytes = 1 << 20
     /// The age in seconds at which another instance's unfinished snapshot file is considered abandoned.
     package static let snapshotAbandonedSeconds = 86_400

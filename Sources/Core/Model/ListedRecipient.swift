@@ -8,7 +8,7 @@ package struct ListedRecipient: Sendable, Equatable {
     /// When the campaign was sent to this customer, in ms since 1970.
     package var sentAt: Int64
 
-    /// The group name that all recipients get if the list has no groups.
+    /// The group name given to every recipient if the list has no groups.
     package static let defaultArm = "action"
 
     package init(customer: String, arm: String, sentAt: Int64) {

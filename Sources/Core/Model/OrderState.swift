@@ -1,12 +1,12 @@
-// The state of an order, which a record of kind `order` carries in addition to the amount.
+// The order state that a record of kind `order` carries in addition to its amount.
 
 public struct OrderState: BitwiseCopyable, Equatable, Sendable {
     /// True if the order no longer counts because it was cancelled or fully refunded.
     public var isVoided: Bool
-    /// The time of the update in ms UTC. If it is nil, the update is treated as being as recent as its record.
+    /// The time of the update in ms UTC. If nil, the update is treated as the newest one so far.
     public var updatedAt: Int64?
-    /// The refunded amount that still has to be deducted from the order's amount, in minor units of that amount's
-    /// currency. It is nil if the record does not state one.
+    /// The refunded amount that still has to be deducted from the order's amount, or nil if the record does not include
+    /// one. It is in minor units of the same currency as the record's amount.
     public var returned: Int64?
 
     @inlinable

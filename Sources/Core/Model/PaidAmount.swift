@@ -1,5 +1,5 @@
-// Amounts in the currency in which they were paid, and their conversion to the base currency, in which rfmd keeps all
-// totals. Minor units are a currency's smallest unit, such as cents.
+// Amounts in their original payment currency, and their conversion to the base currency. rfmd keeps all totals in the
+// base currency. Minor units are a currency's smallest unit, such as cents.
 
 /// A foreign currency, with the exchange rate that applied when the record was read.
 public struct ExchangeRate: BitwiseCopyable, Equatable, Sendable {
@@ -21,7 +21,7 @@ public struct ExchangeRate: BitwiseCopyable, Equatable, Sendable {
             coefficient: rate.coefficient, scale: Int32(rate.scale))
     }
 
-    /// False for a rate that no configuration can contain. Such a rate could take amounts out of range.
+    /// False if the rate could not have come from a valid configuration. Such a rate could push amounts out of range.
     package var isValid: Bool {
         currency != 0 && coefficient > 0 && (0...4).contains(exponent) && (-18...18).contains(scale)
     }
@@ -52,10 +52,10 @@ public struct ExchangeRate: BitwiseCopyable, Equatable, Sendable {
 
 /// A record's original amount and currency, which are kept in addition to the amount in the base currency.
 public struct PaidAmount: BitwiseCopyable, Equatable, Sendable {
-    /// The amount in minor units of its currency. If the record names no currency, `digits` gives the scale.
+    /// The amount in minor units of its currency. If the record does not specify a currency, `digits` gives the scale.
     package var units: Int64
-    /// The number of decimal places in `units` when the currency is that of the order. The value `alreadyMinorUnits`
-    /// means that they need no scaling.
+    /// The number of decimal places in `units`, for an amount that inherits its order's currency. The value
+    /// `alreadyMinorUnits` means that `units` needs no scaling.
     package var digits: Int32
     package var rate: ExchangeRate
 
@@ -76,15 +76,15 @@ public struct PaidAmount: BitwiseCopyable, Equatable, Sendable {
 }
 
 extension ExchangeRate {
-    /// The placeholder for a refund that names no currency and is therefore in the currency of its order.
+    /// The placeholder for a refund that does not specify a currency and therefore inherits its order's currency.
     package static let orderCurrency = ExchangeRate(currency: 0, exponent: 0, coefficient: 0, scale: 0)
 
     @inline(__always) package var isOrderCurrency: Bool { currency == 0 }
 }
 
 extension Int64 {
-    /// The value clamped to the largest sum of an order in any currency, so that sums fit in 64 bits after any
-    /// conversion.
+    /// The value clamped to the maximum order total, which is the same for every currency. This keeps sums within 64
+    /// bits after any conversion.
     package var clampedToOrderLimit: Int64 {
         Swift.max(-Limits.orderMinorUnits, Swift.min(self, Limits.orderMinorUnits))
     }

@@ -1,6 +1,6 @@
-// The predictions and scores that describe a customer, and their encoding in an effect (a decision of the engine).
+// The predictions and scores that describe a customer, and their encoding in an effect (an engine decision).
 
-/// One value of the churn model, or one RFM score. Each is an integer in its `unit`.
+/// A churn model output or an RFM score. Each is an integer in its `unit`.
 public enum Score: UInt8, CaseIterable, Sendable {
     case churnRisk, baseRisk, pAlive, expectedOrders, expectedSpend, horizon
     case recency, frequency, monetary, value
@@ -43,7 +43,7 @@ public struct EffectScores {
 }
 
 extension ByteBuffer {
-    /// Adds scores to the effect that begins at `start`. Nothing else may have been appended since that effect.
+    /// Adds scores to the effect that begins at `start`. That effect must be the last thing in the buffer.
     public func appendScores(toEffectAt start: Int, _ value: (Score) -> Int64?) {
         replace(at: start, with: bytes[start] | EffectKind.hasScoresFlag)
         for score in Score.allCases { append(value(score) ?? -1) }

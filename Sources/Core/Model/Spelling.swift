@@ -1,8 +1,8 @@
 // Suggests the intended name for a misspelt one.
 
 package enum Spelling {
-    /// Returns the closest candidate that is at most two edits away, or fewer for a short name. Failing that, it
-    /// returns the shortest candidate that starts with `text`, or nil.
+    /// Returns the closest candidate within two edits of `text`. Fewer edits are allowed for a short name. If no
+    /// candidate is that close, returns the shortest one that starts with `text`, or nil.
     package static func nearest(_ text: String, among candidates: [String]) -> String? {
         let near = candidates.map { ($0, distance(text, $0)) }.filter { $0.1 <= min(2, text.count / 2) }
         if let nearest = near.min(by: { $0.1 < $1.1 }) { return nearest.0 }

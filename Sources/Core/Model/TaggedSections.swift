@@ -1,12 +1,13 @@
 // Reads and writes tagged sections, which let a binary format gain fields without a new layout. Snapshots and stored
 // versions of the rules end with such sections.
 
-/// A list of optional sections. Each is a tag (2 bytes), a length (4 bytes) and its contents, in ascending tag order.
+/// A list of optional sections. Each consists of a tag (2 bytes), a length (4 bytes) and the contents. Sections appear
+/// in ascending tag order.
 ///
-/// A section holds data that decisions depend on, so a reader must refuse a tag that it does not know. Skipping it
-/// would silently lose that data.
+/// A section holds data that decisions depend on, so a reader must reject unknown tags. Skipping the section would
+/// silently lose that data.
 extension ByteBuffer {
-    /// Appends one section, whose contents `body` appends to this buffer.
+    /// Appends one section. `body` must append the section's contents to this buffer.
     package func appendSection(_ tag: some RawRepresentable<UInt16>, _ body: () -> Void) {
         append(tag.rawValue)
         let lengthOffset = count

@@ -1,4 +1,4 @@
-// Identifies the characters in untrusted text that must not reach a terminal or a log line.
+// Identifies characters that must be kept out of terminals and log lines when printing untrusted text.
 
 extension Unicode.Scalar {
     /// True if the character ends a line or controls a terminal. This covers control characters, format characters such

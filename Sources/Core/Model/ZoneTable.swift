@@ -1,4 +1,4 @@
-// A time zone as a table of UTC offsets. The engine uses only this table, so it computes the same days on every
+// A time zone as a table of UTC offsets. The engine uses only this table, so day boundaries are the same on every
 // machine.
 
 /// Maps timestamps to the calendar days of a time zone. The table is versioned together with the rules, so new tzdata
@@ -42,8 +42,8 @@ package final class ZoneTable: Sendable, Equatable {
     }
 
     /// Returns the timestamp of a local wall-clock time, which is given in ms since 1970 as if it were UTC. A time that
-    /// occurs twice maps to its first occurrence. A time that is skipped is interpreted with the offset from before the
-    /// change.
+    /// occurs twice maps to its first occurrence. A time that a transition skips is interpreted using the offset in
+    /// effect before the transition.
     package func timestamp(ofLocal local: Int64) -> Int64 {
         // The earlier offset applies until the local time is past the transition under both offsets.
         var (low, high) = (0, transitions.count)
@@ -115,8 +115,8 @@ package struct ZoneCalendar: BitwiseCopyable, @unchecked Sendable {
 
     /// Returns the first time after `timestamp` at which the value of `Day(t) >= day` changes, or nil if it never does.
     ///
-    /// In most zones it changes once for each day. Where clocks are set back across midnight, the day begins twice, and
-    /// both beginnings count.
+    /// In most zones the value changes exactly once for a given `day`. Where clocks are set back across midnight, the
+    /// day begins twice, and both starts count.
     package func nextChange(reaching day: Int64, after timestamp: Int64) -> Int64? {
         let local = day * CivilTime.millisecondsPerDay
         var segment = transitions.isEmpty ? 0 : self.segment(at: timestamp)

@@ -1,7 +1,7 @@
 // The configured definition of a ladder, before it is compiled. A ladder is a segmentation of customers, such as
 // loyalty tiers. Each segment is a rung, and a customer is on the first rung whose rule holds.
 
-/// The rungs are in the order of evaluation, which need not be the order of their rank. The last rung has no rule.
+/// The rungs are listed in evaluation order, which may differ from rank order. The last rung has no rule.
 package struct LadderSource: Sendable, Equatable {
     package struct Rung: Sendable, Equatable {
         package var name: String
@@ -25,7 +25,8 @@ package struct LadderSource: Sendable, Equatable {
     package var rungs: [Rung]
     /// How long a downgrade waits before it takes effect, in ms.
     package var grace: Int64
-    /// The factor by which the thresholds of a customer's own rung are loosened before a downgrade, in thousandths.
+    /// The factor that loosens the thresholds of a customer's current rung before a downgrade is considered, in
+    /// thousandths.
     package var margin: Int64
     /// How long an unpaid or refunded order holds back a downgrade, in ms.
     package var hold: Int64
@@ -39,15 +40,15 @@ package struct LadderSource: Sendable, Equatable {
         (self.name, self.rungs, self.grace, self.margin, self.hold) = (name, rungs, grace, margin, hold)
     }
 
-    /// Returns true if the customers on this rung count as lost. If no rung of the ladder sets `isLost`, the rungs
-    /// named `lost` and `churned` do, as they did before that setting existed.
+    /// Returns true if the customers on this rung count as lost. If no rung in the ladder sets `isLost`, rungs named
+    /// `lost` or `churned` count as lost, as they did before that setting existed.
     package func isLost(_ rung: Int) -> Bool {
         if rungs.contains(where: { $0.isLost != nil }) { return rungs[rung].isLost == true }
         return rungs[rung].name == "lost" || rungs[rung].name == "churned"
     }
 
-    /// The indexes of the rungs from best to worst. Without declared ranks, this is the order of evaluation with the
-    /// lost rungs last.
+    /// The indexes of the rungs from best to worst. Without declared ranks, this is the evaluation order, with lost
+    /// rungs moved to the end.
     package var ranking: [Int] {
         let keys = rungs.indices.map { (rungs[$0].rank ?? (isLost($0) ? 1 : 0), $0) }
         return rungs.indices.sorted { keys[$0] < keys[$1] }

@@ -1,11 +1,11 @@
-// The default rules (the `four-tier` preset) as Swift values, for benchmarks, the simulator and tests, which read no
-// configuration. A test keeps them equal to four-tier.yaml.
+// The default rules (the `four-tier` preset) as Swift values. They are for the benchmarks, the simulator and the tests,
+// which do not read a configuration. A test checks that these values match four-tier.yaml.
 
 package enum Presets {
     private static let hold: Int64 = 30 * 86_400_000
 
-    /// The preset's two ladders (segmentations), each with its rungs (segments): a tier by value and recency, and a
-    /// lifecycle stage.
+    /// The preset's two ladders (segmentations) and their rungs (segments). One assigns a tier by value and recency,
+    /// and the other assigns a lifecycle stage.
     package static let fourTierLadders: [LadderSource] = [
         LadderSource(
             name: "tier",

@@ -4,7 +4,7 @@ import Model
 
 package final class Query: Sendable {
     package struct Source: Sendable, Hashable {
-        /// The filter. nil selects all customers.
+        /// The filter, or nil to select all customers.
         package var condition: String?
         package var order: String?
         package var sum: String?
@@ -28,7 +28,8 @@ package final class Query: Sendable {
     package struct Value: Sendable {
         fileprivate let rule: CompiledRule
         package let unit: ValueType
-        /// If the expression is a ladder, maps the string index of each rung's name to the rung's index in the ladder.
+        /// Maps the string index of a rung's name to the rung's position in the ladder. Empty unless the expression is
+        /// a ladder.
         private let rungIndexes: [Int32: Int64]
 
         fileprivate init(_ rule: CompiledRule, _ scope: RuleScope) {
@@ -109,7 +110,7 @@ package final class Query: Sendable {
 
     package var readsModel: Bool { reads.contains(where: \.model) }
 
-    /// True if any part of the query, or a rule of its ruleset, reads the customer's portrait.
+    /// True if the query or any rule in its ruleset reads the customer's portrait.
     package var readsPortraits: Bool {
         rules.readsPortraits || (reads + values.map(\.rule.reads)).contains(where: \.portrait)
     }

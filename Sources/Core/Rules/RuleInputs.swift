@@ -1,5 +1,5 @@
-// Describes the historical data that the rules of a ladder (segmentation) or a warning depend on. A backtest uses this
-// to report which of its results are estimates.
+// Describes which historical data a warning or a ladder (segmentation) depends on. A backtest uses this to report which
+// of its results are estimates.
 
 package struct RuleInputs: Sendable, Equatable {
     package private(set) var readsClicks = false

@@ -13,7 +13,7 @@ package struct WarningSource: Sendable, Equatable {
     package var cooldown: Int64
     /// How long an unpaid or refunded order keeps the warning from being raised, in ms.
     package var hold: Int64
-    /// True if the warning is raised at most once until the customer orders on a later day.
+    /// True if, once raised, the warning cannot be raised again until the customer orders on a later day.
     package var isOncePerSilence: Bool
 
     package static let defaultCooldown: Int64 = 7 * 86_400_000
@@ -31,7 +31,8 @@ package struct WarningSource: Sendable, Equatable {
     }
 }
 
-/// Why a ruleset is invalid. The integers are the indexes of the ladder, rung, warning, tag or playbook in the definitions.
+/// Why a ruleset is invalid. Each integer is the index of the offending ladder, rung, warning, tag or playbook
+/// definition.
 package enum RulesetProblem: Error, Equatable, Sendable {
     case rung(ladder: Int, rung: Int, RuleProblem)
     case warning(Int, RuleProblem)
@@ -70,7 +71,7 @@ package final class Warning: Sendable {
     /// True if the rule depends on the fit, directly or through a ladder.
     package let readsFit: Bool
 
-    /// True if the warning is raised at most once between two orders. This is always so for a warning that depends on
+    /// True if the warning is raised at most once between two orders. This is always true for a warning that depends on
     /// the fit, because each new fit could otherwise raise it again.
     package var isOncePerSilence: Bool { readsFit || source.isOncePerSilence }
 
@@ -90,17 +91,17 @@ package final class Ruleset: Sendable {
     package let playbooks: [Playbook]
     package let contact: ContactPolicy
     package let schema: PortraitSchema
-    /// The indexes in `schema.attributes` of the attributes that are consents.
+    /// The indexes of the consent attributes in `schema.attributes`.
     package let consentFields: [Int]
-    /// True if a ladder, a warning, a tag or a playbook (automated campaign) reads the customer's portrait (profile).
+    /// True if the customer's portrait (profile) is read by any ladder, warning, tag or playbook (automated campaign).
     package let readsPortraits: Bool
     /// The ladders and warnings as raw memory, for fast evaluation. The table is valid for the lifetime of the ruleset.
     package let decisions: DecisionTable
     private let shared: SharedConstants
     package let constants: RuleConstants
     package let currencyExponent: Int
-    /// True if a rule reads a feature that a late click may lower, so that such a click can change a decision. The only
-    /// such feature is activity_trend.
+    /// True if a late click can change a decision by lowering a feature that a rule reads. The only such feature is
+    /// `activity_trend`.
     package let dependsOnClickOrder: Bool
     /// The length of the longest window in days. It is never less than `Limits.minLongestWindowDays`.
     package let longestWindow: Int
@@ -108,26 +109,26 @@ package final class Ruleset: Sendable {
     package let scores: ScoreSettings
     package let fit: Fit?
     /// The scorer, or nil if there is no fit and the scores are neither configured nor used. Events carry scores only
-    /// if there is one.
+    /// if there is a scorer.
     package let scorer: Scorer?
     /// True if a rule reads the churn model.
     package let needsModel: Bool
-    /// The population statistics that the rules and the scores need, without repeats.
+    /// The population statistics that the rules and the scores need, without duplicates.
     package let statistics: [Statistic]
 
-    /// True if an unpaid order counts as customer activity and a refund does not. It is false only in rules versions of
-    /// older releases, which had it the other way round (see `Version.readsSignsOfLife`).
+    /// True if an unpaid order counts as customer activity and a refund does not. It is false only for rules versions
+    /// written by older releases, which did the opposite (see `Version.readsSignsOfLife`).
     package let readsSignsOfLife: Bool
     /// True if customers can be merged. The engine then stores the amount of each order line, because the lines of one
     /// order may be split between the two ids that are merged.
     package let mergesCustomers: Bool
-    /// True if an unpaid or refunded order can delay a downgrade or a warning, so that unpaid orders must be
-    /// remembered.
+    /// True if an unpaid or refunded order can delay a downgrade or a warning. The engine must then keep track of
+    /// unpaid orders.
     package let hasHold: Bool
 
     package var needsFit: Bool { needsModel || !statistics.isEmpty }
 
-    /// The longest window that the retained orders can serve, in days.
+    /// The longest window that can be computed from the retained orders, in days.
     package var retentionDays: Int { max(longestWindow, Limits.orderRetentionDays) }
 
     /// The length of each window in days, by window index. The state and the effects list windows in this order.
@@ -192,7 +193,7 @@ package final class Ruleset: Sendable {
 
     deinit { decisions.deallocate() }
 
-    /// Adds the window of the scores to `scope` if there is room for it, and returns the scorer.
+    /// Adds the scoring window to `scope` if there is room for it, and returns the scorer.
     private static func makeScorer(_ scope: inout RuleScope) -> Scorer {
         let days = scope.scores.window
         if !scope.windows.contains(days) && scope.windows.count < Limits.windows { scope.windows.append(days) }
@@ -201,31 +202,31 @@ package final class Ruleset: Sendable {
             currencyExponent: scope.currencyExponent)
     }
 
-    /// Returns the names of the statistics that the rules need and that `fit` lacks.
+    /// Returns the names of the required statistics that are missing from `fit`.
     package func statistics(missingFrom fit: Fit) -> [String] {
         statistics.map(\.name).filter { fit.statistics[$0] == nil }
     }
 
-    /// Returns true if the fit `new` provides a value that `old` lacked for want of data: the churn model, or a
-    /// statistic that these rules use.
+    /// Returns true if `new` provides a value that `old` had too little data to compute. The value can be the churn
+    /// model or a statistic that these rules use.
     package func gainsValue(from old: Fit?, to new: Fit) -> Bool {
         guard let old else { return true }
         return old.model == nil && new.model != nil
             || statistics.contains { old.statistics[$0.name] == .some(nil) && new.statistics[$0.name] != .some(nil) }
     }
 
-    /// The names that a ladder must not have. The list never grows, because that would break existing configurations. A
-    /// ladder with the name of any other feature shadows that feature in the rules after it.
+    /// Names that are not allowed for ladders. The list never grows, because that would break existing configurations.
+    /// A ladder named after any other feature shadows that feature in subsequent rules.
     package static let reservedNames: Set<String> = [
         "orders", "spend", "average_order", "orders_total", "spend_total", "recency", "idle", "since_order",
         "typical_gap", "activity", "activity_trend", "true", "false",
     ]
 
-    /// Returns whether a ladder has this name. A customer's row has a field for each ladder, so a field that was added
-    /// in a later release must be left out if its name is taken.
+    /// Returns whether a ladder has this name. A customer's row has a field for each ladder, so a built-in field added
+    /// by a later release must be omitted if a ladder already uses its name.
     package func hasLadder(named name: String) -> Bool { ladders.contains { $0.source.name == name } }
 
-    /// Returns the problem of every invalid rule, in the order of the definitions.
+    /// Returns one problem for each invalid rule, in definition order.
     package static func problems(
         ladders: [LadderSource], warnings: [WarningSource], currencyExponent: Int, halfLives: [Int64],
         scores: ScoreSettings? = nil, schema: PortraitSchema = PortraitSchema(), tags: [TagSource] = [],

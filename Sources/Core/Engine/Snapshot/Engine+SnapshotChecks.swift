@@ -1,6 +1,6 @@
-// Validates the customers that are restored from a snapshot, including their entries (orders, refunds and warnings).
-// Checksums show that a file is unchanged, and these checks show that an engine could have written it. No snapshot file
-// may crash the process.
+// Validates the customers that are restored from a snapshot, including their entries (orders, refunds and warnings). A
+// checksum only proves that a file is unchanged. These checks verify that an engine could have written it, because a
+// snapshot file must never crash the process.
 import Model
 import Rules
 
@@ -40,8 +40,8 @@ extension Engine {
         return contents.union(entries.contents)
     }
 
-    /// Returns the rules that last evaluated a customer, given the version number in their row. Returns nil if that is
-    /// neither the current rules version nor the one that a sweep is replacing.
+    /// Returns the rules that last evaluated a customer, given the version number in their row. Returns nil unless the
+    /// number matches the current rules version or the version that a sweep is replacing.
     private func decisions(of version: UInt8, _ ordinal: Int) -> DecisionTable? {
         if version == UInt8(truncatingIfNeeded: versionNumber) { return rules.decisions }
         // The sweep has already re-evaluated the customers below its cursor.
@@ -63,15 +63,15 @@ extension Engine {
     }
 
     /// Each sum is at least 1, because the latest click counts as 1 and older ones add to that. The upper bound assumes
-    /// no more clicks than milliseconds.
+    /// at most one click per millisecond.
     static func isValid(_ activity: Activity) -> Bool {
         let sums = 1..<Double(Limits.latestTime)
         return sums.contains(activity.sum0) && sums.contains(activity.sum1) && isValidTime(activity.at)
     }
 
-    /// The largest total of a customer's orders and refunds, in minor units. It allows the largest amount for each
-    /// entry and for one more event. The rolled-up sum was at most `spendMinorUnits` before that. Together they are so
-    /// far below Int64.max that no event can overflow.
+    /// The largest total of a customer's orders and refunds, in minor units. It allows for the maximum amount in every
+    /// entry, plus one more event. Before that event, the rolled-up sum was at most `spendMinorUnits`. The two bounds
+    /// add up to far less than `Int64.max`, so no event can cause an overflow.
     private static let maxEntrySum = UInt64(Limits.entriesPerCustomer + 1) * UInt64(Limits.amountMinorUnits)
     private static let maxTotalSum = UInt64(Limits.spendMinorUnits) + maxEntrySum
 
@@ -86,7 +86,7 @@ extension Engine {
         return (found.contents.union(.packed), found.sum)
     }
 
-    /// `rates` is the number of exchange rates to which the entries may refer.
+    /// `rates` is the number of exchange rates that the entries may refer to.
     static func checkedUnpacked(
         _ bytes: UnsafeRawBufferPointer, rates: Int
     ) -> (contents: CustomerRow.Contents, sum: UInt64)? {

@@ -1,5 +1,5 @@
 // Rebuilds the hash index from customer id to row number (ordinal) while a snapshot is restored. A background thread
-// builds it while further customers are loaded.
+// builds the index while the remaining customers are still loading.
 import Model
 
 /// An index under construction. Each `IndexingTask` adds a batch of customers to it.
@@ -16,7 +16,7 @@ final class RestoredIndex {
 
     func add(_ customers: [PlacedCustomer], _ ids: CustomerIDs) {
         if count == 0 { index.reserve(expected) }
-        // Index buckets are prefetched this many customers ahead.
+        // How many customers ahead to prefetch index buckets.
         let prefetchDistance = 32
         for customer in customers.prefix(prefetchDistance) { index.prefetch(customer.hash) }
         for (position, customer) in customers.enumerated() where !hasDuplicateIDs {
@@ -45,11 +45,11 @@ struct PlacedCustomer {
     var ordinal: UInt32
 }
 
-/// A batch of customers to add to the index. Tasks must run one at a time, in the order in which they were handed out,
-/// and all must finish before the restore ends.
+/// A batch of customers to add to the index. Tasks must run one at a time, in the order they were issued, and must all
+/// finish before the restore ends.
 ///
-/// It is safe to send to another thread because nothing else uses the index until then, and ids never change. It holds
-/// the engine only to keep the ids alive.
+/// A task is safe to send to another thread because ids never change and nothing else uses the index during the
+/// restore. It retains the engine only to keep the ids alive.
 package final class IndexingTask: @unchecked Sendable {
     private let engine: Engine
     private let index: RestoredIndex

@@ -1,19 +1,19 @@
 // Records the refunds that were applied to a customer, so that duplicates are detected and amounts can be recomputed. A
-// refund's identity and the amount that it deducted share one 24-byte `appliedEvent` entry in the customer's state. A
-// refund is "pending" if it arrived before its order.
+// refund's identity and its deducted amount share one 24-byte `appliedEvent` entry in the customer's state. A refund is
+// "pending" if it arrived before its order.
 import Model
 
 /// Half of a refund's amount is stored in the low bits of the event key, and half in the low bits of the order key. The
-/// remaining bits still distinguish the refunds of one order and the orders of one customer
+/// remaining bits are still enough to tell an order's refunds apart, and likewise a customer's orders
 /// (docs/development/decisions/0028).
 extension Entry {
     private static let eventBits: UInt64 = 24
     private static let orderBits: UInt64 = 23
-    /// The stored value for a refund of the whole remainder.
+    /// Stored in place of an amount when the order's entire remaining balance was refunded.
     private static let fullRefundMarker: Int64 = 1 << Int64(eventBits + orderBits) - 1
 
-    /// For a refund with `hasAmount`, the amount that it deducted, in minor units of the order's currency. It is nil if
-    /// the refund took the whole remainder.
+    /// The amount that this refund deducted, in minor units of the order's currency, or nil if it refunded the entire
+    /// remaining balance. Valid only if `hasAmount` is set.
     var deducted: Int64? {
         get { payload == Entry.fullRefundMarker ? nil : payload }
         set { payload = newValue.map { min($0, Entry.fullRefundMarker - 1) } ?? Entry.fullRefundMarker }
@@ -36,8 +36,8 @@ extension Entry {
         }
     }
 
-    /// Returns the part of an order key that all entries of the order preserve. It identifies the order within one
-    /// customer.
+    /// Returns the bits of an order key that are left intact in all of the order's entries. They identify the order
+    /// among the customer's orders.
     static func tag(ofOrder key: UInt64) -> UInt64 { key >> orderBits }
 
     /// The tag of the order that this entry belongs to.
@@ -45,7 +45,7 @@ extension Entry {
 
     var isRefund: Bool { kind == .appliedEvent && !flags.contains(.line) }
 
-    /// The part of the event key that remains if the entry has an amount.
+    /// The bits of the event key that are not overwritten by an amount.
     var eventTag: UInt64 { key >> Entry.eventBits }
 
     /// Returns true if this entry records the order line with this event key. If customers can be merged, a line stores
@@ -59,8 +59,8 @@ extension Entry {
         isRefund && (key ^ event) >> Entry.eventBits == 0 && orderTag == Entry.tag(ofOrder: order)
     }
 
-    /// For a pending refund, a hash that distinguishes it from the order's other pending refunds. Refunds with the same
-    /// hash deduct the same amount.
+    /// A hash that distinguishes this pending refund from the order's other pending refunds. Refunds with the same hash
+    /// deduct the same amount.
     var pendingID: Int64 {
         let hash = Engine.mix(UInt64(bitPattern: value) ^ (flags.contains(.voided) ? .max : 0))
         return Int64(hash >> (64 - Entry.eventBits - Entry.orderBits))
@@ -80,8 +80,8 @@ extension Engine {
         }
     }
 
-    /// Returns true if a line or a refund was already applied. It is retained for as long as its order is, or while it
-    /// is pending.
+    /// Returns true if the order line or refund was already applied. Its entry is kept as long as the order is
+    /// retained, or as long as the refund is pending.
     @inline(__always)
     func hasAppliedEvent(_ event: UInt64, _ row: UnsafeMutablePointer<CustomerRow>, where matches: (Entry) -> Bool)
         -> Bool
@@ -97,12 +97,12 @@ extension Engine {
     /// A pending refund whose order has arrived, and the amount to deduct.
     struct MatchedRefund {
         var pendingID: Int64
-        /// The amount in minor units of the order's currency, or nil for the whole remainder.
+        /// The amount in minor units of the order's currency, or nil for the entire remaining balance.
         var deducted: Int64?
     }
 
-    /// Removes and returns the pending refunds of an order that has arrived. `rate` is the rate at which the order was
-    /// paid, or nil for the base currency.
+    /// Removes and returns the pending refunds of an order that has arrived. `rate` is the order's exchange rate, or
+    /// nil if the order was paid in the base currency.
     func takePendingRefunds(
         for order: UInt64, at rate: ExchangeRate?, _ row: UnsafeMutablePointer<CustomerRow>
     ) -> [MatchedRefund] {
@@ -118,7 +118,7 @@ extension Engine {
     }
 
     /// Stores the deducted amounts in the `appliedEvent` entries of the matched refunds. Returns the refunds that have
-    /// no such entry to update, because an older rfmd stored less about them.
+    /// no such entry to update, because an older release recorded them in less detail.
     @discardableResult
     func recordDeductions(_ matched: [MatchedRefund], _ order: UInt64, _ row: UnsafeMutablePointer<CustomerRow>)
         -> [MatchedRefund]

@@ -1,13 +1,13 @@
 // Counts the customers on each rung (segment) of each ladder (segmentation), and the customers who have a timer set.
-// Every evaluation of the rules updates the counts, so reading them needs no scan.
+// The counts are updated whenever the rules are evaluated, so reading them does not require a scan.
 import Model
 import Rules
 
 /// The counts are derived from the rows and are not part of the state.
 struct CustomerCounters {
     private static let rungsPerLadder = Int(UInt8.max) + 1
-    /// The number of customers on each rung of each ladder, counting only those that the current rules version has
-    /// evaluated. Values that are not rungs of that version have counters too, which are never read.
+    /// Customer counts by ladder and rung. They include only customers who have been evaluated under the current rules
+    /// version. Rung numbers that this version does not use also have counters, but those are never read.
     private let rungs = UnsafeMutableBufferPointer<Int>.allocate(capacity: Limits.ladders * rungsPerLadder)
     private(set) var deadlines = 0
 

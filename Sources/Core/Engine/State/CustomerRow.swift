@@ -1,19 +1,20 @@
-// The fixed-size part of a customer's state, which fits in one cache line. It holds their id, their timer, their rung
-// (segment) on each ladder (segmentation), and the location of their entries (orders, refunds and warnings).
+// The fixed-size part of a customer's state, which fits in one cache line. It holds their id, their timer, the location
+// of their entries (orders, refunds and warnings), and their rung on each ladder. A ladder is a segmentation, and a
+// rung is one of its segments.
 
 struct CustomerRow: BitwiseCopyable {
     /// The value in `rungs` for a ladder that has not been evaluated yet.
     static let noRung: UInt8 = 255
-    /// The value of `due` when only an event can change the customer.
+    /// The value of `due` when the customer's state cannot change without an event.
     static let never = Int64.max
     /// The value of `queued` when the customer's timer has expired and they are in `DeadlineWheel.due`.
     static let isDue = Int64.min
 
-    /// The id, padded with zeros, if it has at most 16 bytes. Otherwise `id0` is its offset in the storage for long
-    /// ids.
+    /// An id of up to 16 bytes is stored here, padded with zeros. For a longer id, `id0` holds its offset in
+    /// `CustomerIDs.longIDs`.
     var id0: UInt64
     var id1: UInt64
-    // A timestamp takes six bytes. The fields after each one fill up its eight-byte word.
+    // A timestamp takes six bytes. The fields that follow each timestamp fill the rest of its eight-byte word.
     private var packedDue: PackedTimestamp
     var entryCount: UInt16
     private var packedQueued: PackedTimestamp
@@ -22,12 +23,12 @@ struct CustomerRow: BitwiseCopyable {
     var entrySizeClass: UInt8
     var idLength: UInt8
     private var packedFirstSeen: PackedTimestamp
-    /// The shard's number for the rules version that last evaluated this customer, modulo 256.
+    /// The rules version that last evaluated this customer, as the shard's version number modulo 256.
     var version: UInt8
     var contents: Contents
     private var packedLastEvent: PackedTimestamp
-    /// True if no in-order click (`Engine.countClickWithoutDeciding`) can change a decision about this customer before
-    /// `due`.
+    /// True if in-order clicks cannot affect this customer's decisions until `due` (see
+    /// `Engine.countClickWithoutDeciding`).
     var ignoresClicks: Bool
     /// The epoch that the times of packed entries are relative to (see PackedEntry). Valid if the entries are packed.
     var entryEpoch: UInt8
@@ -35,7 +36,7 @@ struct CustomerRow: BitwiseCopyable {
     /// is valid if `entryCount` > 0, or between `EntryStore.open` and `close`.
     var entries: UInt32
     var rungs: (UInt8, UInt8, UInt8, UInt8)
-    /// The links in the list of a timing wheel slot. Valid if `queued` is a timestamp.
+    /// The customer's neighbours in the linked list of their timing wheel slot. Valid if `queued` is a timestamp.
     var next: UInt32
     var previous: UInt32
 
@@ -60,8 +61,8 @@ struct CustomerRow: BitwiseCopyable {
         static let entries: Contents = [.orders, .pendingRefunds, .otherEntries, .clicks, .warnings]
     }
 
-    /// The customer's next deadline in ms: the next time at which something can change without an event. The wheel may
-    /// have them scheduled earlier, at `queued`.
+    /// The customer's next deadline in ms: the next time at which something can change without an event. The timing
+    /// wheel may have scheduled the customer earlier, at `queued`.
     @inline(__always)
     var due: Int64 {
         get { packedDue.deadline }
@@ -116,7 +117,7 @@ struct Activity: BitwiseCopyable {
     var at: Int64
 }
 
-/// The totals of a customer's orders that are no longer retained individually.
+/// The totals of a customer's older orders, which are no longer retained individually.
 struct RolledUpOrders: BitwiseCopyable {
     /// The sum after refunds, in minor units.
     var net: Int64
@@ -124,16 +125,16 @@ struct RolledUpOrders: BitwiseCopyable {
     var first: Int64
     var last: Int64
     var count: UInt32
-    /// The number of days on which they were placed, except for days that still have a retained order.
+    /// The number of distinct days with a rolled-up order, excluding days that still have a retained order.
     var days: UInt32 = 0
 
-    /// The size of the fields before `days`, which is how a snapshot stores them.
+    /// The size of this value in a snapshot, where it consists of the fields before `days`.
     static let storedBytes = 28
 }
 
-/// A timestamp in six bytes. It counts ms from the year 1691 and reaches the year 10611.
+/// A timestamp in six bytes. It has millisecond resolution and covers the years 1691 to 10611.
 struct PackedTimestamp: BitwiseCopyable {
-    /// The zero point in Unix ms. It is early enough that every time a record may contain has a positive offset.
+    /// The zero point in Unix ms. It is early enough that any valid record timestamp has a positive offset.
     static let origin: Int64 = -(1 << 43)
     private static let last: Int64 = 1 << 48 - 1
 

@@ -3,13 +3,13 @@
 import CMemory
 import Model
 
-/// The table of customer rows. Ordinals number the customers in order of first appearance. They are part of the state,
-/// and change only when the last customer takes the place of one who is removed.
+/// The table of customer rows. Ordinals number the customers in order of first appearance. They are part of the state.
+/// An ordinal changes only when a customer is removed and the last customer moves into the gap.
 struct CustomerTable {
     private(set) var count = 0
     private(set) var rows: SegmentedArray<CustomerRow>
-    // These are also indexed by ordinal. Pages that no customer uses take no memory, except that activity pages are
-    // prefaulted in a large shard (`takePagesToPrefault`).
+    // These are also indexed by ordinal. Unused pages take no memory, except that activity pages are prefaulted in a
+    // large shard (`takePagesToPrefault`).
     private var activities: SegmentedArray<Activity>
     private var rolledUp: SegmentedArray<RolledUpOrders>
     /// True once any customer has clicked. From then on, activity is prefetched for every customer, because many are
@@ -19,7 +19,7 @@ struct CustomerTable {
     /// The ids that are longer than 16 bytes, stored back to back.
     private var longIDs: SegmentedArray<UInt8>
     private var longIDBytes = 0
-    /// The offsets that removed customers have left free in `longIDs`, by length.
+    /// The offsets of the gaps that removed customers left in `longIDs`, keyed by length.
     private var freeLongIDs: [Int: [UInt64]] = [:]
     private let seed: UInt64
 
@@ -110,7 +110,7 @@ struct CustomerTable {
         return ordinal
     }
 
-    /// Removes a customer, and moves the last one to their ordinal. Neither may be in the timing wheel.
+    /// Removes a customer and moves the last customer into the gap. Neither of them may be in the timing wheel.
     mutating func remove(_ ordinal: Int) {
         let (row, last) = (row(ordinal), count - 1)
         index.replace(ordinal, with: nil, hash: ids.hash(of: ordinal))
@@ -131,8 +131,8 @@ struct CustomerTable {
         count = last
     }
 
-    // The next functions support restoring a snapshot. Customers are placed in any order, and cannot be found until the
-    // index has been built separately (see RestoredIndex).
+    // The following functions support restoring a snapshot. Customers are placed in any order, and cannot be found
+    // until the index has been built separately (see RestoredIndex).
 
     mutating func reserve(_ customers: Int) {
         count = customers
@@ -172,7 +172,7 @@ struct CustomerTable {
         if hasActivities { activities.takePagesToPrefault(policy, into: &pages) }
     }
 
-    // The next functions prefetch the memory that `find` reads (see Engine+Prefetch.swift).
+    // The following functions prefetch the memory that `find` reads (see Engine+Prefetch.swift).
 
     @inline(__always)
     func prefetchBucket(_ hash: UInt64) { index.prefetch(hash) }

@@ -1,11 +1,11 @@
 // Prefaults the memory that the state will grow into, so that the engine does not stall on page faults.
 import CMemory
 
-/// A set of unused pages to prefault. Touching them does not change the state, so any thread may do it, late or not at
-/// all.
+/// A set of unused pages to prefault. Touching them does not change the state, so any thread may do it. Touching them
+/// late, or never, is harmless.
 ///
-/// It is safe to send to another thread because it neither reads nor writes the engine. It holds the engine only to
-/// keep the pages mapped.
+/// A request is safe to send to another thread because it neither reads nor modifies the engine. It retains the engine
+/// only to keep the pages mapped.
 package struct PrefaultRequest: @unchecked Sendable {
     private let engine: Engine
     private let pages: [UnsafeRawBufferPointer]
@@ -13,9 +13,9 @@ package struct PrefaultRequest: @unchecked Sendable {
     /// Determines how much memory is prefaulted ahead of its use. The amount is limited so that little memory sits
     /// idle.
     struct Policy {
-        /// The amount to prefault is the memory in use divided by this, so that a small state stays small.
+        /// The memory in use is divided by this to get the amount to prefault, so that a small state stays small.
         var divisor: Int
-        /// The most that is prefaulted ahead for each large array, in bytes.
+        /// The maximum number of bytes to prefault for each large array.
         var maxBytes: Int
 
         /// Returns how many bytes to prefault beyond `used`, or 0 if that would be less than a huge page.

@@ -1,15 +1,15 @@
-// Removes a customer from the engine. The last customer in the table takes over their ordinal (row number), so that
-// ordinals stay dense and no scan has to skip a gap.
+// Removes a customer from the engine. The last customer in the table takes over the freed ordinal (row number), so
+// ordinals stay dense and scans never have to skip gaps.
 import Model
 import Rules
 
 extension Engine {
     /// Removes the customer at `ordinal`. The caller must already have called `catchUpVersion` and
-    /// `preserveForSnapshot` for them, and their entries must not be open (see `EntryStore.open`).
+    /// `preserveForSnapshot` for this customer, and the customer's entries must not be open (see `EntryStore.open`).
     func removeCustomer(_ ordinal: Int) {
         let (row, last) = (table.row(ordinal), table.count - 1)
-        // The last customer is about to move, so preserve them for a running snapshot and bring them up to date. A
-        // sweep (the re-evaluation of all customers after a rules change) may already have passed their new ordinal.
+        // The last customer is about to move, so preserve them for any snapshot in progress and bring them up to date.
+        // A sweep (the re-evaluation of all customers after a rules change) may already have passed their new ordinal.
         preserveForSnapshot(last)
         catchUpVersion(last, table.row(last))
 

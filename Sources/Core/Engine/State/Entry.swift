@@ -5,20 +5,21 @@ import Model
 /// One item of a customer's state, in 24 bytes. The meaning of `key`, `value` and `time` depends on `kind`.
 struct Entry: BitwiseCopyable {
     enum Kind: UInt8 {
-        /// An order. `key` is the order key, `value` holds `sum` and a part of `readDelayDays`, and `time` is that of
-        /// the earliest line.
+        /// An order. `key` is the order key, `value` holds `sum` and part of `readDelayDays`, and `time` is the time of
+        /// the earliest order line.
         case order
         /// A refund that arrived before its order. `key` is the order key, `value` is a `PendingAmount`, and `time` is
-        /// the clock when the refund was applied.
+        /// the clock time at which the refund was applied.
         case pendingRefund
         /// An order line or a refund that was applied, kept for deduplication. `key` combines the order and event ids,
         /// `value` is the order key, and `time` is the event time.
         case appliedEvent
-        /// A click, kept for deduplication. `key` is the event key, `value` is the `click_dedup` setting in ms when the
-        /// click was applied, and `time` is the clock then.
+        /// A click, kept for deduplication. `key` is the event key, `time` is the clock time at which the click was
+        /// applied, and `value` is the `click_dedup` setting at that time, in ms.
         case click
-        /// A warning. `key` is the warning's key, and `time` is when it was last raised. If it is raised at most once
-        /// between two orders, `value` identifies the day of the customer's last order at that time.
+        /// A warning. `key` is the warning's key, and `time` is when it was last raised. Some warnings are raised at
+        /// most once between two orders. For those, `value` identifies the day of the customer's last order as of
+        /// `time`.
         case warning
         /// The amount of an order that was paid in a foreign currency. `key` is the order key, `value` is lines minus
         /// refunds in minor units of that currency, and `time` holds an index into `Engine.paidRates`.
@@ -27,8 +28,8 @@ struct Entry: BitwiseCopyable {
         /// `value` is its `returned` amount, if any, in minor units of the order's currency.
         case orderState
         /// A move to a lower tier that is delayed by a grace period. `key` identifies the ladder (the set of tiers),
-        /// and `time` is when the period ends. With `pendingOrderKey`, the entry is an unpaid order that delays such
-        /// moves: `time` is when it was placed, and `value` is its order key.
+        /// and `time` is when the period ends. If `key` is `pendingOrderKey`, the entry is instead an unpaid order that
+        /// delays such moves. In that case `time` is when the order was placed, and `value` is its order key.
         case downgrade
 
         /// The flag for this kind in `CustomerRow.contents`.
@@ -42,8 +43,8 @@ struct Entry: BitwiseCopyable {
 
         /// Set on an order that has had a refund.
         static let refunded = Flags(rawValue: 1 << firstOrderFlag)
-        /// Set on an order that is permanently worth nothing, because it was cancelled or refunded without an amount.
-        /// Also set on a pending refund without an amount.
+        /// Set on an order whose value is permanently zero, because it was cancelled or had a refund that gave no
+        /// amount. Also set on a pending refund that gives no amount.
         static let voided = Flags(rawValue: 2 << firstOrderFlag)
         /// Set on an `appliedEvent` entry for an order line, as opposed to a refund.
         static let line = Flags(rawValue: 1 << firstOrderFlag)
@@ -58,12 +59,13 @@ struct Entry: BitwiseCopyable {
         static let hasReturned = Flags(rawValue: 2 << firstOrderFlag)
         /// Set on a warning that has been raised and not resolved yet.
         static let open = Flags(rawValue: 1 << firstWarningFlag)
-        /// Set on a warning or a downgrade whose beginning was not emitted. Its end must not be emitted either.
+        /// Set on a warning or a downgrade that started without emitting an event. It must not emit one when it ends
+        /// either.
         static let muted = Flags(rawValue: 2 << firstWarningFlag)
-        /// Set on a downgrade that a new rules version started.
+        /// Set on a downgrade that was triggered by a new rules version.
         static let causedByVersion = Flags(rawValue: 1 << firstWarningFlag)
-        /// Set on a downgrade that the first fit (the churn model and statistics learned from the shop) started. The
-        /// warnings that follow from it are raised without events.
+        /// Set on a downgrade that was triggered by the first fit. Any resulting warnings are raised without emitting
+        /// events. A fit is the churn model and statistics learned from the shop's data.
         static let causedByFirstFit = Flags(rawValue: 4 << firstWarningFlag)
     }
 
@@ -71,7 +73,7 @@ struct Entry: BitwiseCopyable {
     static let firstDayBit: UInt64 = 3
     static let firstOrderFlag: UInt64 = 5
     static let firstWarningFlag: UInt64 = 7
-    /// The position at which an order stores the low bits of its `readDelayDays`.
+    /// The bit position of the low bits of an order's `readDelayDays`.
     static let firstDelayBit: Int64 = 7
     static let delayBits: Int64 = 9
     /// The width of an order's sum in `value`. The high bits of `readDelayDays` are stored above it.
@@ -117,12 +119,12 @@ struct Entry: BitwiseCopyable {
 
     @inline(__always) var time: Int64 { timeAndFlags >> 16 }
 
-    /// Returns true if an entry can represent the day of `clock` and the days of its longest window. The range runs
-    /// from before 1900 to after 4000.
+    /// Returns true if an entry can represent the day of `clock` and every day in the longest window that ends there.
+    /// The range runs from before 1900 to after 4000.
     static func canRepresent(_ clock: Int64) -> Bool { PackedTimestamp.canRepresent(clock) && clock < 1 << 46 }
 
-    /// The entry's day in the configured time zone. It uses an unsigned division by a literal for speed, because it
-    /// runs for every order on every event.
+    /// The entry's day in the configured time zone. This is computed for every order on every event, so it uses a fast
+    /// unsigned division by a constant.
     @inline(__always)
     var day: Int64 {
         let daysBefore: Int64 = 1 << 20
@@ -147,7 +149,7 @@ struct Entry: BitwiseCopyable {
     /// Returns the smallest `timeAndFlags` of any entry whose time is on or after that UTC day.
     static func lowerBound(utcDay: Int64) -> Int64 { utcDay * CivilTime.millisecondsPerDay << 16 }
 
-    /// For an order, the lines minus the refunds, in minor units.
+    /// The total of an order's lines minus its refunds, in minor units.
     @inline(__always) var sum: Int64 {
         get { (value << (64 - Entry.sumBits)) >> (64 - Entry.sumBits) }
         set {
@@ -157,9 +159,8 @@ struct Entry: BitwiseCopyable {
         }
     }
 
-    /// For an order, the number of UTC days from when it was placed to when a record for it was last consumed. The high
-    /// bits of the delay are XORed into the sign extension of the sum, so `value` is simply the sum if there is no
-    /// delay.
+    /// The number of UTC days between when an order was placed and when its latest record was consumed. The high bits
+    /// of the delay are XORed into the sign extension of the sum, so `value` is simply the sum if there is no delay.
     @inline(__always) var readDelayDays: Int64 {
         get {
             let high = UInt64(bitPattern: value ^ sum) >> UInt64(Entry.sumBits)
@@ -176,10 +177,10 @@ struct Entry: BitwiseCopyable {
 
     @inline(__always) var utcDay: Int64 { CivilTime.floorDivide(time, CivilTime.millisecondsPerDay) }
 
-    /// For an order, the UTC day on which it was last read, or on which it was placed if that is later.
+    /// The UTC day on which an order was last read or was placed, whichever is later.
     var readDay: Int64 { utcDay + readDelayDays }
 
-    /// Changes the time at which an order was placed, and keeps the day on which it was last read.
+    /// Changes the time at which an order was placed, without changing `readDay`.
     mutating func move(to time: Int64, zone: ZoneCalendar) {
         let read = readDay
         setTime(time, zone: zone)
@@ -191,22 +192,22 @@ struct Entry: BitwiseCopyable {
         if daysSincePlaced > readDelayDays { readDelayDays = daysSincePlaced }
     }
 
-    /// True for an entry that expires by its own date: an order or a pending refund.
+    /// True for an entry that expires based on its own date: an order or a pending refund.
     @inline(__always) var isOrderOrPendingRefund: Bool { kind == .order || kind == .pendingRefund }
 
-    /// True for an entry that the rules created. There are few of them, and they are stored regardless of any limit.
+    /// True for an entry that the rules created. Such entries are few, so no limit applies to storing them.
     var isWarningOrDowngrade: Bool { kind == .warning || kind == .downgrade }
 
     /// True for an entry that expires together with its order.
     var isAttachedToOrder: Bool { kind == .appliedEvent || kind == .paid || kind == .orderState }
 
-    /// For an order or a pending refund, the start of its retention period on the scale of `timeAndFlags`. It falls on
-    /// the UTC day on which the entry was placed or last read.
+    /// The start of the retention period of an order or a pending refund, in a form that is comparable with
+    /// `timeAndFlags`. It falls on the UTC day on which the entry was placed or last read.
     @inline(__always) var retentionStart: Int64 {
         kind == .order ? timeAndFlags &+ readDelayDays &* (CivilTime.millisecondsPerDay << 16) : timeAndFlags
     }
 
-    /// For an order, the amount that remains after refunds.
+    /// An order's amount after refunds.
     @inline(__always) var net: Int64 { flags.contains(.voided) ? 0 : max(0, sum) }
 
     /// True for an order that has had a refund and has no amount left.

@@ -1,13 +1,13 @@
 // Stores each customer's entries (orders, refunds and warnings) in one block of memory. The blocks come from a buddy
-// allocator, so those that customers outgrow are merged and reused. An entry takes 24 bytes, or 16 if it is packed.
+// allocator, so outgrown blocks are coalesced and reused. An entry takes 24 bytes, or 16 if it is packed.
 import CMemory
 
 /// Allocates blocks of 1, 2, 4 ... 32,768 slots of 16 bytes. A block of size class n has 2^n slots, and is identified
 /// by the index of its first slot. A block holds either packed entries, one per slot, or unpacked ones. In a large
 /// block, an `OrderSummary` follows the entries.
 ///
-/// A customer's entries are "open" between calls to `open` and `close`, and can be modified only then. A few entries
-/// are unpacked into a scratch buffer (the workspace) for that, and larger numbers are modified in place.
+/// A customer's entries are "open" between calls to `open` and `close`, and can be modified only then. While open, a
+/// short list of entries is unpacked into a scratch buffer called the workspace. A longer list is modified in place.
 struct EntryStore {
     /// Each segment is a whole number of huge pages.
     private static let segmentShift = 18
@@ -18,7 +18,7 @@ struct EntryStore {
     /// more than five unpacked ones. This is independent of `summarizedSizeClass`.
     private static let inPlaceSizeClass = 4
     /// The entry count at which in-place entries move back to a small block. It is well below the count at which they
-    /// left it, because otherwise every event might move them back and forth.
+    /// move out, so that they do not move back and forth on every event.
     private static let shrinkThreshold = 4
     /// The value of `row.entries` while the entries are in the workspace.
     private static let workspaceBlock = UInt32.max
@@ -59,7 +59,7 @@ struct EntryStore {
 
     // MARK: A customer's entries
 
-    /// The block that a customer's entries came from while they are in the workspace.
+    /// Remembers the original block of the entries that are currently in the workspace.
     struct SavedBlock {
         fileprivate var block: UInt32
         fileprivate var sizeClass: Int
@@ -134,7 +134,7 @@ struct EntryStore {
         return body()
     }
 
-    /// Calls `body` with each of the customer's entries, without writing any memory. They may be open or closed.
+    /// Calls `body` with each of the customer's entries, without writing any memory. The entries may be open or closed.
     @inline(__always)
     func forEach(of row: UnsafeMutablePointer<CustomerRow>, _ body: (Entry) -> Void) {
         let count = Int(row.pointee.entryCount)
@@ -148,16 +148,16 @@ struct EntryStore {
         }
     }
 
-    /// Calls `body` with the customer's entries in their snapshot encoding, however they are stored in memory. They are
-    /// packed if possible, and `body` then also receives their epoch.
+    /// Calls `body` with the customer's entries in their snapshot encoding, regardless of how they are stored in
+    /// memory. The entries are packed if possible, in which case `body` also receives their epoch.
     func withStoredEntries(
         of row: UnsafeMutablePointer<CustomerRow>, _ body: (_ entries: UnsafeRawBufferPointer, _ epoch: UInt8?) -> Void
     ) {
         if row.pointee.contents.contains(.packed) { return body(bytes(of: row), row.pointee.entryEpoch) }
         withUnpackedEntries(row) {
             let entries = entries(of: row)
-            // Entries in an in-place block stay unpacked even when few are left. A state must have only one encoding,
-            // so they are packed here.
+            // Entries in an in-place block stay unpacked even when few are left. The snapshot encoding must be
+            // canonical, so pack them here.
             guard let epoch = EntryStore.packedEpoch(of: entries) else {
                 return body(UnsafeRawBufferPointer(entries), nil)
             }
@@ -168,8 +168,8 @@ struct EntryStore {
         }
     }
 
-    /// Stores entries from a snapshot for a customer who has none yet. `bytes` holds packed entries if there is an
-    /// epoch and unpacked ones otherwise, and need not be aligned. The row's `contents` must already be set.
+    /// Stores entries from a snapshot for a customer who has none yet. The entries in `bytes` are packed if `epoch` is
+    /// set, and unpacked otherwise. `bytes` need not be aligned. The row's `contents` must already be set.
     mutating func place(
         _ bytes: UnsafeRawBufferPointer, epoch: UInt8?, _ row: UnsafeMutablePointer<CustomerRow>
     ) {
@@ -325,7 +325,7 @@ struct EntryStore {
         canPack(entries.count) ? PackedEntry.epoch(of: entries) : nil
     }
 
-    /// Allocates a block. Its summary, if any, is cleared, and the rest of its memory is not.
+    /// Allocates a block. Only its summary, if it has one, is cleared.
     mutating func allocate(sizeClass: Int) -> UInt32 {
         let block = takeBlock(sizeClass: sizeClass)
         if sizeClass >= EntryStore.summarizedSizeClass { summary(block, sizeClass: sizeClass).clear() }
@@ -337,7 +337,7 @@ struct EntryStore {
         while found <= EntryStore.largestSizeClass && free[found] == EntryStore.none { found += 1 }
         if found > EntryStore.largestSizeClass {
             precondition(sizeClass <= EntryStore.largestSizeClass, "a customer's entries exceed the largest block")
-            // Otherwise the index of the new block's last slot would be the value that means "no block".
+            // The index of the new block's last slot must not collide with the "no block" sentinel.
             precondition(
                 slots.reservedCount < Int(UInt32.max) - 1 << EntryStore.largestSizeClass,
                 "a shard's entries exceed 64 GiB")

@@ -2,12 +2,12 @@
 // one bucket at a time.
 import CMemory
 
-/// A hash table after Litwin, "Linear hashing: a new tool for file and table addressing" (1980). Buckets are split in
-/// turn, one every few insertions, so no insertion takes long.
+/// A hash table based on Litwin, "Linear hashing: a new tool for file and table addressing" (1980). Buckets are split
+/// in turn, one every few insertions, so no single insertion is slow.
 ///
-/// A bucket is one cache line of ten slots. A full bucket continues in an overflow line. The
-/// lowest bits of a hash select the bucket, and a slot stores bits 16 to 31 as its tag. In a large table, the tag also
-/// determines where a slot goes when its bucket is split. In a small table, the hash is recomputed.
+/// A bucket is one cache line of ten slots. A full bucket spills into an overflow line. The lowest bits of a hash
+/// select the bucket, and a slot stores bits 16 to 31 as its tag. In a large table, the tag also determines where a
+/// slot goes when its bucket is split. In a small table, the hash is recomputed.
 struct HashIndex {
     private static let slotsPerLine = 10
     /// The lowest bit of the hash that is part of the tag.
@@ -19,15 +19,15 @@ struct HashIndex {
     private var buckets: SegmentedArray<Line>
     private var overflows: SegmentedArray<Line>
     private var bucketCount = 1
-    /// The largest power of two that is at most `bucketCount`, minus 1.
+    /// `bucketCount` rounded down to a power of two, minus 1.
     private var mask = 0
     private(set) var count = 0
     /// Overflow lines are numbered from 1, and 0 means none. Free lines form a list through their `next` field.
     private var overflowCount = 0
     private var freeOverflow = 0
 
-    /// One cache line of 64 bytes: ten tags, ten ordinals, and the number of the next overflow line. Ordinals are
-    /// stored plus 1, so that 0 marks an empty slot.
+    /// One cache line of 64 bytes: ten tags, ten ordinals, and the number of the next overflow line. Each ordinal is
+    /// incremented by 1 for storage, so that 0 can mark an empty slot.
     fileprivate struct Line: BitwiseCopyable {
         private var bytes: (UInt64, UInt64, UInt64, UInt64, UInt64, UInt64, UInt64, UInt64)
     }
@@ -87,7 +87,7 @@ struct HashIndex {
         overflows.deallocate()
     }
 
-    /// Returns the bucket for a hash. Buckets that have already been split use one more bit of it.
+    /// Returns the bucket for a hash. Buckets that have already been split use one more bit of the hash.
     @inline(__always)
     private func bucketIndex(_ hash: UInt64) -> Int {
         let wide = Int(truncatingIfNeeded: hash & 0xFFFF_FFFF) & (mask &<< 1 | 1)
@@ -177,7 +177,8 @@ struct HashIndex {
         buckets.takePagesToPrefault(policy, into: &pages)
     }
 
-    /// Inserts an ordinal that is not in the index yet. `hashOf` must return the hash of any ordinal that is.
+    /// Inserts an ordinal that is not in the index yet. `hashOf` must return the hash for any ordinal that is already
+    /// indexed.
     mutating func insert(_ hash: UInt64, _ ordinal: Int, hashOf: (Int) -> UInt64) {
         _ = insert(hash, ordinal, unless: { _ in false }, hashOf: hashOf)
     }
@@ -268,7 +269,7 @@ struct HashIndex {
         return count
     }
 
-    /// Empties a bucket and its overflow lines into `moved`. Returns the number of customers that it held.
+    /// Empties a bucket and its overflow lines into `moved`. Returns the number of customers moved.
     private mutating func drain(
         _ number: Int, into moved: UnsafeMutableBufferPointer<(tag: UInt16, entry: UInt32)>
     ) -> Int {

@@ -1,5 +1,5 @@
-// Keeps the orders that an engine has rolled up (reduced to totals), so that reports on files can reach back further
-// than the state does. It is not part of the state: no decision reads it, and no snapshot contains it.
+// Keeps the orders that an engine has rolled up (reduced to totals), so that reports on files can look further back
+// than the state allows. The archive is not part of the state: no decision reads it, and no snapshot contains it.
 import Model
 import Rules
 
@@ -7,8 +7,9 @@ package final class OrderArchive {
     /// Indexed by the customer's ordinal. Times are in ms, and amounts are in minor units after refunds.
     private var orders: [[(at: Int64, netAmount: Int64)]] = []
 
-    /// The orders of an id that is being merged into another, between `beginMove` and `endMove`. One buffer is enough,
-    /// because an archive is used only with a single engine, where each merge ends before the next begins.
+    /// Holds a customer's orders between `beginMove` and `endMove`, while that customer is merged into another. One
+    /// buffer is enough, because an archive is used only with a single engine, where each merge ends before the next
+    /// begins.
     private var moving: [(at: Int64, netAmount: Int64)] = []
 
     package init() {}
@@ -38,8 +39,8 @@ extension CustomerReader {
     /// Whether `forEachArchivedOrder` returns every order that `rolledUp(of:)` counts.
     package var hasOrderArchive: Bool { engine.archive != nil }
 
-    /// Calls `body` with the day and the net amount of each of the customer's rolled-up orders, unsorted. Without an
-    /// archive it calls nothing.
+    /// Calls `body` with the day and the net amount of each of the customer's rolled-up orders, unsorted. Does nothing
+    /// if there is no archive.
     package func forEachArchivedOrder(of ordinal: Int, _ body: (_ day: Int64, _ net: Int64) -> Void) {
         guard let archive = engine.archive else { return }
         for order in archive.orders(of: ordinal) { body(query.rules.zone.day(of: order.at), order.netAmount) }

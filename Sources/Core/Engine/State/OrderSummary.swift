@@ -42,10 +42,10 @@ struct OrderSums: BitwiseCopyable {
 }
 
 /// The summary that follows the entries in a large block (see EntryStore). It is a cache and not part of the state.
-/// Invalid sums are recomputed from the entries, which happens at most once a day as long as orders are only added or
-/// expire.
+/// Invalidated sums are recomputed from the entries. This happens at most once a day if the only changes are new and
+/// expiring orders.
 struct OrderSummary {
-    /// The size of the summary without the tags, of which there is one for each entry.
+    /// The size of the summary, excluding the per-entry tags.
     static let bytes = MemoryLayout<Header>.stride + Limits.windows * MemoryLayout<Window>.stride
 
     private struct Header: BitwiseCopyable {
@@ -120,8 +120,8 @@ struct OrderSummary {
         invalidateSums()
     }
 
-    /// A lower bound on the `retentionStart` of all orders and pending refunds. It is .min if unknown, or if there are
-    /// clicks, which expire by a different rule.
+    /// A lower bound on the `retentionStart` of all orders and pending refunds. It is `.min` if unknown, or if there
+    /// are clicks, which expire by a different rule.
     @inline(__always)
     var earliest: Int64 {
         get { header.pointee.earliest }
@@ -142,7 +142,8 @@ struct OrderSummary {
     func add(_ entry: Entry, at index: Int, windows lengths: UnsafeMutableBufferPointer<Int>) {
         setTag(index, key: entry.key)
         switch entry.kind {
-        // These do not affect `earliest`: warnings and downgrades do not expire, and the others expire with their order.
+        // These do not affect `earliest`: warnings and downgrades do not expire, and the other kinds expire with their
+        // order.
         case .warning, .downgrade, .appliedEvent, .paid, .orderState: return
         case .click: earliest = .min
         case .pendingRefund: earliest = min(earliest, entry.retentionStart)
@@ -157,8 +158,8 @@ struct OrderSummary {
         let latestDay = header.pointee.sums.count == 0 ? .min : Int64(header.pointee.sums.lastDay)
         guard header.pointee.sums.add(order, net: net) else { return }
         let (day, today) = (order.day, Int64(header.pointee.day))
-        // Only a scan could show whether an earlier day already has an order. The same goes for the next day, because
-        // clocks may have been set back across midnight.
+        // It would take a scan to find out whether an earlier day already has an order. The same goes for the day after
+        // `latestDay`, because the clocks may have been set back across midnight.
         if let days = purchaseDays, day != latestDay { purchaseDays = day > latestDay + 1 ? days + 1 : nil }
         for window in lengths.indices where day > today - Int64(lengths[window]) {
             windows[window].orders += 1
@@ -167,8 +168,8 @@ struct OrderSummary {
         }
     }
 
-    /// Returns the cached sums as of `today`, and stores those of `count` windows in `values`. The caller must have set
-    /// each window's `lastDayBeforeWindow`. Returns nil if the cache is invalid.
+    /// Returns the cached sums as of `today`, and writes the sums for `count` windows to `values`. The caller must have
+    /// set each window's `lastDayBeforeWindow`. Returns nil if the cache is invalid.
     func sums(
         today: Int64, version: UInt32, _ values: UnsafeMutablePointer<WindowValues>, _ count: Int
     ) -> OrderSums? {

@@ -1,5 +1,5 @@
-// A compact 16-byte encoding of an `Entry`, the 24-byte record of one of a customer's orders or warnings. Most entries
-// fit: recent warnings, and recent orders whose amount is not very large.
+// A compact 16-byte encoding of an `Entry`, the 24-byte record that stores a customer's order or warning. Most entries
+// can be packed: recent warnings fit, and so do recent orders unless their amount is very large.
 import Model
 
 /// A packed order or warning. Entries that do not fit are stored as `Entry`. Times are relative to an epoch, a base
@@ -16,14 +16,14 @@ struct PackedEntry: BitwiseCopyable {
 
     /// Bit 2 of the kind and flags marks a warning. The two bits below it are the entry's flags.
     private static let warningBit: UInt64 = 4
-    /// The day distance that no valid entry has.
+    /// A day distance that never occurs in a valid entry.
     private static let invalidDayDistance: UInt64 = 3
 
     private var key: UInt64
     private var payload: UInt64
 
-    /// Returns the epoch with which all of the entries can be packed. Returns nil if one of them cannot be packed, or
-    /// if they are too far apart. A span of one and a half years always fits.
+    /// Returns the epoch to use for packing all of the entries. Returns nil if one of them cannot be packed, or if they
+    /// are too far apart. A span of one and a half years always fits.
     static func epoch(of entries: UnsafeMutableBufferPointer<Entry>) -> UInt8? {
         var (first, last) = (Int64.max, Int64.min)
         var (values, unpackableBits): (UInt64, Int64) = (0, 0)
@@ -48,7 +48,7 @@ struct PackedEntry: BitwiseCopyable {
         return ~0xFFFF | Entry.dayDistanceBits | Int64(flags.rawValue) | kind
     }
 
-    /// Packs an entry. `epoch` must be the result of `epoch(of:)` for its block.
+    /// Packs an entry. `epoch` must be the result of `epoch(of:)` for the entry's block.
     @inline(__always)
     init(_ entry: Entry, epoch: UInt8) {
         let bits = UInt64(bitPattern: entry.timeAndFlags & 0xFFFF)

@@ -1,9 +1,9 @@
-// Counts a customer's purchase days: the distinct days on which they ordered, which are an input of the churn model.
+// Counts a customer's purchase days: the distinct days on which they ordered. The count is an input to the churn model.
 // Recent orders are retained individually. Older ones are "rolled up" into totals, which include a count of their days.
 import Model
 import Rules
 
-/// A set of days that is filled in any order. Its memory is reused from one customer to the next.
+/// A set of days, which may be inserted in any order. Its memory is reused from one customer to the next.
 struct DaySet {
     private var days: [Int64] = []
     private var isSorted = true
@@ -31,8 +31,8 @@ struct DaySet {
 }
 
 extension RolledUpOrders {
-    /// The purchase days that are assumed for a snapshot that does not state them: one for each order, but no more than
-    /// fit between the first and the last.
+    /// An estimate of the number of purchase days, for snapshots that do not store it. It assumes one day per order,
+    /// capped at the number of days from the first order to the last.
     var estimatedDays: UInt32 {
         let day = CivilTime.millisecondsPerDay
         return UInt32(clamping: min(Int64(count), (last &- first &+ day / 2) / day &+ 1))
@@ -48,7 +48,7 @@ extension Engine {
         return dayScratch.count()
     }
 
-    /// Adds the days of the retained orders that are not fully refunded to `dayScratch`.
+    /// Adds the day of each retained order to `dayScratch`, skipping fully refunded orders.
     func insertRetainedDays(_ row: UnsafeMutablePointer<CustomerRow>) {
         for entry in store.entries(of: row) where entry.kind == .order && !entry.isFullyRefunded {
             dayScratch.insert(entry.day)
@@ -59,8 +59,9 @@ extension Engine {
     /// that still has a retained order is left out. It is counted when the last of its orders is rolled up.
     ///
     /// Earlier releases did not count these days, so restoring one of their snapshots yields only an estimate.
-    /// Replaying their batches must yield the same state. Such a state therefore keeps estimating until its rules have
-    /// a scorer (which computes predictions and scores), a feature that those releases lacked.
+    /// Replaying their batches must yield the same state. A state that they may have written therefore keeps using the
+    /// estimate until its rules have a scorer. The scorer computes predictions and scores, and did not exist in those
+    /// releases.
     func countRolledUpDays(_ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>) {
         let rolledUp = table.rolledUpOrders(ordinal)
         if predatesPurchaseDays && scorer == nil {
@@ -72,8 +73,8 @@ extension Engine {
         rolledUp.pointee.days += UInt32(all - retainedPurchaseDays(row))
     }
 
-    /// Returns a customer's purchase days and the days from their first order to their last. `features` must hold
-    /// their lifetime totals.
+    /// Returns a customer's number of purchase days, and the number of days from their first order to their last.
+    /// `features` must hold their lifetime totals.
     func purchases(
         _ features: Features, retainedDays: Int64, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>,
         _ zone: ZoneCalendar
@@ -99,7 +100,7 @@ extension Engine {
 }
 
 extension Ruleset {
-    /// Returns a copy of the scorer that the caller must deallocate, or nil if there is no scorer.
+    /// Returns a copy of the scorer, or nil if there is none. The caller must deallocate the copy.
     func allocateScorer() -> UnsafeMutablePointer<Scorer>? {
         scorer.map {
             let copy = UnsafeMutablePointer<Scorer>.allocate(capacity: 1)

@@ -1,4 +1,4 @@
-// Arrays that grow by adding segments. Elements never move, so growing causes no pause and no copy.
+// Arrays that grow by adding segments. Elements never move, so an array grows without copying or pausing.
 import CMemory
 
 /// The size of a huge page.
@@ -63,9 +63,9 @@ struct SegmentedArray<Element: BitwiseCopyable> {
         }
     }
 
-    /// Appends the huge pages that this array will grow into next, once half of the memory prefaulted earlier is in
-    /// use. Each page is handed out only once. After a jump in size, some may already be in use, which is harmless. An
-    /// array with segments smaller than a huge page appends nothing.
+    /// Appends the huge pages that this array will grow into next. Does nothing until half of the previously prefaulted
+    /// memory is in use, or if the segments are smaller than a huge page. Each page is handed out only once. After a
+    /// jump in size, some of the pages may already be in use, which is harmless.
     mutating func takePagesToPrefault(_ policy: PrefaultRequest.Policy, into pages: inout [UnsafeRawBufferPointer]) {
         let bytesAhead = policy.bytes(beyond: bytes)
         if bytesAhead == 0 || prefaultedBytes - bytes > bytesAhead / 2 { return }
@@ -89,13 +89,13 @@ struct SegmentedArray<Element: BitwiseCopyable> {
     private var segmentBytes: Int { MemoryLayout<Element>.stride << shift }
 
     /// Allocates a segment. Large segments are mapped directly and cost nothing until they are touched. An array starts
-    /// with normal pages, so that a shard with few customers stays small. The rest uses huge pages to avoid page table
-    /// walks.
+    /// with normal pages, so that a shard with few customers stays small. Beyond that, it uses huge pages to avoid page
+    /// table walks.
     private func newSegment() -> UnsafeMutablePointer<Element> {
         if segmentBytes >= HugePage.bytes {
             let normalPageBytes = segmentCount == 0 ? HugePage.bytes : 0
             guard let pages = rfmd_pages(segmentBytes, normalPageBytes) else {
-                preconditionFailure("the system has no memory left")
+                preconditionFailure("out of memory")
             }
             return pages.bindMemory(to: Element.self, capacity: 1 << shift)
         }

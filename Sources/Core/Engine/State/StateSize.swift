@@ -1,6 +1,6 @@
-// Computes the size of the engine's state, and refuses events that would exceed the memory budget. Each customer counts
-// with a fixed size plus their entries (orders, refunds and warnings). The size depends only on the data in a snapshot,
-// and is close to the actual memory use.
+// Computes the size of the engine's state, and refuses events that would exceed the memory budget. Each customer is
+// charged a fixed size plus the size of their entries (orders, refunds and warnings). The size depends only on the data
+// in a snapshot, and is close to the actual memory use.
 import Model
 import Rules
 
@@ -10,39 +10,40 @@ package enum StateSize {
     /// The bytes per customer, rounded up: the row (64), the activity (24), the rolled-up orders (32) and a share of
     /// the index (10).
     package static let customer = 144
-    /// Ids up to this length are stored in the row. A longer id counts with its full length.
+    /// Ids up to this length are stored in the row. A longer id is charged at its full length.
     package static let shortID = 16
     /// The bytes per entry slot: an unpacked entry (24) and one byte in a summary. Packed entries take less, and blocks
-    /// of unpacked ones up to a quarter more.
+    /// of unpacked entries take up to 25% more.
     package static let slot = 25
-    /// The budget divided by this is the allowed overrun. Only refunds and updates of known orders may use it.
+    /// Refunds and updates of known orders may exceed the budget by `budget / refundOverrunDivisor`. No other event
+    /// may.
     static let refundOverrunDivisor = 8
     /// An upper bound on the bytes that one event can add. While at least this much is free, the exact check is
-    /// skipped. The factor 2 allows for an attached entry for each order.
+    /// skipped. The factor of 2 allows for one attached entry per order.
     static let maxGrowthPerEvent = 2 * slot * Limits.entriesPerCustomer + customer + Limits.customerIDBytes
-    /// The state is low on space when less than the budget divided by this is free. Orders outside the rules' time
+    /// The state is low on space when less than `budget / lowSpaceDivisor` is free. Orders outside the rules' time
     /// windows are then rolled up (reduced to totals), so they are all gone before the budget is used up.
     static let lowSpaceDivisor = 8
 
     package static func customer(idLength: Int) -> Int { customer + (idLength > shortID ? idLength : 0) }
 
-    /// Returns the bytes of a portrait (a customer's attributes, tags and preferences): the block's descriptor and
-    /// header (32), and 16 for each item with a quarter more to grow into.
+    /// Returns the size of a portrait, which holds a customer's attributes, tags and preferences. The block's
+    /// descriptor and header take 32 bytes, and each item takes 16 bytes plus 25% headroom.
     package static func portrait(items: Int) -> Int { items == 0 ? 0 : 32 + 20 * items }
 
-    /// Returns the bytes of a string in a portrait: its slot and its allocation, plus an index entry if it is shared.
+    /// Returns the size of a string in a portrait: its slot and its allocation, plus an index entry if it is shared.
     package static func text(length: Int, isShared: Bool) -> Int { length + (isShared ? 96 : 48) }
 
-    /// Returns the bytes of a customer's state in playbooks (automated campaigns): its object and two arrays, and each
-    /// element with room to grow into.
+    /// Returns the size of a customer's state in playbooks (automated campaigns). It covers the object, its two arrays
+    /// and their elements, including headroom.
     package static func playbooks(_ state: PlaybookState) -> Int {
         state.isEmpty ? 0 : 160 + 48 * state.entries.count + 128 * state.steps.count
     }
 
-    /// Returns the bytes of an id that was merged into a customer: its array, and its entries in two tables.
+    /// Returns the size of an id that was merged into a customer: its array, and its entries in two tables.
     package static func formerID(length: Int) -> Int { 128 + length }
 
-    /// Returns the number of slots that `entries` entries count as, rounded up to a power of two.
+    /// Returns the number of slots charged for this many entries, which is the count rounded up to a power of two.
     package static func slots(for entries: Int) -> Int {
         entries == 0 ? 0 : 1 << (Int.bitWidth - (entries - 1).leadingZeroBitCount)
     }
@@ -58,7 +59,7 @@ extension Engine {
     }
 
     /// Returns true if the event must be refused because it would grow the state beyond the budget. Timers and the
-    /// warnings that they raise are never refused, whatever they add.
+    /// warnings they raise are never refused, no matter how much they add.
     @inline(__always)
     func exceedsBudget(_ input: EngineInput, _ ordinal: Int?, at now: Int64) -> Bool {
         guard let budget = limits.bytes, size + StateSize.maxGrowthPerEvent > budget else { return false }
@@ -75,9 +76,9 @@ extension Engine {
         }
         let row = table.row(ordinal)
         let (existing, retained) = existingEntries(input, ordinal, row, at: now)
-        let after = StateSize.slots(for: retained + existing.added(by: input, allowsPendingRefund(input, at: now)))
-        let added = StateSize.slot * (after - StateSize.slots(for: Int(row.pointee.entryCount)))
-        // If the refund or cancellation of a known order were refused, the order's amount would count for ever.
+        let slotsAfter = StateSize.slots(for: retained + existing.added(by: input, allowsPendingRefund(input, at: now)))
+        let added = StateSize.slot * (slotsAfter - StateSize.slots(for: Int(row.pointee.entryCount)))
+        // If the refund or cancellation of a known order were refused, the order's amount would count forever.
         let updatesKnownOrder = (input.kind == .refund || input.kind == .order) && existing.hasOrder
         return added > 0 && size + added > budget + (updatesKnownOrder ? budget / StateSize.refundOverrunDivisor : 0)
     }
@@ -86,7 +87,7 @@ extension Engine {
         windowsHorizon(at: now).allowsPendingRefund(input.occurredAt, rules.constants.zone)
     }
 
-    /// The entries related to an event that the customer has before the event is applied.
+    /// Summarizes the customer's existing entries that relate to an incoming event.
     private struct ExistingEntries {
         /// True if the event's order is stored.
         var hasOrder = false

@@ -1,13 +1,12 @@
-// The extra data in an effect (an encoded decision of the engine) that concerns a playbook or campaign feedback. A
-// playbook is an automated campaign. A trial is one customer's entry into a playbook, and an arm is the variant of the
-// action that they are assigned.
+// The extra data carried by playbook and campaign feedback effects. An effect is an encoded engine decision. A playbook
+// is an automated campaign. A trial is one customer's entry into a playbook, and an arm is the action variant assigned
+// to that customer.
 //
 // In such an effect, `name` is the playbook or the campaign, and `to` is the arm, which may be empty. `from` is the
-// reason why a customer was skipped or an action was withdrawn, or the kind of feedback. `raisedAt` is when the
-// customer entered the playbook. For a skip it is when the trigger fired, and for feedback it is when the feedback
-// occurred.
+// reason for a skip or a withdrawal, or the kind of feedback. `raisedAt` is when the customer entered the playbook. For
+// a skip it is when the trigger fired, and for feedback it is when the feedback occurred.
 
-/// Why a customer does not enter a playbook, or why their action is withdrawn, in the order of precedence.
+/// Why a customer does not enter a playbook, or why their action is withdrawn, in order of precedence.
 package enum PlaybookReason: String, Sendable, CaseIterable {
     case removed, ordered, ended, condition, consent, again, cap
     /// The id was merged into another, or erased.
@@ -28,8 +27,8 @@ public struct EffectTrial {
     public var spendTotal: Int64
     /// The customer's rung (segment) on the first ladder (segmentation). It is empty if there is none.
     public var rung: UnsafeRawBufferPointer
-    /// For an action that is due, the customer's most frequent value of an order dimension, such as their favourite
-    /// category. It is empty if there is none.
+    /// The most frequent value of an order dimension in the customer's orders, such as their favourite category. It is
+    /// set only for a due action, and is empty if there is no such value.
     public var favourite: UnsafeRawBufferPointer
 }
 

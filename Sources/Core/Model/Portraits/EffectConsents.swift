@@ -1,8 +1,8 @@
-// Encodes a customer's consents (permissions to contact them) in an effect, which is a decision of the engine. Output
-// events then carry the consents, so a subscriber need not look them up before it contacts anyone.
+// Encodes a customer's consents (permissions to contact them) in an effect, which is an engine decision. Output events
+// then carry the consents, so a subscriber need not look them up before it contacts anyone.
 
-/// The consents that a customer has granted and refused, as two bit masks. Bit n stands for the attribute whose field
-/// (its index in `PortraitSchema.attributes`) is n.
+/// The consents that a customer has granted and refused, as two bit masks. Bit n corresponds to the attribute at index
+/// n of `PortraitSchema.attributes`.
 public struct EffectConsents: Equatable, Sendable {
     public var granted: UInt32 = 0
     public var refused: UInt32 = 0
@@ -20,8 +20,8 @@ public struct EffectConsents: Equatable, Sendable {
 }
 
 extension ByteBuffer {
-    /// Adds consents to the effect that begins at `start`. Nothing but that effect's scores may have been appended
-    /// after it.
+    /// Adds consents to the effect that begins at `start`. That effect, followed by its scores if it has any, must be
+    /// the last thing in the buffer.
     public func append(_ consents: EffectConsents, toEffectAt start: Int) {
         replace(at: start, with: bytes[start] | EffectKind.hasConsentsFlag)
         append(consents.granted)

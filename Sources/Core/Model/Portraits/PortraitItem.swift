@@ -1,6 +1,6 @@
 // The stored form of a portrait, which is a customer's profile: their attributes, tags, click counts and order details
-// such as categories. Each customer has one sorted array of fixed-size items. Strings are stored once per shard (the
-// state of one partition), and items refer to them by a numeric code. A field is the index of a name in
+// such as categories. Each customer has one sorted array of fixed-size items. Strings are stored once per shard, and
+// items refer to them by a numeric code. A shard is the state of one partition. A field is the index of a name in
 // `PortraitSchema`.
 
 package struct PortraitItem: BitwiseCopyable, Sendable {
@@ -41,7 +41,7 @@ package struct PortraitItem: BitwiseCopyable, Sendable {
         (code, upperTime) = (UInt32(truncatingIfNeeded: time), Int16(truncatingIfNeeded: time >> 32))
     }
 
-    /// The time in ms. Its 48 bits reach four thousand years to each side of 1970.
+    /// The time in ms. Its 48 bits cover four thousand years on either side of 1970.
     package var time: Int64 { Int64(upperTime) << 32 | Int64(code) }
 
     /// Returns true if this item must come before `other`.
@@ -91,10 +91,10 @@ extension UnsafeBufferPointer<PortraitItem> {
     }
 }
 
-/// A string that the items of a shard refer to. Its code is its index in the shard's string table.
+/// A string referenced by a shard's portrait items. Its code is its index in the shard's string table.
 package struct PortraitText: BitwiseCopyable {
     package var start: UnsafeRawPointer?
-    /// The number of items that refer to it.
+    /// The number of items that refer to this string.
     package var references: UInt32
     package var length: UInt8
     /// True if all equal strings share this entry. Contact details, such as names, are not shared because they rarely

@@ -1,6 +1,6 @@
 // The attributes, order dimensions and click actions that a configuration declares. Together they make up a customer's
-// portrait, or profile (docs/portraits.md). Other code refers to each name by its index in these lists, which is called
-// its field.
+// portrait, or profile (docs/portraits.md). Other code refers to each name by its index in these lists. That index is
+// called a field.
 
 package struct PortraitSchema: Sendable, Hashable {
     package enum AttributeType: String, Sendable, CaseIterable {
@@ -21,7 +21,7 @@ package struct PortraitSchema: Sendable, Hashable {
     package var attributes: [Attribute]
     /// The names of the properties that describe an order, such as `category`.
     package var dimensions: [String]
-    /// The names of the kinds of click, such as `cart` for adding to the cart.
+    /// The names of the click actions, such as `cart` for adding to the cart.
     package var actions: [String]
 
     package init(attributes: [Attribute] = [], dimensions: [String] = [], actions: [String] = []) {
@@ -35,7 +35,7 @@ package struct PortraitSchema: Sendable, Hashable {
     /// Returns the fields of all attributes of one type.
     package func fields(of type: AttributeType) -> [Int] { attributes.indices.filter { attributes[$0].type == type } }
 
-    /// The names that a dimension cannot have, because filters or native events use them for something else.
+    /// Names that are not allowed for dimensions, because filters or native events use them for something else.
     package static let reservedDimensions: Set<String> = [
         "hour", "weekday", "has", "in", "true", "false", "type", "event_id", "customer_id", "order_id", "amount",
         "currency", "occurred_at", "status", "updated_at", "returned", "attributes", "action", "excluded",

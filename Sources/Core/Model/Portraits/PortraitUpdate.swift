@@ -1,6 +1,6 @@
 // The portrait (customer profile) data of one event, encoded as a byte string that the decoder passes to the engine. It
-// is never stored on disk. Each value starts with three bytes: its kind, its field (the index of its name in
-// `PortraitSchema`) and its length. The value's own bytes follow.
+// is never stored on disk. Each value has a three-byte header with its kind, field and length, followed by the value's
+// bytes. The field is the index of a name in `PortraitSchema`.
 
 package struct PortraitUpdate: Sequence, IteratorProtocol {
     package enum Kind: UInt8 {

@@ -1,4 +1,4 @@
-// Parses the value of a customer attribute (such as a date of birth) or of an order dimension (such as a category).
+// Parses customer attribute values, such as a date of birth, and order dimension values, such as a category.
 // docs/portraits.md lists the accepted forms.
 
 package enum PortraitValue {
@@ -30,8 +30,8 @@ package enum PortraitValue {
 
     private static func number(_ text: UnsafeRawBufferPointer) -> Int64? {
         guard let decimal = try? Decimal(text) else { return nil }
-        // `rounded` cannot handle a very large number of decimal places. A value with more than 30 rounds to zero
-        // anyway.
+        // `rounded` cannot handle a very large number of decimal places. A value with more than 30 places rounds to
+        // zero anyway.
         if decimal.scale > 30 { return 0 }
         let value = try? decimal.rounded(to: 6).withoutTrailingZeros.minorUnits(exponent: 6)
         return value.flatMap { numbers.contains($0) ? $0 : nil }
@@ -83,7 +83,7 @@ package enum PortraitValue {
         return nil
     }
 
-    /// Compares a text with a lower-case word, without regard to the case of ASCII letters.
+    /// Compares `text` with a lower-case word, ignoring ASCII case.
     @inline(__always)
     package static func matches(_ text: UnsafeRawBufferPointer, lowercase word: [UInt8]) -> Bool {
         text.count == word.count && text.elementsEqual(word) { ($0 >= 0x41 && $0 <= 0x5A ? $0 | 0x20 : $0) == $1 }

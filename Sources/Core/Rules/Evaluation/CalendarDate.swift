@@ -1,7 +1,7 @@
 // A date literal in a rule, such as the right side of `today >= 2026-11-15`.
 import Model
 
-/// A date as the integer YYYYMMDD, or as MMDD if it recurs every year. Such integers are ordered like their dates.
+/// A date as the integer YYYYMMDD, or as MMDD if it recurs every year. These integers sort in date order.
 struct CalendarDate {
     let digits: Int64
 
@@ -9,13 +9,13 @@ struct CalendarDate {
 
     init(digits: Int64) { self.digits = digits }
 
-    /// Creates the date of a day since 1970.
+    /// Creates a date from a number of days since 1970.
     init(day: Int64, isYearly: Bool) {
         let date = CivilTime.date(ofDay: day)
         digits = (isYearly ? 0 : date.year * 10_000) + date.month * 100 + date.day
     }
 
-    /// Parses 2026-11-15 or 11-15.
+    /// Parses `2026-11-15` or `11-15`.
     init?(_ text: String) {
         let parts = text.split(separator: "-", omittingEmptySubsequences: false)
         let numbers = parts.compactMap { UInt16($0) }.map(Int64.init)
@@ -30,11 +30,11 @@ struct CalendarDate {
         digits = numbers.reduce(0) { $0 * 100 + $1 }
     }
 
-    /// Returns the next day after `today` on which a comparison with this date can change, or nil if there is none.
-    /// That is the date itself, the day after it, or for a yearly date the next New Year's Day.
+    /// Returns the next day after `today` on which the result of a comparison with this date can change, or nil if
+    /// there is none. That is the date itself, the day after it, or the next New Year's Day if the date is yearly.
     func nextChange(after today: Int64) -> Int64? {
         let year = isYearly ? CivilTime.date(ofDay: today).year : digits / 10_000
-        // In a year without 29 February, that date counts as 1 March.
+        // In a non-leap year, 29 February counts as 1 March.
         let day = CivilTime.day(year: year, month: digits / 100 % 100, day: 1) + digits % 100 - 1
         if today <= day { return max(day, today + 1) }
         return isYearly ? CivilTime.day(year: year + 1, month: 1, day: 1) : nil

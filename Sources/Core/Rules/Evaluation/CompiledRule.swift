@@ -1,6 +1,6 @@
 // Compiles a rule, such as `orders(90d) >= 5`, and evaluates it against a customer's features (the values that rules
-// read). The nodes of its syntax tree are stored in one block of memory and are evaluated without allocating. A value
-// is "absent" if the customer has none, such as `recency` before the first order.
+// read). The nodes of the rule's syntax tree are stored in one block of memory and are evaluated without allocating. A
+// value is "absent" if the customer has none, such as `recency` before the first order.
 import Model
 
 /// Owns the memory that holds the nodes of one rule.
@@ -12,12 +12,12 @@ package final class CompiledRule: @unchecked Sendable {
     package let conditionTexts: [String]
 
     let reads: RuleReads
-    /// The parts of the rule that read the customer's portrait (profile). This array keeps them alive, because the
-    /// nodes hold only unretained pointers to them.
+    /// The parts of the rule that read the customer's portrait (profile). The nodes hold only unretained pointers to
+    /// these terms, so this array keeps them alive.
     private let terms: [PortraitTerm]
 
-    /// Parses and type-checks `text`, and adds the windows and strings that it uses to `scope`. A `margin` loosens all
-    /// thresholds of the rule (see `LadderSource.margin`).
+    /// Parses and type-checks `text`, and registers its windows and strings in `scope`. A `margin` loosens all of the
+    /// rule's thresholds (see `LadderSource.margin`).
     package init(
         _ text: String, as expected: ExpressionKind = .condition, margin: Int64 = LadderSource.noMargin,
         scope: inout RuleScope
@@ -126,7 +126,7 @@ package struct RuleCode: BitwiseCopyable, @unchecked Sendable {
         return node.pointee.comparison.holds(differenceSign)
     }
 
-    /// Returns the sign of the left side minus the right side of an exact comparison, or nil if a side is absent.
+    /// Returns the sign of left minus right for an exact comparison, or nil if either side is absent.
     private func differenceSign(_ node: UnsafePointer<Node>, _ features: Features) -> Int? {
         if node.pointee.wideLimbs > 0 { return wideDifferenceSign(node, features) }
         let left = exact(Int(node.pointee.left), features)
@@ -260,8 +260,8 @@ package struct RuleCode: BitwiseCopyable, @unchecked Sendable {
 
     /// Returns the value of a decaying feature at `time`.
     ///
-    /// activity(h) is the sum of 2^(-age/h) over all clicks. activity_trend is (activity(h0)/h0) / (activity(h1)/h1),
-    /// which is itself a single exponential.
+    /// `activity(h)` is the sum of 2^(-age/h) over all clicks. `activity_trend` is
+    /// `(activity(h0)/h0) / (activity(h1)/h1)`, which is itself a single exponential.
     func decayedValue(
         _ node: UnsafePointer<Node>, _ features: Features, _ constants: RuleConstants, at time: Int64
     ) -> Double {
@@ -288,6 +288,6 @@ package struct RuleCode: BitwiseCopyable, @unchecked Sendable {
         (features.activity0 / constants.halfLife0) / (features.activity1 / constants.halfLife1)
     }
 
-    /// Returns the decay rate of activity_trend, in halvings per ms.
+    /// Returns the decay rate of `activity_trend`, in halvings per ms.
     static func trendRate(_ constants: RuleConstants) -> Double { 1 / constants.halfLife0 - 1 / constants.halfLife1 }
 }

@@ -1,9 +1,9 @@
 // Reports each comparison of a rule separately: the customer's value, the threshold, and whether the comparison holds.
 import Model
 
-/// One comparison of a rule, as indexes of its nodes. It is valid for the lifetime of the rule.
+/// One comparison in a rule, represented by node indexes. It is valid for the lifetime of the rule.
 package struct Condition: BitwiseCopyable, Sendable {
-    /// The type of both sides, or `.boolean` for a condition without sides.
+    /// The type of both sides, or `.boolean` for a condition that does not compare two values.
     package let unit: ValueType
     /// True if the threshold also differs from customer to customer.
     package let dependsOnCustomer: Bool
@@ -16,8 +16,8 @@ package struct Condition: BitwiseCopyable, Sendable {
     init(_ comparison: Int32, _ nodes: [Node]) {
         let node = nodes[Int(comparison)]
         if node.kind == .portraitTest || node.kind == .or {
-            // A test on the customer's profile, such as `has(customer.region)`, has no two sides to report. Neither has
-            // `tier in [...]`, which compiles to an `or` node.
+            // A test on the customer's profile, such as `has(customer.region)`, has no two sides to report. Neither
+            // does `tier in [...]`, which compiles to an `or` node.
             (self.node, value, threshold, unit, dependsOnCustomer) = (comparison, -1, -1, .boolean, false)
             return
         }
@@ -32,7 +32,7 @@ package struct Condition: BitwiseCopyable, Sendable {
         dependsOnCustomer = !Condition.isConstant(threshold, nodes)
     }
 
-    /// Returns true if the expression reads nothing about the customer, and so has the same value for all of them.
+    /// Returns true if the expression reads nothing about the customer, and so has the same value for every customer.
     static func isConstant(_ nodeIndex: Int32, _ nodes: [Node]) -> Bool {
         let node = nodes[Int(nodeIndex)]
         if node.kind == .feature || node.kind == .ladder || node.kind == .portraitValue { return false }

@@ -2,18 +2,19 @@
 import Model
 
 extension RuleCode {
-    /// Evaluates a comparison of a `.daily` feature, and returns a lower bound for the time at which its result changes.
+    /// Evaluates a comparison that reads a `.daily` feature, and returns a lower bound on when the result will change.
     ///
-    /// Such a feature moves in one direction only as recency grows, and so does the difference between the two sides.
-    /// Bisection therefore finds the first day on which the sign of that difference changes.
+    /// Such a feature is monotonic in recency, and so is the difference between the two sides. Bisection therefore
+    /// finds the first day on which the sign of that difference changes.
     ///
-    /// Most customers order again before that day. The search therefore looks only a limited time ahead, which grows
-    /// with the recency. If one evaluation shows that nothing changes until then, a timer resumes the search there.
+    /// Most customers order again before that day. The search therefore has a limited lookahead, which grows with the
+    /// recency. If a single evaluation shows no change within the lookahead, a timer resumes the search from that
+    /// point.
     @inline(never)
     func evaluateDailyComparison(_ comparison: UnsafePointer<Node>, _ features: Features, _ constants: RuleConstants)
         -> (holds: Bool, until: Int64)
     {
-        // The feature is on the left, so the right side is the same on every day.
+        // The feature is on the left, so the right side does not change from day to day.
         let right = comparison.pointee.wideLimbs > 0 ? nil : exact(Int(comparison.pointee.right), features)
         func sign(_ features: Features) -> Int? {
             guard let right else { return wideDifferenceSign(comparison, features) }
@@ -41,8 +42,8 @@ extension RuleCode {
         return result(untilRecency: after)
     }
 
-    /// Returns the time at which a later day begins, or Int64.max for nil. If the date is about to move backwards, that
-    /// moment comes first.
+    /// Returns the time at which a future `day` begins, or `Int64.max` if `day` is nil. If the date moves backwards
+    /// before then, returns that time instead.
     @inline(__always)
     static func start(ofDay day: Int64?, _ features: Features, _ constants: RuleConstants) -> Int64 {
         let start = day.flatMap { constants.zone.nextChange(reaching: $0, after: features.time) } ?? .max

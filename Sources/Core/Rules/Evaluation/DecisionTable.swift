@@ -7,22 +7,22 @@ package struct LadderCode: BitwiseCopyable, @unchecked Sendable {
     /// One rule for each rung except the last.
     private let rules: UnsafeMutablePointer<RuleCode>
     private let ruleCount: Int
-    /// For each rung, the index of its name in `Ruleset.texts`.
+    /// The index of each rung's name in `Ruleset.texts`.
     private let stringIDs: UnsafeMutablePointer<Int32>
 
-    /// True if a move to a lower rung is delayed by a grace period, by a hold (a delay after an unpaid or refunded
-    /// order), or by a margin that loosens the current rung's rule.
+    /// True if a grace period, a hold or a margin can delay a move to a lower rung. A hold is a delay after an unpaid
+    /// or refunded order, and a margin loosens the current rung's rule.
     package let delaysDowngrades: Bool
     /// The lengths of the grace period and of the hold, in ms.
     package let grace: Int64
     package let hold: Int64
     /// A hash of the name. It identifies the ladder's pending downgrade in the state.
     package let key: UInt64
-    /// Bit n is set if a rule of this ladder names ladder n.
+    /// Bit n is set if any rule in this ladder refers to ladder n.
     package let namedLadders: UInt8
-    /// For each rung, `ranks` has its rank, and `loosenedRules` has the rule that keeps a customer on it. That is the
-    /// rung's own rule, loosened by the margin.
+    /// The rank of each rung.
     private let ranks: UnsafeMutablePointer<Int>
+    /// The rules that keep a customer on their current rung. Each is the rung's own rule, loosened by the margin.
     private let loosenedRules: UnsafeMutablePointer<RuleCode>
 
     init(_ source: LadderSource, _ compiled: [CompiledRule], loosened: [CompiledRule], _ stringIDs: [Int32]) {
@@ -53,8 +53,8 @@ package struct LadderCode: BitwiseCopyable, @unchecked Sendable {
 
     package typealias Placement = (rung: Int, until: Int64, dependsOnClicks: Bool)
 
-    /// Returns the first rung whose rule holds, the earliest time at which that can change without a new event, and
-    /// whether a click could change it sooner.
+    /// Returns the first rung whose rule holds. Also returns the earliest time at which the rung can change without a
+    /// new event, and whether a click could change it sooner.
     package func decide(_ features: Features, _ constants: RuleConstants) -> Placement {
         var until = Int64.max
         var dependsOnClicks = false
@@ -72,8 +72,8 @@ package struct LadderCode: BitwiseCopyable, @unchecked Sendable {
         current < rungCount && ranks[rung] > ranks[current]
     }
 
-    /// Keeps a customer on `current` instead of a downgrade, as long as that rung's loosened rule holds. A rung that is
-    /// evaluated before `current` still wins.
+    /// Keeps a customer on `current` instead of downgrading them, as long as that rung's loosened rule holds. A rung
+    /// that is evaluated before `current` still wins.
     package func applyMargin(
         to placement: inout Placement, current: Int, _ features: Features, _ constants: RuleConstants
     ) {
@@ -85,13 +85,14 @@ package struct LadderCode: BitwiseCopyable, @unchecked Sendable {
         )
     }
 
-    /// Returns the rule that would prevent a downgrade, and its rung. Either the rule of `target` must stop holding,
-    /// because it is evaluated first, or the rule that keeps a customer on `current` must hold again.
+    /// Returns the rule that determines whether a downgrade is avoided, along with its rung. If `target` is evaluated
+    /// before `current`, the rule of `target` must stop holding. Otherwise the loosened rule of `current` must hold
+    /// again.
     package func rule(preventingMoveFrom current: Int, to target: Int) -> (rung: Int, rule: RuleCode) {
         target < current ? (target, rules[target]) : (current, loosenedRules[current])
     }
 
-    /// Returns the rule that is evaluated directly before that of `rung`, or nil for the first rung.
+    /// Returns the rule of the rung that is evaluated just before `rung`, or nil for the first rung.
     package func rule(above rung: Int) -> RuleCode? { rung == 0 ? nil : rules[rung - 1] }
 
     /// Returns the rule of `rung` itself, or nil for the last rung, which has none.
@@ -109,18 +110,19 @@ package struct WarningCode: BitwiseCopyable, @unchecked Sendable {
     package let key: UInt64
     /// The cooldown in ms, counted from the time the warning was raised.
     package let cooldown: Int64
-    /// True if the rule depends on the fit (the learned model and statistics), directly or through a ladder. Such a
-    /// warning is raised at most once between two orders. If the very first fit raises it, no event is emitted.
+    /// True if the rule depends on the fit, either directly or through a ladder. The fit is the learned model and
+    /// statistics. Such a warning is raised at most once between two orders. If the very first fit raises it, no event
+    /// is emitted.
     package let readsFit: Bool
     /// True if the warning is raised at most once between two orders.
     package let isOncePerSilence: Bool
     /// How long an unpaid or refunded order keeps the warning from being raised, in ms.
     package let hold: Int64
-    /// Bit n is set if the rule names ladder n.
+    /// Bit n is set if the rule refers to ladder n.
     package let namedLadders: UInt8
 }
 
-/// All ladders, warnings and tags, in the order in which they are evaluated.
+/// All ladders, warnings and tags, in evaluation order.
 package struct DecisionTable: @unchecked Sendable {
     package let ladders: UnsafeMutableBufferPointer<LadderCode>
     package let warnings: UnsafeMutableBufferPointer<WarningCode>

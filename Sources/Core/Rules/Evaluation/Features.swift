@@ -2,23 +2,25 @@
 // constants that all rules share. A window is a period that a rule looks back over, as in `orders(90d)`.
 import Model
 
-/// The values of one customer at one point in time that rules can read. The engine fills them in.
+/// The values that rules can read, for one customer at one point in time. The engine fills them in.
 package struct Features {
     /// The time of the evaluation, in ms since 1970.
     package var time: Int64
-    /// The calendar day of `time` in the configured time zone. `dayEndsAt` is the next time at which the day changes.
+    /// The calendar day of `time` in the configured time zone.
     package var day: Int64
+    /// The next time at which the day changes.
     package var dayEndsAt: Int64
     /// True if the date moves backwards at `dayEndsAt`, because the clocks are set back across midnight.
     package var dateMovesBackwards: Bool
 
     package var ordersTotal: Int64 = 0
     package var spendTotal: Int64 = 0
-    /// The times of the first and last order in ms, and the day of the last. They are valid only if `ordersTotal` > 0.
+    /// The times of the first and last orders in ms, and the day of the last order. They are valid only if
+    /// `ordersTotal` > 0.
     package var firstOrder: Int64 = 0
     package var lastOrder: Int64 = 0
     package var lastOrderDay: Int64 = 0
-    /// The time of the latest sign of life, which is a click or an order, in ms.
+    /// The time of the customer's latest click or order, in ms.
     package var lastEvent: Int64 = 0
 
     /// The decayed click counts at `activityAt`, one for each half-life. They are negative if the customer never
@@ -32,10 +34,11 @@ package struct Features {
 
     /// The totals of each window, by window index.
     package var windows: UnsafeMutablePointer<WindowValues>
-    /// For each ladder (segmentation) evaluated so far, the index in `Ruleset.texts` of the name of the customer's rung
-    /// (segment).
+    /// The customer's rung (segment) on each ladder (segmentation) evaluated so far. Each element is the index of the
+    /// rung's name in `Ruleset.texts`.
     package var rungStringIDs: UnsafeMutablePointer<Int32>
-    /// The scorer, loaded with this customer. It is nil if the ruleset has none, and all scores are then absent.
+    /// The scorer, loaded with this customer. It is nil if the ruleset has no scorer, in which case all scores are
+    /// absent.
     package var scorer: UnsafeMutablePointer<Scorer>?
     /// The customer's portrait (their attributes, tags and order details). It is set only if the rule or the query
     /// reads it.
@@ -56,7 +59,7 @@ package struct Features {
 
     @inline(__always) package var recency: Int64 { max(0, day - lastOrderDay) }
 
-    /// Returns one of the customer's predictions or scores in its unit, or nil if it is absent.
+    /// Returns one of the customer's predictions or scores, expressed in `score.unit`, or nil if it is absent.
     @inline(never)
     package func score(_ score: Score) -> Int64? { scorer?.pointee.value(score, recency: recency, windows) }
 }
@@ -68,8 +71,8 @@ package struct WindowValues {
     package var oldestDay: Int64 = .max
     /// The most recent day that is outside the window.
     package var lastDayBeforeWindow: Int64
-    /// Caches the time, in ms, at which the oldest order leaves the window. It is .min until NextChange.swift computes
-    /// it.
+    /// Caches the time, in ms, at which the oldest order leaves the window. It is `.min` until NextChange.swift has
+    /// computed the time.
     var oldestExpiresAt: Int64 = .min
 
     package init(lastDayBeforeWindow: Int64) { self.lastDayBeforeWindow = lastDayBeforeWindow }

@@ -1,19 +1,18 @@
-// Holds back warnings and downgrades for a customer who has just placed an order that does not count, because it is
-// unpaid or was refunded (docs/rules.md, "Hold"). A downgrade is a move to a worse rung (segment) of a ladder
-// (segmentation).
+// Holds back warnings and downgrades for a customer whose recent order does not count because it is unpaid or was
+// refunded (docs/rules.md, "Hold"). A downgrade is a move to a worse rung (segment) of a ladder (segmentation).
 import Model
 
-/// The times of a customer's latest orders that do not count, in ms. Only orders that were placed after the last
+/// The times of a customer's latest unpaid and refunded orders, in ms. Only orders that were placed after the last
 /// counted order appear here.
 package struct UncountedOrders {
-    /// The latest order that is still waiting for its payment.
+    /// The latest order that is still awaiting payment.
     package var pending: Int64?
     /// The latest order that was cancelled or fully refunded.
     package var refunded: Int64?
 
     package init(pending: Int64?, refunded: Int64?) { (self.pending, self.refunded) = (pending, refunded) }
 
-    /// Returns the end of a hold of this length that is in force at `now`, or nil if there is none.
+    /// Returns when a hold of this length ends, or nil if no hold is in force at `now`.
     package func end(ofHold length: Int64, at now: Int64) -> Int64? {
         guard length > 0, let placedAt = [pending, refunded].compactMap(\.self).max() else { return nil }
         return now < placedAt + length ? placedAt + length : nil
@@ -21,8 +20,9 @@ package struct UncountedOrders {
 }
 
 extension LadderCode {
-    /// Prevents or softens a downgrade from `current` while a hold is in force. Returns the end of the hold if it
-    /// changed the rung. `orders` is evaluated only for a downgrade, because it scans all of the customer's orders.
+    /// Prevents or softens a downgrade from `current` while a hold is in force. If the hold changed the rung, returns
+    /// the time at which the hold ends. `orders` is evaluated only for a downgrade, because computing it scans all of
+    /// the customer's orders.
     @discardableResult
     package func applyHold(
         to placement: inout Placement, current: Int, _ orders: @autoclosure () -> UncountedOrders, _ features: Features,
@@ -37,7 +37,7 @@ extension LadderCode {
         }
         guard let placedAt = orders.refunded, features.time < placedAt + hold else { return nil }
         // A refunded order never adds to the order count or the spend, but it shows that the customer was recently
-        // active. So evaluate the ladder again with its date as the date of the last order.
+        // active. So evaluate the ladder again as if the last order had been placed on that date.
         var recent = features
         (recent.lastOrder, recent.lastOrderDay) = (placedAt, constants.zone.day(of: placedAt))
         var lenient = decide(recent, constants)

@@ -1,13 +1,13 @@
 // Evaluates a rule and computes the next time at which its result can change if the customer does nothing. The engine
-// sets its timers from this, which is how inactivity can trigger an event. A feature is a value that rules read: some
-// grow with time (`recency`), some decay (`activity`), and some cover a window of days (`orders(90d)`).
+// sets its timers to these times, which is how inactivity can trigger an event. A feature is a value that rules read:
+// some grow with time (`recency`), some decay (`activity`), and some cover a window of days (`orders(90d)`).
 import Model
 
 /// The current result of a rule, and how long it is guaranteed to last if no purchase or refund arrives.
 package struct RuleResult {
     package var holds: Bool
-    /// A lower bound for the time at which `holds` changes, or Int64.max if it never changes. It is always later than
-    /// the time of the evaluation.
+    /// A lower bound on when `holds` will change, or `Int64.max` if it never changes. It is always later than the time
+    /// of the evaluation.
     ///
     /// The bound is exact for a single comparison of a growing or decaying feature. For a comparison of windowed
     /// features it is the time at which the next order leaves a window.
@@ -38,8 +38,8 @@ extension RuleCode {
                 pointer(Int(node.pointee.left)).pointee.cost <= pointer(Int(node.pointee.right)).pointee.cost
             let first = Int(isLeftFirst ? node.pointee.left : node.pointee.right)
             let second = Int(isLeftFirst ? node.pointee.right : node.pointee.left)
-            // `decisive` is the result with which one side decides the rule by itself: true for `||`, false for `&&`.
-            // The rule cannot change while either side keeps that result.
+            // `decisive` is the result that short-circuits the operator: true for `||`, false for `&&`. The rule cannot
+            // change while either side keeps that result.
             let decisive = node.pointee.kind == .or
             let firstResult = evaluate(first, features, constants)
             // If the first side is decisive and the second depends on clicks, skip the second. The rule is evaluated
@@ -75,8 +75,8 @@ extension RuleCode {
     }
 
     /// Returns true if the comparison at `nodeIndex` is certain to keep its result at least as long as `other`, which
-    /// then need not be evaluated. That is so if it changes only when an order leaves one of its windows, and `other`
-    /// reads all of those windows too.
+    /// then need not be evaluated. This is the case if the comparison changes only when an order leaves one of its
+    /// windows, and `other` reads all of those windows too.
     @inline(__always)
     private func lasts(_ nodeIndex: Int, longerThan other: Int) -> Bool {
         let node = pointer(nodeIndex)
@@ -102,7 +102,8 @@ extension RuleCode {
         if let value = comparedInteger(of: node, features) { result.holds = integerHolds(node, value) }
         switch node.pointee.clickEffect {
         case .resets:
-            // While the value is below its threshold, a reset to 0 only postpones the change, so the timer can stay.
+            // While the value is below its threshold, a reset to 0 only postpones the change, so the existing timer is
+            // still valid.
             if node.pointee.comparison.impliesLeftIsNotGreater(if: result.holds) { result.dependsOnClicks = false }
         case .unaffected, .raises, .raisesIfInOrder: break
         }
@@ -128,10 +129,10 @@ extension RuleCode {
 
     /// Returns true if a click can change the comparison's result before its timer fires.
     ///
-    /// A click that arrives in order raises a decaying feature, both now and at every later time. It adds to
-    /// `activity`. It raises `activity_trend` because the trend is a mean over all clicks, to which the newest click
-    /// contributes the highest value. So while the feature itself is above its threshold, a click only postpones the
-    /// crossing and can be ignored.
+    /// A click that arrives in order raises a decaying feature, both now and at every later time. For `activity`, the
+    /// click simply adds to the sum. `activity_trend` is a mean over all clicks, and the newest click contributes the
+    /// highest value. So while the feature itself is above its threshold, a click only postpones the crossing and can
+    /// be ignored.
     @inline(__always)
     private func canClickChangeResult(
         _ comparison: UnsafePointer<Node>, _ holds: Bool, _ features: Features, _ constants: RuleConstants
@@ -218,8 +219,8 @@ extension RuleCode {
 
     /// Returns the time at which a feature that grows in whole days or ms next changes the result of `operation`.
     ///
-    /// `reaches` is the first integer at or above the threshold, and `passes` is the first one above it. Both are
-    /// clamped to Int64, which is harmless because its limit lies beyond the horizon for timers.
+    /// `reaches` is the first integer at or above the threshold, and `passes` is the first integer above the threshold.
+    /// Both are clamped to Int64, which is harmless because `Int64.max` is far beyond the timer horizon.
     func crossing(
         _ feature: Feature, _ index: Int32, reaches: Int64, passes: Int64, _ operation: Comparison,
         _ features: Features,
@@ -264,13 +265,13 @@ extension RuleCode {
         case .less, .greaterOrEqual: return reaches > current ? reaches : .max
         case .lessOrEqual, .greater: return passes > current ? passes : .max
         case .equal, .notEqual:
-            // An integer never equals a threshold that lies between two integers, so `==` stays false for ever.
+            // An integer never equals a threshold that lies between two integers, so `==` stays false forever.
             guard reaches < passes else { return .max }
             return reaches > current ? reaches : passes > current ? passes : .max
         }
     }
 
-    /// An exponential decay that has `value` at the time `start`, in ms.
+    /// An exponential decay curve that equals `value` at time `start`, which is in ms.
     private struct DecayCurve {
         var start: Int64
         var value: Double
@@ -301,8 +302,8 @@ extension RuleCode {
         }
     }
 
-    /// Returns the time at which a decaying feature crosses its threshold. A closed formula estimates the time, and a
-    /// search with the comparison itself finds the exact millisecond.
+    /// Returns the time at which a decaying feature crosses its threshold. A closed-form expression gives an estimate,
+    /// and a search that evaluates the comparison itself then finds the exact millisecond.
     private func decayCrossing(
         _ comparison: UnsafePointer<Node>, _ features: Features, _ constants: RuleConstants
     ) -> Int64 {

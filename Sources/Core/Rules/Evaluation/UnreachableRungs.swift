@@ -1,9 +1,9 @@
 // Finds the rungs (segments) of a ladder (segmentation) that no customer can reach. A customer is on the first rung
-// whose rule holds, so a rung is unreachable if an earlier one matches every customer that it would match.
+// whose rule holds, so a rung is unreachable if an earlier rung captures all of its customers.
 import Model
 
 extension Ladder {
-    /// The index of each unreachable rung, with the index of the earlier rung that takes its customers.
+    /// The index of each unreachable rung, paired with the index of the earlier rung that shadows it.
     ///
     /// Only top-level comparisons of an integer feature with a constant are analysed. Some unreachable rungs are
     /// therefore missed, but every rung that is reported really is unreachable.
@@ -33,8 +33,8 @@ private struct Bound {
 }
 
 extension CompiledRule {
-    /// Returns the bounds of the comparisons that `connective` joins at the top level of the rule. A rule that is a
-    /// single comparison yields the bound of that comparison.
+    /// Returns the bounds of the rule's top-level comparisons that are joined by `connective`. If the rule is a single
+    /// comparison, returns that comparison's bound.
     fileprivate func bounds(joinedBy connective: Node.Kind) -> [Bound] {
         var bounds: [Bound] = []
         var pending = [code.root]

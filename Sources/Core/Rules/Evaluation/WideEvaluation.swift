@@ -1,11 +1,11 @@
-// Evaluates the comparisons in a rule whose numbers may overflow Int128, and computes when their results change. These
-// "wide" comparisons use arbitrary-precision numbers (WideExact.swift), which are stored as 64-bit limbs.
+// Evaluates rule comparisons whose numbers may overflow Int128, and computes when their results change. These "wide"
+// comparisons use arbitrary-precision numbers (WideExact.swift), which are stored as 64-bit limbs.
 //
 // The type checker marks such comparisons by setting `Node.wideLimbs`. No other comparison uses wide numbers.
 
 extension RuleCode {
-    /// Returns the sign of the left side minus the right side, or nil if a side has no value. It is never inlined,
-    /// because every other comparison would then reserve its large stack buffer too.
+    /// Returns the sign of left minus right, or nil if either side is absent. This function must not be inlined, or
+    /// every other comparison would also reserve its large stack buffer.
     @inline(never)
     func wideDifferenceSign(_ comparison: UnsafePointer<Node>, _ features: Features) -> Int? {
         withArena(comparison) { arena in
@@ -15,7 +15,7 @@ extension RuleCode {
         }
     }
 
-    /// Returns the value of an exact subexpression of a decaying comparison as a Double.
+    /// Evaluates an exact subexpression within a decaying comparison, and converts the result to Double.
     func double(ofExact nodeIndex: Int, _ features: Features) -> Double {
         let node = pointer(nodeIndex)
         if node.pointee.wideLimbs == 0 { return exact(nodeIndex, features).double }
@@ -77,8 +77,8 @@ extension RuleCode {
                 }
                 let inLeft = nodes[Int(node.left)].timeVaryingNode >= 0
                 let other = wideExact(Int(inLeft ? node.right : node.left), features, &arena)
-                // There is no crossing if an operand is absent, because the comparison is then always false, or if a
-                // factor is 0, because time then has no effect.
+                // There is no crossing if an operand is absent, because the comparison is then always false. Nor is
+                // there one if a factor is 0, because time then has no effect.
                 if other.isAbsent { return .max }
                 switch node.kind {
                 case .add: target = .sum(target, -other, &arena)

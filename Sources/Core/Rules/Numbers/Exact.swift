@@ -1,10 +1,10 @@
-// Rational arithmetic in Int128, which most rules are evaluated with. The size of each rational is bounded when the
+// Rational arithmetic in Int128, which is used to evaluate most rules. The size of each rational is bounded when the
 // rule is compiled, so no operation can overflow. A value is "absent" if it is undefined, as after a division by zero.
 
 /// The rational `numerator / denominator`. The denominator is positive, or 0 if the value is absent.
 ///
 /// The checker (Checker.swift) computes how many bits each subexpression can need. Anything that could need more than
-/// 126 is computed by WideExact.swift instead.
+/// 126 bits is computed by WideExact.swift instead.
 package struct Exact: Sendable {
     package var numerator: Int128
     package var denominator: Int128
@@ -31,14 +31,15 @@ package struct Exact: Sendable {
     package var double: Double { isAbsent ? .nan : Exact.double(numerator) / Exact.double(denominator) }
 
     /// Converts to the nearest Double. The standard library's Int128 conversion is generic and takes half a
-    /// microsecond, so values that fit in Int64, as most do, bypass it.
+    /// microsecond, so it is bypassed for values that fit in Int64. Most values do.
     @inline(__always)
     private static func double(_ value: Int128) -> Double {
         if let short = Int64(exactly: value) { return Double(short) }
         return Double(value)
     }
 
-    /// Multiplies two values. Most factors fit in Int64, and then take a single multiplication that cannot overflow.
+    /// Multiplies two values. Most factors fit in Int64, so their product needs only a single multiplication that
+    /// cannot overflow.
     @inline(__always)
     private static func product(_ a: Int128, _ b: Int128) -> Int128 {
         if let short = Int64(exactly: a), let other = Int64(exactly: b) { return Int128(short) &* Int128(other) }

@@ -38,7 +38,7 @@ package enum Exponential {
 
     /// Returns log2(x) for finite x > 0, with an error below 4 units in the last place of max(1, |log2 x|).
     package static func log2(_ x: Double) -> Double {
-        // `x.exponent` and `x.significand` are calls into the standard library, which a normal number can do without.
+        // `x.exponent` and `x.significand` are calls into the standard library, so avoid them for normal numbers.
         var exponent = Double(x.isNormal ? Int(x.exponentBitPattern) - 1_023 : x.exponent)
         var m = x.isNormal ? Double(bitPattern: x.significandBitPattern | 1_023 << 52) : x.significand
         if m > 1.414_213_562_373_095 {

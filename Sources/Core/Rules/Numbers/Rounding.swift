@@ -1,5 +1,5 @@
-// Rounds the rational values of rules to integers of a small unit, such as millionths, half to even. The results are
-// only reported, and never affect whether a rule holds.
+// Rounds the rational values in rules to a whole number of some small unit, such as millionths. Ties round to even. The
+// results are only reported, and never affect whether a rule holds.
 
 extension Exact {
     /// Returns the value times `scale`, or nil if it is absent or its magnitude exceeds Int64.max.
@@ -20,7 +20,7 @@ extension Exact {
         return numerator < 0 ? -short : short
     }
 
-    /// Converts a Double exactly. A value that is too small to show in any unit becomes 0. NaN, infinity and values
+    /// Converts a Double exactly. A value that is too small to register in any unit becomes 0. NaN, infinity and values
     /// that are too large for any unit become absent.
     init(of value: Double) {
         guard value.magnitude < 0x1p63 else {
@@ -40,8 +40,8 @@ extension Exact {
 }
 
 extension WideExact {
-    /// Returns the value times `scale`, or nil if it is absent or out of range. It needs no more arena memory than one
-    /// operation, which the type checker has allowed for.
+    /// Returns the value times `scale`, or nil if it is absent or out of range. Rounding needs no more arena memory
+    /// than one arithmetic operation, and the type checker reserves room for it.
     func rounded(scale: Int64, _ arena: inout WideArena) -> Int64? {
         if isAbsent { return nil }
         let magnitude = WideInteger.product(

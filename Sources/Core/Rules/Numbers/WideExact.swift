@@ -60,7 +60,7 @@ struct WideExact {
         return numerator.isNegative ? -value : value
     }
 
-    /// The number of bits up to which `floorAndCeiling` is exact. 2^47 ms is about four thousand years.
+    /// `floorAndCeiling` is exact for values of up to this many bits. 2^47 ms is about four thousand years.
     private static let quotientBits = 47
 
     /// Returns the value rounded down and rounded up to an integer. For a value beyond ±2^47, the results are only

@@ -2,7 +2,7 @@
 
 /// The memory for the numbers of one comparison. It is allocated sequentially and released all at once.
 ///
-/// The checker computes how much a comparison can need (`Node.wideLimbs`), so the arena never runs out.
+/// The checker computes the maximum that a comparison can need (`Node.wideLimbs`), so the arena never runs out.
 struct WideArena {
     private let limbs: UnsafeMutableBufferPointer<UInt64>
     private var used = 0

@@ -13,8 +13,8 @@ package struct ContactPolicy: Sendable, Equatable {
     }
 
     package struct QuietHours: Sendable, Equatable {
-        /// The start and the end of the quiet hours, in minutes since local midnight. The start is included and the end
-        /// is not.
+        /// The start and the end of the quiet hours, in minutes since local midnight. `start` is inclusive and `end` is
+        /// exclusive.
         package var start: Int
         package var end: Int
 
@@ -23,7 +23,7 @@ package struct ContactPolicy: Sendable, Equatable {
         package init(start: Int, end: Int) { (self.start, self.end) = (start, end) }
 
         /// True if the quiet hours are in range and leave at least one hour a day free. Each customer is contacted at a
-        /// fixed offset into the hour, so a shorter gap would never include some customers' offsets.
+        /// fixed offset into the hour, so with a shorter gap some customers could never be contacted.
         package var isValid: Bool {
             [start, end].allSatisfy((0..<Self.minutesPerDay).contains) && (1...23 * 60).contains(minutes(until: end))
         }
@@ -43,15 +43,16 @@ package struct ContactPolicy: Sendable, Equatable {
     /// The name of the consent attribute that playbooks check, and that an unsubscribe withdraws. If it is nil, all
     /// declared consents apply.
     package var consent: String?
-    /// True if a customer must have granted consent to be contacted. If false, it is enough that they have not refused.
+    /// True if a customer must have granted consent to be contacted. If false, anyone who has not refused may be
+    /// contacted.
     package var requiresConsent = false
-    /// True if records of the type `feedback` are read.
+    /// True if `feedback` records are read.
     package var readsFeedback = false
 
     package init() {}
 
-    /// Returns the indexes in the schema of the consent attributes that apply. `name` overrides `consent`. Returns nil
-    /// if the name is not that of a declared consent.
+    /// Returns the schema indexes of the applicable consent attributes. `name` overrides `consent`. Returns nil if the
+    /// named consent is not declared.
     package func consentFields(named name: String? = nil, in schema: PortraitSchema) -> [Int]? {
         let all = schema.fields(of: .consent)
         guard let name = name ?? consent else { return all }

@@ -6,14 +6,14 @@ package final class Playbook: Sendable {
     package enum Trigger: Sendable, Equatable {
         case warning(Int)
         case tag(Int)
-        /// Bit n of a mask stands for rung n. An empty mask stands for any rung.
+        /// Bit n of a mask stands for rung n. An empty mask matches any rung.
         case ladder(Int, from: UInt64, to: UInt64)
     }
 
     package let source: PlaybookSource
     package let trigger: Trigger
     package let condition: CompiledRule?
-    /// The index in the schema of the dimension that `source.favourite` names.
+    /// The schema index of the `source.favourite` dimension.
     package let favourite: Int?
     /// Bit n is set if attribute n of the schema is a consent that this playbook checks.
     private let consents: UInt32
@@ -25,7 +25,7 @@ package final class Playbook: Sendable {
     ) throws(RulesetProblem) {
         func index(of name: String, in names: [String], _ noun: String) throws(RulesetProblem) -> Int {
             if let index = names.firstIndex(of: name) { return index }
-            throw .shape("the playbook '\(source.name)' names the \(noun) '\(name)', which does not exist")
+            throw .shape("the playbook '\(source.name)' refers to the \(noun) '\(name)', which does not exist")
         }
         guard source.isValid else { throw .shape("the playbook '\(source.name)' has a value that is out of range") }
         switch source.trigger {
@@ -38,7 +38,9 @@ package final class Playbook: Sendable {
                 for rung in rungs { mask |= 1 << (try index(of: rung, in: ladders[ladder].rungs.map(\.name), "rung")) }
                 return mask
             }
-            if from.isEmpty && to.isEmpty { throw .shape("the trigger of the playbook '\(source.name)' names no rung") }
+            if from.isEmpty && to.isEmpty {
+                throw .shape("the trigger of the playbook '\(source.name)' does not specify a rung")
+            }
             trigger = .ladder(ladder, from: try mask(from), to: try mask(to))
         }
         guard let fields = policy.consentFields(named: source.consent, in: schema) else {
@@ -62,9 +64,9 @@ package final class Playbook: Sendable {
         customer.refused & consents == 0 && (!policy.requiresConsent || customer.granted & consents != 0)
     }
 
-    /// Returns the first time at or after `earliest` at which the customer may enter the playbook, outside the quiet
-    /// hours. Each customer has a fixed offset into the hour, so a rebuild of the state arrives at the same time even
-    /// though its clock differs slightly.
+    /// Returns the customer's first entry time that is at or after `earliest` and outside the quiet hours. Each
+    /// customer has a fixed offset into the hour, so a state rebuild computes the same entry time even though its clock
+    /// differs slightly.
     package func entryTime(of customer: UnsafeRawBufferPointer, from earliest: Int64, in zone: ZoneTable) -> Int64 {
         let hour: Int64 = 3_600_000
         let offset =

@@ -7,8 +7,8 @@ package struct PlaybookSource: Sendable, Equatable {
     package enum Trigger: Sendable, Equatable {
         case warning(String)
         case tag(String)
-        /// A move between the rungs (segments) of a ladder (segmentation). An empty list stands for any rung, and at
-        /// most one of the two lists may be empty.
+        /// A move between the rungs (segments) of a ladder (segmentation). An empty list matches any rung, and at most
+        /// one of the two lists may be empty.
         case ladder(String, from: [String], to: [String])
     }
 
@@ -18,7 +18,7 @@ package struct PlaybookSource: Sendable, Equatable {
         /// The parameters that the action carries, such as a coupon code. The configuration lists them under `with`.
         package var parameters: [String: String]
 
-        /// The name of the only arm of a playbook that lists none.
+        /// The name of the single implicit arm in a playbook that lists no arms.
         package static let defaultName = ListedRecipient.defaultArm
         package static let weights = 1...10_000
 
@@ -33,18 +33,18 @@ package struct PlaybookSource: Sendable, Equatable {
     package var wait: Int64 = 0
     /// The rule that must hold for a customer to enter. The configuration calls it `when`.
     package var condition: String?
-    /// The minimum time between two entries of the same customer.
+    /// The minimum time before the same customer can enter the playbook again.
     package var again = 30 * CivilTime.millisecondsPerDay
-    /// How long an action stays valid after it became due.
+    /// How long an action stays valid after it becomes due.
     package var expires = 3 * CivilTime.millisecondsPerDay
-    /// How long after their entry a customer's orders are measured.
+    /// How long a customer's orders are measured after they enter the playbook.
     package var window = 30 * CivilTime.millisecondsPerDay
     /// The share of customers in the holdout, in ten-thousandths.
     package var holdout = 0
     package var salt: String
     package var arms = [Arm()]
-    /// The name of an order dimension, such as `category`. Each action carries the customer's most frequent value of
-    /// it.
+    /// The name of an order dimension, such as `category`. Each action carries that dimension's most frequent value in
+    /// the customer's orders.
     package var favourite: String?
     /// The name of the consent that this playbook checks instead of `ContactPolicy.consent`.
     package var consent: String?
@@ -57,8 +57,8 @@ package struct PlaybookSource: Sendable, Equatable {
 
     package init(name: String, trigger: Trigger) { (self.name, self.trigger, salt) = (name, trigger, name) }
 
-    /// A hash of the experiment's design, as eight hexadecimal digits. It changes with the salt, the holdout, the
-    /// window or the arms, because results from before and after such a change must not be added up.
+    /// A hash of the experiment's design, as eight hexadecimal digits. It changes whenever the salt, holdout, window or
+    /// arms change, because results from before and after such a change must not be combined.
     package var phase: String {
         let buffer = ByteBuffer()
         buffer.appendLengthPrefixed(salt)

@@ -53,14 +53,14 @@ extension Parser {
         let isComparison = isEqual ? true : try consume("!=")
         guard isComparison, case .text(let text) = token.kind else {
             throw RuleProblem(
-                offset: token.offset, message: "compare '\(name)' with a string in quotes, using '==', '!=' or 'in'")
+                offset: token.offset, message: "compare '\(name)' with a quoted string, using '==', '!=' or 'in'")
         }
         try advance()
         let filter = OrderFilter.isAmong(dimension: dimension, [Array(text.utf8)])
         return isEqual ? filter : .all([.has(dimension: dimension), .not(filter)])
     }
 
-    /// Parses a comparison of the hour or the weekday. Returns a mask of the numbers for which it holds.
+    /// Parses an `hour` or `weekday` comparison. Returns a bit mask of the values that satisfy it.
     private mutating func parseNumbers(of name: String, in range: ClosedRange<Int>) throws(RuleProblem) -> UInt32 {
         func number(_ token: Token) throws(RuleProblem) -> Int {
             // 24 is not a valid hour, but it is accepted so that a range can end with `hour < 24`.
@@ -70,7 +70,7 @@ extension Parser {
                 return number
             }
             let meaning = name == "hour" ? "0 to 23" : "1 (Monday) to 7 (Sunday)"
-            throw RuleProblem(offset: token.offset, message: "'\(name)' is a whole number from \(meaning)")
+            throw RuleProblem(offset: token.offset, message: "'\(name)' must be a whole number from \(meaning)")
         }
         try advance()
         if token.kind == .name("in") { return try parseList(number).reduce(0) { $0 | 1 << $1 } }

@@ -7,7 +7,8 @@ extension Parser {
     static let portraitFunctions = ["has", "years", "top", "clicks", "since"]
     static let attributePrefix = "customer."
 
-    /// Parses an attribute or a call of a portrait function. Returns nil if `name` begins neither.
+    /// Parses an attribute or a portrait function call. Returns nil if `name` is neither an attribute nor such a
+    /// function.
     mutating func parsePortraitExpression(_ name: String, offset: Int) throws(RuleProblem) -> Int32? {
         if name.hasPrefix(Parser.attributePrefix) { return try parseAttribute(name, offset: offset) }
         guard Parser.portraitFunctions.contains(name) || name == "tagged" && scope.query != nil else { return nil }
@@ -21,7 +22,8 @@ extension Parser {
             default: "tagged(\"night_owl\")"
             }
         let misuse = RuleProblem(
-            offset: token.offset, message: "'\(name)' has missing or invalid arguments: write it as in \(usage)")
+            offset: token.offset,
+            message: "'\(name)' has missing or invalid arguments: expected something like \(usage)")
         guard try consume("(") else { throw misuse }
         let node = try parseArguments(of: name, offset: offset, misuse)
         try expectClosing(of: misuse.offset)
@@ -56,7 +58,7 @@ extension Parser {
             guard rest == 0, (1...Limits.actionDays).contains(days) else {
                 throw RuleProblem(
                     offset: token.offset,
-                    message: "a window of clicks must be a whole number of days, from 1d to \(Limits.actionDays)d")
+                    message: "a click window must be a whole number of days, from 1d to \(Limits.actionDays)d")
             }
             try advance()
             guard try consume(","), case .text(let name) = token.kind else { throw misuse }
@@ -88,12 +90,12 @@ extension Parser {
         case .date:
             throw RuleProblem(
                 offset: offset,
-                message: "\(name) is a date: write years(\(name)), or compare it as in \(name) >= 2025-01-01")
+                message: "\(name) is a date: write years(\(name)), or use a comparison such as \(name) >= 2025-01-01")
         }
     }
 
     /// Parses a comparison between a date, flag or consent attribute and a literal. Returns nil if the next token is
-    /// anything else. A flag that stands alone is a whole condition.
+    /// anything else. A flag on its own is a complete condition.
     mutating func parseAttributeComparison() throws(RuleProblem) -> Int32? {
         guard case .name(let name) = token.kind, name.hasPrefix(Parser.attributePrefix) else { return nil }
         let start = token.offset
@@ -152,7 +154,7 @@ extension Parser {
         return result ?? left
     }
 
-    /// Compiles `==` or `!=` between two strings, at least one of them from the portrait.
+    /// Compiles `==` or `!=` between two strings, at least one of which comes from the portrait.
     mutating func comparePortraitTexts(_ left: Node, _ right: Node, isEqual: Bool, offset: Int) throws(RuleProblem)
         -> Int32
     {
@@ -195,7 +197,8 @@ extension Parser {
         return append(node)
     }
 
-    /// Records that the rule reads the portrait. Throws inside a statistic such as `mean(…)`, which may not read it.
+    /// Records that the rule reads the portrait. Throws inside a statistic such as `mean(…)`, where portrait reads are
+    /// not allowed.
     private mutating func recordPortraitRead(offset: Int) throws(RuleProblem) {
         if isInStatistic {
             throw RuleProblem(

@@ -7,7 +7,7 @@ import Model
 /// that reading allocates nothing. The strings and items are valid until the engine's state changes or the next
 /// customer is loaded.
 package final class Portrait {
-    /// An order that counts, which means that it was not refunded in full.
+    /// An order that has not been fully refunded.
     package struct Order {
         package var key: UInt64
         package var time: Int64
@@ -27,7 +27,7 @@ package final class Portrait {
     private let zone: ZoneCalendar
     private let loadOrders: OrderLoader
     private var ordinal = 0
-    /// The calendar day on which the customer is read.
+    /// The calendar day as of which the customer is evaluated.
     package private(set) var day: Int64 = 0
     private var loadedOrders: [Order] = []
     private var hasLoadedOrders = false
@@ -62,7 +62,7 @@ package final class Portrait {
     /// such as names.
     package func text(withCode code: UInt32) -> UnsafeRawBufferPointer { texts[Int(code)].bytes }
 
-    /// Returns the whole years since a date attribute, or nil if it is absent or in the future.
+    /// Returns the number of full years since a date attribute, or nil if the date is absent or in the future.
     package func years(since field: Int) -> Int64? {
         guard let date = attribute(field) else { return nil }
         let elapsed = CalendarDate(day: day, isYearly: false).digits - date
@@ -73,7 +73,7 @@ package final class Portrait {
     func nextAnniversary(of field: Int) -> Int64? {
         guard let date = attribute(field) else { return nil }
         let year = date / 10_000 + (years(since: field).map { $0 + 1 } ?? 0)
-        // In a year without 29 February, this is 1 March.
+        // In a non-leap year, 29 February counts as 1 March.
         return CivilTime.day(year: year, month: date / 100 % 100, day: 1) + date % 100 - 1
     }
 
@@ -86,18 +86,18 @@ package final class Portrait {
         items[items.clicks(ofAction: field)].reduce(0) { zone.day(of: $1.time) > day - days ? $0 + $1.value : $0 }
     }
 
-    /// Returns the next day on which `clicks(ofAction:days:)` falls.
+    /// Returns the next day on which `clicks(ofAction:days:)` decreases.
     func nextExpiry(ofAction field: Int, days: Int64) -> Int64? {
         items[items.clicks(ofAction: field)].lazy.map { [zone] in zone.day(of: $0.time) + days }
             .filter { [day] in $0 > day }.min()
     }
 
-    /// Returns the time of the latest click with an action, in ms.
+    /// Returns the time of the latest click with this action, in ms.
     package func latestClick(ofAction field: Int) -> Int64? { items[items.clicks(ofAction: field)].last?.time }
 
     // MARK: Orders
 
-    /// The customer's retained orders that count, unsorted.
+    /// The customer's retained orders, unsorted and excluding fully refunded ones.
     package var orders: [Order] {
         if !hasLoadedOrders {
             loadedOrders.removeAll(keepingCapacity: true)
@@ -115,12 +115,12 @@ package final class Portrait {
     /// Returns the local hour in which an order was placed, from 0 to 23.
     package func hour(of order: Order) -> Int { zone.hour(of: order.time) }
 
-    /// Returns the local day on which an order was placed, from 1 for Monday to 7 for Sunday.
+    /// Returns the local weekday on which an order was placed, from 1 for Monday to 7 for Sunday.
     package func weekday(of order: Order) -> Int {
         Int(order.day + 3 - 7 * CivilTime.floorDivide(order.day + 3, 7)) + 1
     }
 
-    /// Returns the code of the dimension's value that occurs in the most orders of the last `days` days.
+    /// Returns the code of the dimension value that appears in the most orders over the last `days` days.
     package func top(_ dimension: Int, days: Int64) -> UInt32? {
         occurrences.removeAll(keepingCapacity: true)
         for order in orders where order.day > day - days {

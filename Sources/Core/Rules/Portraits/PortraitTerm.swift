@@ -55,8 +55,8 @@ final class PortraitTerm: Sendable {
     enum Test: Sendable {
         case has(Int)
         case flag(Int, Bool)
-        /// `isAmong` and `isSame` are false if the customer lacks a string that they compare. Otherwise they hold if
-        /// the comparison's result equals `expected`.
+        /// `isAmong` and `isSame` are false if a string operand is absent for the customer. Otherwise they hold if the
+        /// comparison's result equals `expected`.
         case isAmong(Text, [[UInt8]], expected: Bool)
         case isSame(Text, Text, expected: Bool)
         case tagged(Int)
@@ -129,8 +129,8 @@ extension RuleCode {
         return term.takeUnretainedValue().value(portrait.takeUnretainedValue())
     }
 
-    /// Returns the next time at which a term of this expression changes without an event. That can be an age, a click
-    /// count, or a comparison of which of two events came last.
+    /// Returns the next time at which a term of this expression changes without an event. Such a term is an age, a
+    /// click count, or a comparison of two event times.
     @inline(never)
     func nextPortraitChange(_ node: UnsafePointer<Node>, _ features: Features, _ constants: RuleConstants) -> Int64 {
         guard node.pointee.hasPortraitTimer, let portrait = features.portrait else { return .max }

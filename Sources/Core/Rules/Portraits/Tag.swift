@@ -16,6 +16,6 @@ package struct Tag: Sendable {
 /// A tag in raw memory. It is valid for the lifetime of its rule.
 package struct TagCode: BitwiseCopyable, @unchecked Sendable {
     package let rule: RuleCode
-    /// Bit n is set if the rule refers to ladder (segmentation) n.
+    /// Bit n is set if the rule refers to the nth ladder (segmentation).
     package let namedLadders: UInt8
 }

@@ -1,26 +1,26 @@
 // The churn model: MBG/NBD, a standard model of repeat purchases and dropout, with a logistic regression layer on top
-// (docs/risk.md). It uses no libm, so that every machine computes bit-identical results. "Silence" is the time since a
+// (docs/risk.md). It avoids libm, so that every machine computes bit-identical results. "Silence" is the time since a
 // customer's last order.
 
 /// A customer's purchases, as the model sees them. Time is in calendar days.
 package struct PurchaseHistory: BitwiseCopyable, Sendable, Equatable {
     /// The number of days with an order.
     package var days: Int64
-    /// The days from the first order to the last.
+    /// The number of days from the first order to the last.
     package var span: Int64
     /// The net spend in major units.
     package var spend: Double
 
     package init(days: Int64, span: Int64, spend: Double) { (self.days, self.span, self.spend) = (days, span, spend) }
 
-    /// Clamps a number of purchase days to what is possible within `span`. The number may be an estimate for old
-    /// orders, of which rfmd keeps only totals.
+    /// Clamps a number of purchase days to what is possible within `span`. The number may be an estimate, because rfmd
+    /// keeps only totals for old orders.
     @inline(__always)
     package static func possibleDays(_ days: Int64, span: Int64) -> Int64 { min(max(days, min(span, 1) + 1), span + 1) }
 }
 
 package struct ChurnModel: BitwiseCopyable, Sendable, Equatable {
-    /// The number of days within which the model predicts an order.
+    /// The prediction horizon in days. The model predicts whether the customer will order within this period.
     package var horizon: Int64
     /// The MBG/NBD parameters, in days. Purchase rates follow Gamma(r, alpha), and the chance of dropping out after a
     /// purchase follows Beta(a, b).
@@ -49,8 +49,8 @@ package struct ChurnModel: BitwiseCopyable, Sendable, Equatable {
     /// Predictions stop changing after this many days of silence, which bounds the search for a timer.
     package static let maxRecency: Int64 = 4_095
 
-    /// True if all values are in range. The first two weights must not be negative, because timers rely on a risk that
-    /// never falls during silence.
+    /// True if all values are in range. The first two weights must not be negative, because timers assume that the risk
+    /// never decreases during silence.
     package var isValid: Bool {
         ChurnModel.horizons.contains(horizon)
             && [r, alpha, a, b, meanSpend].allSatisfy(ChurnModel.parameterRange.contains)
@@ -65,7 +65,7 @@ package struct ChurnModel: BitwiseCopyable, Sendable, Equatable {
         return silence / (silence + dropoutOdds(history))
     }
 
-    /// Returns the inputs of the logistic layer: MBG/NBD's log odds of no order, the silence relative to the customer's
+    /// Returns the inputs to the logistic layer: MBG/NBD's log odds of no order, the silence relative to the customer's
     /// usual gap between orders, the number of purchase days, and the size of their purchases relative to the shop's
     /// mean.
     package func inputs(_ history: PurchaseHistory, recency: Int64) -> SIMD4<Double> {
@@ -88,8 +88,8 @@ package struct ChurnModel: BitwiseCopyable, Sendable, Equatable {
 
     /// Returns the expected number of purchase days within the horizon.
     ///
-    /// A customer who never drops out would make a negative binomial number of purchases. The kth of them happens only
-    /// if the customer stays after each of the k - 1 before it.
+    /// If a customer never dropped out, their purchase count would follow a negative binomial distribution. Purchase k
+    /// happens only if the customer stays after each of the previous k - 1 purchases.
     package func expectedOrders(_ history: PurchaseHistory, recency: Int64) -> Double {
         let repeats = Double(history.days - 1)
         let success = Double(horizon) / (alpha + age(history, recency) + Double(horizon))
@@ -110,8 +110,8 @@ package struct ChurnModel: BitwiseCopyable, Sendable, Equatable {
         return alive(history, recency: recency) * sum
     }
 
-    /// The most terms that `expectedOrders` adds up. For a real shop the series ends after a few hundred, so this only
-    /// bounds the time that an absurd model can take.
+    /// The maximum number of terms that `expectedOrders` sums. For a real shop the series converges within a few
+    /// hundred terms, so this limit only bounds the running time for a pathological model.
     private static let maxTerms = 20_000.0
 
     /// Returns the expected spend on `orders` further purchases, in major units. The customer's mean purchase is
@@ -129,7 +129,7 @@ package struct ChurnModel: BitwiseCopyable, Sendable, Equatable {
 
     private func dropoutOdds(_ history: PurchaseHistory) -> Double { a / (b + Double(history.days - 1)) }
 
-    /// Returns the days since the first order.
+    /// Returns the number of days since the first order.
     private func age(_ history: PurchaseHistory, _ recency: Int64) -> Double {
         Double(history.span + min(recency, ChurnModel.maxRecency))
     }

@@ -3,17 +3,18 @@
 import Model
 
 package struct Fit: Sendable, Equatable {
-    /// The time up to which the fit includes data, in ms. Nothing that happened later affects it.
+    /// The cutoff time for the fit's data, in ms. Later events do not affect the fit.
     package var asOf: Int64
-    /// The number of customers with an order, and the days from the shop's first order to `asOf`.
+    /// The number of customers with at least one order.
     package var customers: Int64
+    /// The number of days from the shop's first order to `asOf`.
     package var historyDays: Int64
-    /// The base currency, in which all amounts of the fit are given.
+    /// The base currency. All amounts in the fit are in this currency.
     package var currency: String
     /// The churn model, or nil if there was too little data for one.
     package var model: ChurnModel?
     /// The value of each population statistic, by `Statistic.name`. Amounts are in major units and durations in ms. A
-    /// value is nil if no customer had one.
+    /// statistic is nil if its expression had no value for any customer.
     package var statistics: [String: Decimal?]
 
     package init(
@@ -24,7 +25,7 @@ package struct Fit: Sendable, Equatable {
         (self.currency, self.model, self.statistics) = (currency, model, statistics)
     }
 
-    /// The decimal places that the value of a statistic may have.
+    /// The allowed number of decimal places in a statistic's value.
     package static let statisticScales = 0...6
     package static let maxStatistics = 256
 
@@ -35,7 +36,7 @@ package struct Fit: Sendable, Equatable {
             && statistics.values.allSatisfy { Fit.statisticScales.contains($0?.scale ?? 0) }
     }
 
-    /// Returns the value of a statistic in the unit in which rules compute: amounts are in minor units.
+    /// Returns a statistic's value in the units that rules use, so amounts are converted to minor units.
     func value(of statistic: Statistic, currencyExponent: Int) -> Exact {
         guard case let value?? = statistics[statistic.name] else { return .absent }
         var exact = Exact(value.coefficient)
@@ -50,7 +51,7 @@ package struct Fit: Sendable, Equatable {
 package struct Statistic: Sendable, Hashable {
     package static let populationDays = 365
 
-    /// A value in the rule language, without whitespace.
+    /// An expression in the rule language, without whitespace.
     package var expression: String
     /// The percentile as it is written, from 0 to 100, or nil for the mean.
     package var percent: String?
@@ -60,6 +61,6 @@ package struct Statistic: Sendable, Hashable {
         (self.expression, self.percent, self.type) = (expression, percent, type)
     }
 
-    /// The statistic as a rule writes it, such as `percentile(spend(365d), 80)`.
+    /// The statistic as it is written in a rule, such as `percentile(spend(365d), 80)`.
     package var name: String { percent.map { "percentile(\(expression), \($0))" } ?? "mean(\(expression))" }
 }

@@ -1,8 +1,8 @@
-// How recency, frequency and monetary value become scores from 1 to 5.
+// The settings for converting recency, frequency and monetary value to scores from 1 to 5.
 
 package struct ScoreSettings: Sendable, Equatable {
     package struct Dimension: Sendable, Equatable {
-        /// Four cut points in ascending order, in days, orders or minor units. nil selects the fit's quintiles.
+        /// Four cut points in ascending order, in days, orders or minor units. If nil, the fit's quintiles are used.
         package var cuts: [Int64]?
         /// The dimension's weight in `value_score`.
         package var weight: Int64
@@ -10,7 +10,7 @@ package struct ScoreSettings: Sendable, Equatable {
         package init(cuts: [Int64]? = nil, weight: Int64 = 1) { (self.cuts, self.weight) = (cuts, weight) }
     }
 
-    /// The window of frequency and monetary value, in days.
+    /// The window over which frequency and monetary value are measured, in days.
     package var window = 365
     package var recency = Dimension()
     package var frequency = Dimension()
@@ -39,7 +39,8 @@ package struct ScoreSettings: Sendable, Equatable {
         }
     }
 
-    /// For each dimension, the four percentiles that are its cut points, or nothing if its cut points are given.
+    /// The four percentiles that serve as each dimension's cut points. The list is empty for a dimension with explicit
+    /// cut points.
     package var quintiles: [[Statistic]] {
         let values: [(String, ValueType)] = [
             ("recency", .number), ("orders(\(window)d)", .number), ("spend(\(window)d)", .money),

@@ -1,14 +1,14 @@
 // Computes one customer's predictions and scores for rules, events and queries.
 import Model
 
-/// The constants that were learned from the shop's customers (the fit), together with the customer who is being
-/// evaluated. Each engine or reader keeps a copy, and calls `load` for each customer.
+/// Holds the fit and the customer currently being evaluated. The fit is the set of constants learned from the shop's
+/// customers. Each engine or reader keeps a copy, and calls `load` for each customer.
 ///
 /// Predictions are rounded to integers before a rule sees them. Comparisons are therefore exact, and an event shows
 /// precisely the value that was compared.
 package struct Scorer: BitwiseCopyable, Sendable {
     private let model: ChurnModel?
-    /// The minor units in one major unit.
+    /// The number of minor units per major unit.
     private let minorUnits: Double
     private let recencyCuts: SIMD4<Int64>?
     private let frequencyCuts: SIMD4<Int64>?
@@ -18,20 +18,22 @@ package struct Scorer: BitwiseCopyable, Sendable {
     /// use the maximum number of windows.
     private let window: Int?
 
-    /// The customer's purchases, or nil if they have no order.
+    /// The customer's purchases, or nil if they have no orders.
     private var history: PurchaseHistory?
     /// A cache of the customer's churn risk by recency, because several warnings usually need the same values. The low
     /// bits of the recency select the slot, and a recency of -1 marks an empty slot.
     private var cachedRecencies = InlineArray<32, Int16>(repeating: -1)
     private var cachedRisks = InlineArray<32, Int32>(repeating: 0)
-    /// The expected orders that were computed last. An event needs them twice, and they take the longest to compute.
+    /// Caches the most recent `expectedOrders` result. An event needs this value twice, and it is the slowest one to
+    /// compute.
     private var cachedOrders: (recency: Int64, expected: Double) = (-1, 0)
 
     package init(_ settings: ScoreSettings, _ fit: Fit?, window: Int?, currencyExponent: Int) {
         model = fit?.model
         minorUnits = (0..<currencyExponent).reduce(1) { units, _ in units * 10 }
         let cuts = zip(settings.dimensions, settings.quintiles).map { dimension, quintiles -> SIMD4<Int64>? in
-            // Rounding down changes no score, because the values that are compared with `>` are integers.
+            // Rounding a cut point down does not affect any score, because the test is `value > cut` and the values are
+            // integers.
             let cuts =
                 dimension.cuts
                 ?? quintiles.compactMap { fit?.value(of: $0, currencyExponent: currencyExponent) }
@@ -43,7 +45,7 @@ package struct Scorer: BitwiseCopyable, Sendable {
         self.window = window
     }
 
-    /// Selects a customer, given their purchase days, the days from their first order to their last, and their net
+    /// Loads a customer. `span` is the number of days from their first order to their last, and `spend` is their net
     /// spend in minor units.
     package mutating func load(purchaseDays: Int64, span: Int64, spend: Int64) {
         history =
@@ -52,7 +54,7 @@ package struct Scorer: BitwiseCopyable, Sendable {
         cachedOrders.recency = -1
     }
 
-    /// Returns a score of the selected customer in its unit, or nil if it is absent.
+    /// Returns the loaded customer's score, expressed in `score.unit`, or nil if it is absent.
     package mutating func value(_ score: Score, recency: Int64, _ windows: UnsafePointer<WindowValues>) -> Int64? {
         guard let history else { return score == .horizon ? model?.horizon : nil }
         let recency = min(recency, ChurnModel.maxRecency)
@@ -95,7 +97,7 @@ package struct Scorer: BitwiseCopyable, Sendable {
         return cachedOrders.expected
     }
 
-    /// Rounds a value that is not negative to the nearest integer, up to 2^62.
+    /// Rounds a non-negative value to the nearest integer, capped at 2^62.
     private static func rounded(_ value: Double) -> Int64 { Int64(min(value + 0.5, 0x1p62)) }
 
     private static func cutsBelow(_ value: Int64, _ cuts: SIMD4<Int64>?) -> Int64? {

@@ -1,6 +1,6 @@
 // The type checker of the rule language. It works out each syntax node's type, its size in bits and whether it changes
-// with time, and rejects invalid rules with the byte offset and the reason. A feature is a per-customer value that
-// rules read, such as `recency`.
+// with time. An invalid rule is rejected with a byte offset and a reason. A feature is a per-customer value that rules
+// read, such as `recency`.
 import Model
 
 /// Values of up to this many bits are computed in Int128, which leaves one bit for the sign and one for the carry of a
@@ -240,8 +240,7 @@ extension Parser {
         return append(node)
     }
 
-    /// Returns how many bits the numerator and the denominator can need when the operator `kind` is applied to `a` and
-    /// `b`.
+    /// Returns the maximum bit widths of the numerator and denominator that result from applying `kind` to `a` and `b`.
     private static func bits(_ kind: Node.Kind, _ a: Node, _ b: Node) -> (Int, Int) {
         switch kind {
         case .add, .subtract:
@@ -258,7 +257,7 @@ extension Parser {
         max(node.numeratorBits, node.denominatorBits) <= maxNarrowBits
     }
 
-    /// Returns the number of limbs that is enough to evaluate `top` or to solve it for its time-varying feature.
+    /// Returns a limb count that is large enough to evaluate `top`, or to solve it for its time-varying feature.
     ///
     /// For each operand, take the longer of its numerator and denominator. No intermediate integer is longer than the
     /// total of those lengths plus one bit for each sum, and no operation allocates more than four such integers.
@@ -348,8 +347,9 @@ extension Parser {
         return features.contains(.sinceAction) && features.allSatisfy { $0 == .sinceAction || $0 == .sinceOrder }
     }
 
-    /// Returns the sides of a comparison with its threshold moved by the factor `margin`, in thousandths, so that the
-    /// whole rule holds for more customers. The threshold is the right side, unless only the left one is constant.
+    /// Scales a comparison's threshold so that the rule as a whole holds for more customers, and returns the new
+    /// operands. `margin` is the scale factor in thousandths. The threshold is the right side, unless only the left one
+    /// is constant.
     mutating func loosen(_ comparison: Comparison, _ left: Int32, _ right: Int32, by margin: Int64) throws(RuleProblem)
         -> (left: Int32, right: Int32)
     {
@@ -370,7 +370,7 @@ extension Parser {
     }
 
     /// Returns the approximate value of an expression, or nil if it reads a feature. If the value is absent, the result
-    /// has no meaning.
+    /// is meaningless.
     private func constantValue(of node: Node) -> Double? {
         if node.kind == .constant { return Double(node.constant.numerator) / Double(node.constant.denominator) }
         guard node.left >= 0, let left = constantValue(of: nodes[Int(node.left)]) else { return nil }
