@@ -1,4 +1,4 @@
-// The options of `rfmd import`. Each one replaces something that the importer would otherwise detect.
+// The options of `rfmd import`. Each one overrides something that the importer would otherwise detect.
 import Model
 
 package struct ImportChoices: Sendable {
@@ -21,25 +21,26 @@ package struct ImportChoices: Sendable {
     package var portraitColumns: [String: String] = [:]
     /// If set, only this sheet of each workbook is read.
     package var sheet: String?
-    /// When the files were exported, in ms since 1970. They show each order's state at that time.
+    /// When the files were exported, in ms since 1970. The files show each order's state at that time.
     package var exportTime: Int64?
-    /// The time zone for times that specify none.
+    /// The time zone for times that do not specify one.
     package var zone: String?
     package var currency: String?
     package var dateOrder: DateOrder?
-    /// The decimal separator: "." or ",".
+    /// The decimal separator: `.` or `,`.
     package var decimalSeparator: UInt8?
     package var discounts: DiscountForm?
     /// The statuses that count as sales. If any are given, no other status counts.
     package var saleStatuses: [String] = []
     /// Whether a customer appears only on their first row, so that an empty cell means the customer above.
     package var inheritsCustomerFromAbove = false
-    /// The statuses that do not count as sales. Other statuses keep their known meaning, and unknown ones count.
+    /// The statuses that do not count as sales. Other known statuses keep their meaning, and unknown statuses count as
+    /// sales.
     package var nonSaleStatuses: [String] = []
 
     package init() {}
 
-    /// Returns the column that the user chose for `role`, or nil if they chose none or this table does not have it.
+    /// Returns the column that the user chose for `role`, or nil if no column was chosen or this table lacks it.
     func column(_ role: Role, in table: Table) -> Int? {
         guard let requested = columns[role], !isDeclaredAbsent(role) else { return nil }
         return table.column(named: requested) ?? (role == .buyer ? fullNameColumns(in: table)?.given : nil)
@@ -70,7 +71,7 @@ package struct ImportChoices: Sendable {
         return files.map { $0.filter { $0.sheet.map { $0.lowercased() == sheet.lowercased() } ?? true } }
     }
 
-    /// Throws if no table has the column that the user chose for `role`, because the name is then probably mistyped.
+    /// Throws if no table has the column that the user chose for `role`, because the name is probably a typo.
     func check(_ role: Role, against tables: [Table]) throws(Refusal) {
         guard let requested = columns[role], !isDeclaredAbsent(role), let first = tables.first,
             tables.allSatisfy({ column(role, in: $0) == nil })

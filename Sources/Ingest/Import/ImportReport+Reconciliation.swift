@@ -5,7 +5,7 @@ import Model
 extension Importer {
     private typealias Line = (tally: Tally, text: String)
 
-    /// The maximum number of row numbers that are listed for each reason.
+    /// The maximum number of rows to list for each reason.
     private static let maxListedRows = 20
 
     var reconciliationSection: String {
@@ -32,7 +32,7 @@ extension Importer {
         }
     }
 
-    /// Formats the lines as a table, with a column for the rows and one for each currency.
+    /// Formats the lines as a table, with one column for the row count and one for each currency.
     private func aligned(_ lines: [Line]) -> String {
         let currencies = Set(lines.flatMap(\.tally.sums.keys)).sorted()
         var columns = [["rows"] + lines.map { $0.tally.rows == 0 ? "" : "\($0.tally.rows)" }]

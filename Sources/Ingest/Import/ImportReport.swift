@@ -45,7 +45,7 @@ extension Importer {
         }
         addWithReason(
             "order", columns.firstRowOrderID ?? columns.orderKey,
-            columns.areNumbersReused ? "a number is used again on other days" : "")
+            columns.areNumbersReused ? "numbers are reused on other days" : "")
         if columns.orderKey == nil {
             lines.append(("order", "none", "each row is an order: use --order to choose a column of order numbers"))
         }
@@ -64,7 +64,7 @@ extension Importer {
             let showsDateOrder = parsed.dateOrder != nil && table.profiles[column].isTime
             addWithReason(
                 index == 0 ? "time" : "  else", column,
-                showsDateOrder ? (parsed.dateOrder == .dayFirst ? "the day first" : "the month first") : "")
+                showsDateOrder ? (parsed.dateOrder == .dayFirst ? "day first" : "month first") : "")
         }
         add("  its time", columns.timeOfDay)
         add("  its zone", columns.zone)
@@ -93,11 +93,11 @@ extension Importer {
             addWithReason(
                 "status", column, columns.deliveryStatuses.contains(column) ? "only for cancellations and returns" : "")
         }
-        addWithReason("paid", columns.paidAt, "not paid where it is empty")
+        addWithReason("paid", columns.paidAt, "unpaid if empty")
         addWithReason("paid", columns.isPaid, "yes or no")
-        addWithReason("paid", columns.paid, "not paid where it is 0")
-        addWithReason("owed", columns.owed, "not paid where it is the whole amount")
-        addWithReason("paid", columns.balanceImpact, "not paid where it is Memo")
+        addWithReason("paid", columns.paid, "unpaid if 0")
+        addWithReason("owed", columns.owed, "unpaid if it is the full amount")
+        addWithReason("paid", columns.balanceImpact, "unpaid if it says Memo")
         addWithReason("canceled", columns.isCancelled ?? columns.cancelledAt)
         for (column, reason) in alternatives(table, columns) {
             add(columns.guestName.contains(column) ? "  or" : "not read", column, reason)
@@ -114,7 +114,7 @@ extension Importer {
             parsed.exportTime > .min
             ? ", as of \(CivilTime.text(parsed.exportTime + parsed.utcOffset).prefix(16).replacing("T", with: " "))"
             : ""
-        let header = table.headerRow == 1 ? "" : ", columns are named in row \(table.headerRow)"
+        let header = table.headerRow == 1 ? "" : ", header in row \(table.headerRow)"
         if isForKafka && !parsed.isExportTimeKnown && parsed.reportsRefunds {
             lines.append(
                 (
@@ -129,8 +129,8 @@ extension Importer {
         }
     }
 
-    /// Returns the unused columns that may affect whether an order counts, or its amount, but whose meaning is not
-    /// recognised.
+    /// Returns the unused columns whose meaning is not recognised, but that may affect an order's amount or whether the
+    /// order counts.
     private func unreadColumns(_ table: Table, _ columns: Columns) -> [Int] {
         table.columns.indices.filter { column in
             let profile = table.profiles[column]
@@ -138,7 +138,7 @@ extension Importer {
             guard !name.text.isEmpty, profile.filledRows > 0, !columns.used.contains(column), column != columns.paid,
                 column != columns.owed, profile.nonzeroRows > 0 || !profile.isAmount
             else { return false }
-            // The column has the date of a refund. List it if no other column describes the refund.
+            // The column holds a refund date. List it if no other column describes the refund.
             if name.has(.returned) && profile.isTime {
                 return columns.refunded ?? columns.isReturned ?? columns.refundList == nil && columns.statuses.isEmpty
             }
@@ -203,7 +203,7 @@ extension Importer {
                     "\(skipped.table.name): no amounts. \(skipped.matchCount.counted("order that it lists was", "orders that it lists were")) returned in full\n"
                 continue
             }
-            let contents = skipped.kind == .customers ? "one for each customer, and no orders" : "no orders"
+            let contents = skipped.kind == .customers ? "one per customer, and no orders" : "no orders"
             text += "\(skipped.table.name): \(skipped.rows.counted("row")), \(contents). It is left out\n"
             if skipped.kind == .unclear { text += "  If it does have orders: \(skipped.reason)\n" }
             if skipped.matchCount == 0 { continue }
@@ -293,7 +293,7 @@ extension Importer {
         return text.isEmpty ? "" : "Uncertain\n\(text)"
     }
 
-    /// Describes what the user must decide before the events can be sent, or is nil if nothing is unclear.
+    /// A description of what the user must decide before the events can be sent, or nil if there is nothing to decide.
     package var pendingDecision: String? {
         guard let order = finalOrders.partlyReturned.first.map({ ledger.orders[Int($0.ledgerIndex)] }) else {
             return nil

@@ -1,11 +1,11 @@
-// Refuses an import whose result would be wrong or incomplete, once all rows have been read.
+// Checks that run after all rows have been read. They refuse an import whose result would be wrong or incomplete.
 
 extension Importer {
-    /// The largest share of a table's rows that may be unreadable, in percent. One row is always tolerated.
+    /// The maximum percentage of unreadable rows in a table. A single unreadable row is always tolerated.
     private static let maxUnreadablePercent = 5
 
-    /// Throws if a considerable share of a table's rows cannot be read. No option overrides this, because the result
-    /// would look complete.
+    /// Throws if too many of a table's rows cannot be read. No option overrides this check, because the incomplete
+    /// result would look complete.
     func refuseUnreadableRows() throws(Refusal) {
         for (index, parsed) in tables.enumerated() {
             let (name, unreadable) = (parsed.table.name, parsed.unreadable)
@@ -26,8 +26,8 @@ extension Importer {
         }
     }
 
-    /// Throws if some rows of a table are orders but most are refunds without a sale, which suggests that the wrong
-    /// columns were detected. The check is skipped if the user chose the amount or the time column.
+    /// Throws if a table has some orders but consists mostly of refunds without a matching sale. This suggests that the
+    /// wrong columns were detected. The check is skipped if the user chose the amount or the time column.
     func refuseIfMostlyRefunds() throws(Refusal) {
         guard choices.columns[.amount] ?? choices.columns[.time] == nil else { return }
         let counted = Set(finalOrders.orders.lazy.map { Int(self.ledger.orders[Int($0.ledgerIndex)].table) })
@@ -40,12 +40,13 @@ extension Importer {
         }
     }
 
-    /// Describes the rows that are left out for the given reasons. Returns nil unless they make up most of the table.
+    /// Describes the rows that are left out for the given reasons. Returns a description only if those rows make up
+    /// most of the table.
     private func majority(leftOutAs reasons: [ExclusionReason], _ index: Int, atLeast minimum: Int) -> String? {
         let exclusions = reasons.map { (reason: $0, exclusion: ledger.reconciliation.exclusion($0, table: index)) }
         let count = exclusions.reduce(0) { $0 + $1.exclusion.tally.rows }
         // If a sheet was split into several tables, their excluded rows are all recorded under the first table's index.
-        // So compare with the row count of the whole sheet.
+        // The count is therefore compared with the row count of the whole sheet.
         let table = tables[index].table
         let rows = tables.filter { $0.table.file == table.file && $0.table.sheet == table.sheet }.reduce(0) {
             $0 + $1.rows

@@ -8,30 +8,30 @@ extension Importer {
     /// The email addresses that are linked to accounts.
     package var aliases: AliasTable { links.aliases }
 
-    /// Calls `body` with each address that the files link, and with its account.
+    /// Calls `body` with the address and account of each link found in the files.
     package func forEachLink(_ body: (_ address: String, _ account: String) -> Void) {
         for link in links.accepted { body(link.address, link.account) }
     }
 
-    /// Returns the id under which the events of an order are written.
+    /// Returns the customer id to use in an order's events.
     func customer(of order: Order) -> String { links.customer(ledger.customers[Int(order.customer)]) }
 
-    /// Returns the customer id that is written in the order's row, before any address was replaced with an account.
+    /// Returns the customer id as it appears in the order's row, before any address was replaced with an account.
     private func namedCustomer(ofOrder index: Int32) -> String {
         links.guestAddresses[index] ?? ledger.customers[Int(ledger.orders[Int(index)].customer)]
     }
 
-    /// Replaces email addresses and similar ids with customer numbers, in tables that have no such numbers. The numbers
-    /// come from other tables that have both.
+    /// In tables without customer numbers, replaces email addresses and similar ids with customer numbers. The numbers
+    /// come from other tables that have both kinds of id.
     func resolveAliases() {
-        let named = links.identity == nil ? [] : ledger.orders.map(\.customer)
+        let originalCustomers = links.identity == nil ? [] : ledger.orders.map(\.customer)
         ledger.resolveAliases(tables.map { !$0.table.columns[$0.columns.customers[0]].has(.number) })
-        for (index, customer) in named.enumerated() where customer != ledger.orders[index].customer {
+        for (index, customer) in originalCustomers.enumerated() where customer != ledger.orders[index].customer {
             links.guestAddresses[Int32(index)] = links.prefixes.customer(ledger.customers[Int(customer)])
         }
     }
 
-    /// Links addresses to accounts in chronological order, as the intake (the daemon's mapping stage) would if the
+    /// Links addresses to accounts in chronological order, as the daemon's mapping stage, the intake, would if the
     /// orders arrived live. Call this after the shop's id prefixes have been added.
     func linkGuests() {
         if links.addresses.isEmpty { return }
@@ -42,15 +42,15 @@ extension Importer {
         }
     }
 
-    /// The report's line about links. It is empty if the files link no address.
+    /// The report line about links, or an empty string if there are no links.
     var linksLine: String {
         if links.accepted.isEmpty { return "" }
-        let named = Set(finalOrders.orders.map { namedCustomer(ofOrder: $0.ledgerIndex) })
-        let guests = named.count { links.aliases[Array($0.utf8)] != nil }
+        let originalCustomers = Set(finalOrders.orders.map { namedCustomer(ofOrder: $0.ledgerIndex) })
+        let guests = originalCustomers.count { links.aliases[Array($0.utf8)] != nil }
         return "  \(guests.counted("guest was", "guests were")) linked to the account with the same email address\n"
     }
 
-    /// Calls `body` with a `profile` event for each link that may only be made after all orders have been sent (see
+    /// Calls `body` with a `profile` event for each link that must wait until all orders have been sent (see
     /// `CustomerLinks.isPostponed`).
     package func forEachPostponedLink<Failure: Error>(_ body: (ImportedEvent) throws(Failure) -> Void) throws(Failure) {
         let time = finalOrders.orders.last?.time ?? portraits.profileTime ?? environment.now

@@ -14,12 +14,12 @@ package struct ImportEnvironment {
     package var zone: ZoneTable?
     package var currency: String?
     package var prefixes = ShopPrefixes()
-    /// If set, the orders of guests go to the accounts with the same email address.
+    /// If set, a guest's orders are assigned to the account with the same email address.
     package var identity: IdentityPolicy?
     /// The attributes and dimensions to read.
     package var schema = PortraitSchema()
-    /// If true, `schema` is ignored. The import instead reads every standard attribute and dimension, such as `region`
-    /// or `category`, that it recognises by its column name.
+    /// If true, `schema` is ignored. Instead, the import reads every standard attribute and dimension whose column name
+    /// it recognises, such as `region` or `category`.
     package var detectsStandardFields = false
     /// Called with a table's name and the number of rows read so far.
     package var progress: (String, Int) -> Void
@@ -38,8 +38,8 @@ struct SkippedTable {
     var reason: String
     /// The questions about the columns that were not found.
     var questions: [Question]
-    /// For a table of customers, how many imported customers have a customer id in it. For a table of returns, how
-    /// many orders it matches.
+    /// For a customer table, the number of imported customers whose customer id it contains. For a returns table, the
+    /// number of orders that it matches.
     var matchCount = 0
     var rows = 0
 }
@@ -50,12 +50,14 @@ struct ParsedTable {
     var columns: Columns
     var unreadable: UnreadableRows
     var rows: Int
-    /// When the table was exported or, if that is unknown, the latest time in it.
+    /// The export time or, if that is unknown, the latest time in the table.
     var exportTime: Int64
     var isExportTimeKnown = true
     /// The UTC offset of the file's time zone at `exportTime`, in ms.
     var utcOffset: Int64
+    /// The number of continuation rows whose amount equals their own price times quantity.
     var lineTotalRows: Int
+    /// The number of rows that follow the first row of their order.
     var continuationRows: Int
     var dateOrder: DateOrder?
     var reportsRefunds: Bool
@@ -85,7 +87,7 @@ package final class Importer {
     private let refusals = Refusals()
     private(set) var knownCustomers = KnownCustomers()
 
-    /// Reads all files. It does not write or send anything.
+    /// Reads all files without writing or sending anything.
     package init(
         _ files: [any ImportFile], customers: (any ImportFile)? = nil, _ choices: ImportChoices,
         _ environment: ImportEnvironment
@@ -137,8 +139,8 @@ package final class Importer {
             (tables[index].isSummed, tables[index].startsWithTotal) = (sums[index], startsWithTotal[index])
         }
         finalOrders = FinalOrders(ledger, tables, now: environment.now)
-        // Emit a cancellation only if the customer has another order. Otherwise it would create a customer who never
-        // bought.
+        // Emit a cancellation only if the customer has another order. Otherwise the event would create a customer who
+        // never bought anything.
         let buyers = Set(finalOrders.orders.map { ledger.orders[Int($0.ledgerIndex)].customer })
         selectCancellations { buyers.contains(self.ledger.orders[Int($0.ledgerIndex)].customer) }
         refusals.attempt(about: .currency, refuseWithoutCurrency)
@@ -162,31 +164,31 @@ package final class Importer {
         linkGuests()
     }
 
-    /// Returns the error for a customer export that yields neither profiles nor customer ids.
+    /// Returns the error for a customer export that contains neither profiles nor customer ids.
     private func unusableCustomerExportRefusal(_ file: String, hasOrders: Bool) -> Refusal {
         if schema.attributes.isEmpty && hasOrders {
             return Refusal(
                 "--customers: \(file) does not say which address belongs to which customer: it needs a column with the customer's "
-                    + "number and one with an e-mail address or a telephone")
+                    + "number and one with an e-mail address or a telephone number")
         }
         if schema.attributes.isEmpty && !environment.detectsStandardFields {
             let example = portraits.found.configurationLines.first ?? "attributes: { region: text }"
             return Refusal(
-                "--customers: no attribute is declared, so \(file) has nothing to import. Declare some in the configuration, "
-                    + "and name that file with --config:\n  \(example)")
+                "--customers: no attributes are declared, so \(file) has nothing to import. Declare some in the configuration, "
+                    + "and pass the configuration file with --config:\n  \(example)")
         }
         return Refusal(
-            "--customers: \(file) yields no profile. It needs a column that identifies customers as their orders do (--buyer COLUMN), "
+            "--customers: no profiles were found in \(file). It needs a column that identifies customers as their orders do (--buyer COLUMN), "
                 + "and one with the values of a declared attribute (--column NAME=COLUMN)")
     }
 
-    /// The customers of the orders that count.
+    /// The customers who have at least one order that counts.
     var customers: [String] {
         Set(finalOrders.orders.map { ledger.orders[Int($0.ledgerIndex)].customer }).map { ledger.customers[Int($0)] }
     }
 
-    /// An identifier for each table's layout. Tables with the same columns share one, and -1 means that the dates are
-    /// not comparable.
+    /// An identifier for each table's layout. Tables with the same columns share an identifier. The value -1 means that
+    /// a table's dates cannot be compared with those of other tables.
     private var layouts: [Int] {
         tables.map { parsed in
             // The time column holds a later event, such as the last modification, so an order's date differs between
@@ -196,14 +198,14 @@ package final class Importer {
         }
     }
 
-    /// Adds the files that have an unsupported format to the report.
+    /// Notes in the report that these files have an unsupported format.
     package func addUnreadFiles(_ paths: [String]) {
         for path in paths { unreadParts.append("\(path): not read in this format, so unpack it or save it as XLSX") }
     }
 
     package var isEmpty: Bool { finalOrders.orders.isEmpty && (!tables.isEmpty || profileCount == 0) }
 
-    /// A hint for the case that no order counts. It names the columns that caused this.
+    /// A hint to show when no order counts. It names the columns responsible.
     package var emptyHint: String {
         func columnNames(_ columns: (Columns) -> [Int]) -> String {
             Set(tables.flatMap { parsed in columns(parsed.columns).map { "'\(parsed.table.columns[$0].text)'" } })
@@ -261,7 +263,8 @@ package final class Importer {
                 }
             }
         }
-        // A short sheet may have too few rows to detect its columns. Use the result of a table with the same header.
+        // A short sheet may have too few rows to detect its columns. Reuse the columns detected in a table with the
+        // same header.
         for index in tables.indices where tables[index].columns == nil && !tables[index].table.isQuotationOrCartTable {
             tables[index].columns =
                 tables.first { $0.columns != nil && $0.table.hasSameColumns(tables[index].table) }?.columns
@@ -271,8 +274,8 @@ package final class Importer {
         for (file, table, found, skipped) in tables {
             var columns = found
             if columns == nil, var skipped {
-                // A table that may contain unreadable orders is an error, unless another table of the same file has
-                // orders.
+                // It is an error if a table may contain orders that cannot be read, unless another table in the same
+                // file has orders.
                 let fileHasOrders = tables.contains { $0.file == file && $0.columns != nil }
                 if fileHasOrders || hasOrders && skipped.kind != .unclear {
                     skipped.rows = try table.countRows()
@@ -313,8 +316,8 @@ package final class Importer {
             table, tableIndex: ledgerTableIndex(of: table), columns, ledger, evidence, timeParser, moneyParser,
             decimalSeparators: decimalSeparators ?? [:], choices, knownCustomers: knownCustomers, refusals)
         let separator = columns.amounts.first.flatMap { decimalSeparators?[$0] }
-        let usual = StandardColumns(table: table, roles: columns)
-        reader.portraits = (portraits, portraitColumns(usual, dateOrder ?? evidence.dates.order, separator))
+        let standardColumns = StandardColumns(table: table, roles: columns)
+        reader.portraits = (portraits, portraitColumns(standardColumns, dateOrder ?? evidence.dates.order, separator))
         if links.identity != nil { reader.links = links }
         try reader.read { environment.progress(table.name, $0) }
         let fileZone = zone ?? ZoneTable(name: "", transitions: [], offsets: [reader.utcOffset])
@@ -383,6 +386,6 @@ package final class Importer {
 }
 
 extension ZoneTable {
-    /// Returns the UTC offset at the given time, in ms.
+    /// Returns the UTC offset in ms at the given time.
     fileprivate func offset(at timestamp: Int64) -> Int64 { offsets[transitions.count { $0 <= timestamp }] }
 }

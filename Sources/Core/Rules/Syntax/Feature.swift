@@ -1,4 +1,4 @@
-// Lists the features, which are the per-customer values that a rule can read, and describes the properties of each.
+// Lists the features (the per-customer values that a rule can read) and their properties.
 import Model
 
 /// A value that rfmd computes for each customer and that rules refer to by name (docs/rules.md).
@@ -14,13 +14,14 @@ package enum Feature: UInt8, Sendable, CaseIterable {
     case churnRisk, baseRisk, pAlive, expectedOrders, expectedSpend
     case rScore, fScore, mScore, valueScore
     case today
-    /// The time since the latest click with a given action, as in `since("cart")`. All other values from the customer's
-    /// portrait (profile) are `PortraitTerm`s and not features.
+    /// The time since the latest click with a given action, as in `since("cart")`. It is the only feature that comes
+    /// from the customer's portrait (profile). All other portrait values are `PortraitTerm`s.
     case sinceAction
 
     /// The static facts about this feature.
     ///
-    /// Read it when a rule is compiled, not for each event. The checker copies what evaluation needs into the `Node`.
+    /// Read the descriptor when compiling a rule, not for each event. The checker copies what evaluation needs into the
+    /// `Node`.
     package var descriptor: FeatureDescriptor {
         switch self {
         case .orders:
@@ -45,7 +46,7 @@ package enum Feature: UInt8, Sendable, CaseIterable {
                 name: "spend_total", argument: .absent, unit: .money, type: .money, representation: .integer(bits: 63),
                 timeBehaviour: .constant, clickEffect: .unaffected)
         case .recency:
-            // The sizes of this feature and the next two allow for a clock that is set as late as the year 9999.
+            // The bit widths of this feature and the next two allow for clock times up to the year 9999.
             FeatureDescriptor(
                 name: "recency", argument: .absent, unit: .days, type: .number, representation: .integer(bits: 22),
                 timeBehaviour: .growing, clickEffect: .unaffected)
@@ -84,15 +85,15 @@ package enum Feature: UInt8, Sendable, CaseIterable {
                 name: "today", argument: .absent, unit: .date, type: .number, representation: .integer(bits: 27),
                 timeBehaviour: .calendar, clickEffect: .unaffected)
         case .sinceAction:
-            // `clickEffect` describes only clicks without an action. A click with an action always causes the rules to
-            // be evaluated.
+            // `clickEffect` describes only clicks without an action. A click with an action always triggers rule
+            // evaluation.
             FeatureDescriptor(
                 name: "since", argument: .action, unit: .duration, type: .duration, representation: .integer(bits: 48),
                 timeBehaviour: .growing, clickEffect: .unaffected)
         }
     }
 
-    /// The features that every configuration has, in the order in which they are declared.
+    /// The features that are available in every configuration, in declaration order.
     package static let standard = Feature.allCases.filter { $0 != .sinceAction }
     package static let names = standard.map(\.descriptor.name)
 }
@@ -107,13 +108,13 @@ package enum FeatureUnit: String, Sendable, CaseIterable {
     case days
     /// A length of time. Rules compare it with a duration, as in `idle < 30d`.
     case duration
-    /// A number of clicks, in which older clicks count for less.
+    /// A weighted click count. Older clicks count for less.
     case clicks
     /// A ratio, where 1 means 100 %.
     case ratio
     /// A score.
     case points
-    /// A date as the integer YYYYMMDD, or MMDD for every year.
+    /// A date as the integer YYYYMMDD, or MMDD if the date recurs every year.
     case date
 }
 
@@ -135,12 +136,12 @@ package struct FeatureDescriptor: Sendable {
     package enum Representation: Sendable, Equatable {
         case integer(bits: Int)
         case fraction(numeratorBits: Int, denominatorBits: Int)
-        /// Floating point. Timers require that a feature uses this representation if and only if it is
-        /// `TimeBehaviour.decaying`.
+        /// Floating point. Timers rely on a feature using this representation if and only if its time behaviour is
+        /// `.decaying`.
         case double
     }
 
-    /// How the value changes as time passes while the customer has no events. This determines the kind of timer.
+    /// How the value changes over time while the customer is inactive. This determines the kind of timer.
     package enum TimeBehaviour: Sendable {
         /// Only events change the value, so it needs no timer.
         case constant
@@ -159,9 +160,9 @@ package struct FeatureDescriptor: Sendable {
     /// The data from which the value is computed, besides the customer's events.
     package enum Source: Sendable {
         case events
-        /// The churn model that was fitted to the shop's customers. The value is absent without one.
+        /// The churn model that was fitted to the shop's customers. The value is absent if there is no model.
         case model
-        /// The cut points of the scores, and the orders in their window.
+        /// The scores' cut points and the orders in the scoring window.
         case scores
     }
 
@@ -172,7 +173,7 @@ package struct FeatureDescriptor: Sendable {
         case resets
         /// A click raises the value.
         case raises
-        /// A click raises the value if it is the customer's newest click. One that arrives late may lower it.
+        /// The customer's newest click raises the value. A click that arrives out of order may lower it.
         case raisesIfInOrder
 
         /// True if a click can change the value.
@@ -202,7 +203,7 @@ package struct FeatureDescriptor: Sendable {
     package let clickEffect: ClickEffect
     package private(set) var source = Source.events
 
-    /// True if the name must be followed by a duration in parentheses, which is a window or a half-life.
+    /// True if the name must be followed by a window or a half-life in parentheses.
     package var takesWindow: Bool {
         switch argument {
         case .absent, .action: false

@@ -69,7 +69,7 @@ struct Lexer {
 
     func text(_ range: Range<Int>) -> String { String(decoding: bytes[range], as: UTF8.self) }
 
-    /// Rewinds to `start` and consumes the digits and hyphens there. A date would otherwise be lexed as a subtraction.
+    /// Rewinds to `start` and consumes the digits and hyphens there. Otherwise a date would be lexed as a subtraction.
     mutating func takeDate(from start: Int) -> String {
         position = start
         while position < bytes.count, isDigit(bytes[position]) || bytes[position] == 0x2D { position += 1 }

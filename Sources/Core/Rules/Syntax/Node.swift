@@ -41,8 +41,8 @@ package enum Comparison: UInt8, Sendable {
         }
     }
 
-    /// Returns true if the result `holds` implies that the left side is not greater than the right. That is the case
-    /// when `a < b` is true, or when `a > b` is false.
+    /// Given the comparison's result, `holds`, returns true if the left side must be less than or equal to the right.
+    /// That is the case when `a < b` is true, or when `a > b` is false.
     @inline(__always)
     func impliesLeftIsNotGreater(if holds: Bool) -> Bool {
         switch self {
@@ -88,18 +88,19 @@ package struct Node: Sendable {
     var right: Int32 = -1
     var comparison: Comparison = .equal
     var feature: Feature = .orders
-    /// A copy from the descriptor of `feature`, so that evaluation never builds a descriptor.
+    /// Copied from the descriptor of `feature`, so that evaluation never builds a descriptor.
     var clickEffect: FeatureDescriptor.ClickEffect = .unaffected
-    /// True for a feature whose `TimeBehaviour` is `.daily`. It is also copied from the descriptor.
+    /// True if the feature's `TimeBehaviour` is `.daily`. Also copied from the descriptor.
     var changesDaily = false
-    /// The index of the feature's window or half-life, of the ladder, or of the warning in `warned`. For a string
-    /// constant it is the index in `RuleScope.texts`. For `today` it is 1 if the year is left out.
+    /// The meaning depends on the node. For a feature, this is the index of its window or half-life. For a ladder or
+    /// `warned`, it is the index of the ladder or warning. For a string constant, it is an index into
+    /// `RuleScope.texts`. For `today`, it is 1 if the date has no year.
     var index: Int32 = 0
     var constant = Exact.absent
     /// True if the expression contains a decaying feature, and so is computed as a Double.
     var isInexact = false
-    /// The node index of the expression's feature that changes with time, or -1 if it has none. It can have at most
-    /// one. Windowed features do not count.
+    /// The node index of the expression's time-varying feature, or -1 if there is none. An expression can have at most
+    /// one such feature, not counting windowed features.
     var timeVaryingNode: Int32 = -1
     /// Bit n is set if the expression reads window n.
     var windows: UInt32 = 0
@@ -109,20 +110,21 @@ package struct Node: Sendable {
     var threshold: Int64 = 0
     /// True if a click can change a feature in the expression.
     var dependsOnClicks = false
-    /// The relative cost of a condition. Cheaper conditions are evaluated first, and those that depend on clicks last.
+    /// The relative cost of a condition. Cheaper conditions are evaluated first. Conditions that depend on clicks are
+    /// evaluated last.
     var cost: UInt8 = 0
     /// True for a number literal, which the checker may convert to money.
     var isLiteral = false
-    /// True for an `always` or `never` node whose result follows from whether a churn model has been fitted. The
-    /// compiler folds it into the surrounding `!`, `&&` or `||`.
+    /// True for an `always` or `never` node whose result depends only on whether a churn model has been fitted. The
+    /// compiler folds such a node into the surrounding `!`, `&&` or `||`.
     var isConstantFromFit = false
-    /// True if the expression contains a portrait value that changes with time, such as an age, and so needs its own
+    /// True if the expression contains a time-varying portrait value, such as an age. Such an expression needs its own
     /// timer.
     var hasPortraitTimer = false
     var numeratorBits = 0
     var denominatorBits = 0
-    /// The memory needed for values that may overflow Int128, in 64-bit limbs (WideInteger.swift). It is 0 if all
-    /// values fit.
+    /// The memory needed for values that may overflow Int128, in 64-bit limbs (WideInteger.swift). Zero if all values
+    /// fit in Int128.
     var wideLimbs: Int32 = 0
     /// The byte offset of the node in the rule's text.
     var offset: Int32

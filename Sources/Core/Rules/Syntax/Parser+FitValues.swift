@@ -6,7 +6,7 @@ extension Parser {
     /// The names that `parseFitValue` accepts.
     static let fitValueNames = ["horizon", "fitted", "percentile", "mean"]
 
-    /// Compiles a value of the fit to a constant. Returns nil if `name` is not such a value.
+    /// Compiles a fit value to a constant. Returns nil if `name` is not one of `fitValueNames`.
     mutating func parseFitValue(_ name: String, offset: Int) throws(RuleProblem) -> Int32? {
         switch name {
         case "fitted":
@@ -78,8 +78,8 @@ extension Parser {
         return Statistic(expression, percent: percent, type: type)
     }
 
-    /// Parses a comparison such as `today >= 2026-11-15`, or `today >= 11-15` for every year. Both sides become
-    /// integers of the form YYYYMMDD or MMDD.
+    /// Parses a comparison such as `today >= 2026-11-15`, or `today >= 11-15` for a date that recurs every year. Both
+    /// sides become integers of the form YYYYMMDD or MMDD.
     mutating func parseDateComparison() throws(RuleProblem) -> Int32 {
         let start = token.offset
         try advance()

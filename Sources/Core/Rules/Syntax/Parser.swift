@@ -1,6 +1,7 @@
 // Parses a rule, such as `orders(90d) >= 5`, into a syntax tree. The operators and their precedence are those of CEL. A
-// rule can read features (per-customer values, listed in docs/rules.md), the customer's rung (segment) on a ladder
-// (segmentation), and the fit (the churn model and statistics learned from the shop's customers).
+// rule can read features, ladders and the fit. Features are the per-customer values listed in docs/rules.md. A ladder
+// is a segmentation, and a rung is one of its segments. The fit is the churn model and the statistics learned from the
+// shop's customers.
 import Model
 
 /// The names that a rule may use, and the indexes that they compile to.
@@ -11,15 +12,16 @@ package struct RuleScope {
     package var halfLives: [Int64]
     /// The number of decimal places of the base currency.
     package var currencyExponent: Int
-    /// The ladders that are decided before the rule, with their rungs.
+    /// The ladders that are evaluated before the rule, with their rungs.
     package var ladders: [(name: String, rungs: [String])]
-    /// The rule's own ladder and the ladders decided after it. Using one of them is an error with its own message.
+    /// The rule's own ladder and the ladders evaluated after it. Referring to one of them produces a specific error
+    /// message.
     package var laterLadders: [String]
     /// The string constants and rung names, each stored once. Nodes refer to them by index.
     package var texts: [String]
     package var scores = ScoreSettings()
     package var schema = PortraitSchema()
-    /// The fit that supplies the horizon and the population statistics. Without one they are absent.
+    /// The fit that supplies the horizon and the population statistics. If it is nil, those values are absent.
     package var fit: Fit?
     /// Set when a query is compiled, and nil for a rule in the configuration.
     var query: QueryScope?
@@ -36,8 +38,8 @@ package struct RuleScope {
         self.texts = texts
     }
 
-    /// The functions on a customer's portrait (profile) that an error message may suggest. The list is empty unless the
-    /// configuration declares something that they could read.
+    /// The portrait (customer profile) functions that an error message may suggest. A function is listed only if the
+    /// configuration declares data for such functions to read.
     var portraitNames: [String] {
         (schema.isEmpty ? [] : Parser.portraitFunctions) + (query?.tags.isEmpty == false ? ["tagged"] : [])
     }
@@ -55,7 +57,7 @@ package struct RuleScope {
 struct QueryScope {
     /// The names of the warnings that `warned` accepts.
     var warnings: [String]
-    /// The number of days for which orders are kept.
+    /// The order retention period in days.
     var retentionDays: Int
     /// The names of the statistics that the fit has or will have.
     var statistics: [String]
@@ -68,15 +70,16 @@ struct RuleReads {
     var model = false
     var scores = false
     var portrait = false
-    /// True if the rule reads clicks by their action.
+    /// True if the rule distinguishes clicks by their action.
     var actions = false
-    /// True if the fit supplies the cut points of a score that the rule reads.
+    /// True if the rule reads a score whose cut points come from the fit.
     var fittedCuts = false
     var statistics: [Statistic] = []
     /// Bit n is set if the rule names ladder n.
     var ladders: UInt8 = 0
 
-    /// True if the rule itself reads the model, a statistic or a score, even one whose cut points are configured.
+    /// True if the rule itself reads the model, a statistic or a score. This includes scores with configured cut
+    /// points.
     var mayUseFit: Bool { model || scores || !statistics.isEmpty }
 }
 
@@ -99,7 +102,8 @@ struct Parser {
     var isInStatistic = false
     /// The factor by which thresholds are loosened, in thousandths.
     var margin = LadderSource.noMargin
-    /// True inside an odd number of `!`, where a stricter comparison makes the whole rule looser.
+    /// True while the parser is inside an odd number of `!` operators. There, a stricter comparison makes the whole
+    /// rule looser.
     private(set) var isNegated = false
     var scope: RuleScope
     var nodes: [Node] = []

@@ -7,13 +7,14 @@ package struct RuleText: Sendable, Equatable {
         case number(String)
         /// A duration such as 90d.
         case duration(String)
-        /// A date that `today` or an attribute is compared with, such as 2026-11-15 or 11-15, without quotes.
+        /// The date in a comparison with `today` or an attribute, such as `2026-11-15` or `11-15`. Any quotes are
+        /// excluded.
         case date(String)
         /// The second argument of `percentile`. It selects a statistic, and is not a threshold itself.
         case percentile(String)
     }
 
-    /// The names of the values that are learned from the shop's data (the fit) and are the same for all customers.
+    /// The names of the fit values, which are learned from the shop's data and are the same for all customers.
     package static let fitValueNames = Parser.fitValueNames
 
     /// The pieces of the rule. Joined together, they give its full text.
@@ -75,8 +76,8 @@ package struct RuleText: Sendable, Equatable {
             })
     }
 
-    /// A variant of the rule that matches customers who are exactly one order short of meeting it. It is nil unless the
-    /// rule is a conjunction that requires a minimum number of orders.
+    /// A variant of the rule that matches customers who are exactly one order short of the minimum. Available only if
+    /// the rule is a conjunction that requires a minimum number of orders.
     package var oneOrderShort: String? {
         let kinds = tokens.map(\.kind)
         if kinds.contains(.symbol("||")) || kinds.contains(.symbol("!")) { return nil }

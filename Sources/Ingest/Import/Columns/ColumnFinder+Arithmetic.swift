@@ -1,5 +1,5 @@
-// Checks the amount column, which was chosen by name, against the other numbers in its rows. It may turn out to be a
-// unit price, a quantity, or only part of the total.
+// Checks the amount column, which was chosen by name, against the other numbers in its rows. The column may turn out to
+// be a unit price, a quantity, or only part of the total.
 import Codec
 
 extension ColumnFinder {
@@ -12,7 +12,7 @@ extension ColumnFinder {
         if case .product = columns.amount { return }
         if columns.quantity == nil && !isSpecified(.quantity) { try checkMissingQuantity(columns) }
         // A stock ledger records sales as negative quantities. In such a table a negative quantity is not a return, so
-        // the column is ignored.
+        // the quantity column is ignored.
         if let quantity = columns.quantity {
             let sold = table.parsed.pairs(quantity, columns.amounts[0]).filter { $0.1 > 0 }
             if sold.count(where: { $0.0 < 0 }) * 2 > sold.count { columns.quantity = nil }
@@ -34,7 +34,7 @@ extension ColumnFinder {
         } else if let quantity = columns.quantity {
             guard isUnitPrice(amount, quantity) else { return }
             throw Refusal(
-                "\(table.name): '\(names[amount].text)' is the same for a product, however many were bought. If it is the unit price: "
+                "\(table.name): '\(names[amount].text)' is the same for a product whatever the quantity. If it is the unit price: "
                     + "--amount \(quoted(amount)) --quantity \(quoted(quantity)). If it is the row's total: --amount \(quoted(amount))",
                 asking: [.amount(in: table, total: amount, orPrice: amount, times: quantity)])
         } else if !choices.isDeclaredAbsent(.quantity), let price = price(beside: amount) {
@@ -150,8 +150,8 @@ extension ColumnFinder {
         return numbers.count { (1...limit).contains(abs($0)) } * 4 > numbers.count * 3
     }
 
-    /// Returns the column of `candidates` that can be calculated from one of `bases` by applying the quantity, taxes,
-    /// shipping or discounts, together with the formula that matches.
+    /// Looks for a column in `candidates` that can be calculated from one of `bases` by applying the quantity, taxes,
+    /// shipping or discounts. Returns that column and the matching formula.
     func derivedTotal(from bases: [Int], among candidates: [Int]) -> (column: Int, formula: Formula)? {
         if candidates.isEmpty { return nil }
         for base in bases {
@@ -212,11 +212,12 @@ extension ColumnFinder {
         return formulas
     }
 
-    /// The limit on tax, shipping and discount columns to try. Each one doubles the number of formulas.
+    /// The maximum number of tax, shipping and discount columns to try. Each one doubles the number of formulas.
     private static let maxAdjustments = 5
 
-    /// Refuses a price without a quantity column if it may be a unit price. Normally such a price counts once per row.
-    /// That is doubtful if its name says "per", or if another column looks like a count.
+    /// Refuses the table if it has no quantity column but its price may be a unit price. Without a quantity, the price
+    /// normally counts once per row. That may be wrong if the price column's name contains "per", or if another column
+    /// looks like a count.
     private func checkMissingQuantity(_ columns: Columns) throws(Refusal) {
         let price = columns.amounts[0]
         let name = names[price]
@@ -246,8 +247,8 @@ extension ColumnFinder {
             asking: [.column(.quantity, in: table, among: count.map { [$0] })])
     }
 
-    /// Returns true if the price rises with the count. It is then a total, such as the price of a whole stay rather
-    /// than of one night.
+    /// Returns true if the price rises with the count. The price is then a total, such as the price of a whole stay
+    /// rather than of one night.
     private func rises(_ price: Int, with count: Int) -> Bool {
         let rows = table.parsed.pairs(count, price).sorted { $0.0 < $1.0 }
         let (lowestCounts, highestCounts) = (rows.prefix(rows.count / 3), rows.suffix(rows.count / 3))

@@ -18,11 +18,11 @@ extension ColumnFinder {
         return scores[first] < ColumnFinder.lowestIDScore ? [first] : [first] + others
     }
 
-    /// Finds the columns with the names of guests, in a table that identifies its other customers by an id.
+    /// Finds the guest name columns in a table that identifies all other customers by id.
     func findGuestName(_ columns: inout Columns) {
         let (scores, people, id) = (customerScores, personColumns, columns.customers[0])
         let name = bestColumn { column in
-            // A column that varies for one id names something else, such as the product or the cashier.
+            // If a column varies for the same id, it names something else, such as the product or the cashier.
             let isName =
                 scores[column] < ColumnFinder.lowestIDScore && profiles[column].isTextWithoutDigits
                 && (people.contains(column) || isFirstOrLastName(column)) && !isGenericAccount(column)
@@ -39,11 +39,11 @@ extension ColumnFinder {
     /// Returns true for a column such as `User` or `Account name`, which may hold the cashier or a bookkeeping account.
     private func isGenericAccount(_ column: Int) -> Bool { names[column].has(.customer) && isGenericParty(column) }
 
-    /// The lowest score that a column of ids can have. Ids are numbers, logins, email addresses or phone numbers.
-    /// Columns of personal names score less.
+    /// The lowest possible score for an id column. Ids are numbers, logins, email addresses or phone numbers. Columns
+    /// of personal names score lower.
     private static let lowestIDScore = 30
 
-    /// How well each column identifies the customer. The score is 0 if it does not.
+    /// How well each column identifies the customer. A score of 0 rules the column out.
     private var customerScores: [Int] {
         let rowsWithName = names.indices.filter { names[$0].has(.customer) && profiles[$0].isTextWithoutDigits }.map {
             profiles[$0].filledRows
@@ -108,15 +108,16 @@ extension ColumnFinder {
         return names.indices.map(score)
     }
 
-    /// Returns true if the name may refer to something other than the buyer. An account may be a bank account, a user
-    /// may be the cashier, and `Ped Cliente` is the customer's order.
+    /// Returns true if the column name may refer to something other than the buyer. An account may be a bank account, a
+    /// user may be the cashier, and `Ped Cliente` is the customer's order.
     func isVague(_ column: Int) -> Bool {
         let name = names[column]
         return !name.hasAny([.email, .phone, .login, .name])
             && (name.hasUnknownWord || name.has(.paid) || isGenericParty(column))
     }
 
-    /// Returns true if the name has only generic words such as "account" or "user", and none that implies a buyer.
+    /// Returns true if the column name refers to the customer only by generic words, such as "account" or "user", which
+    /// need not mean the buyer.
     func isGenericParty(_ column: Int) -> Bool {
         names[column].normalised.split(separator: " ").filter { ColumnName(String($0)).has(.customer) }
             .allSatisfy(ColumnFinder.genericPartyWords.contains)
@@ -164,8 +165,9 @@ extension ColumnFinder {
         ("voornaam", "achternaam"), ("imie", "nazwisko"), ("имя", "фамилия"),
     ]
 
-    /// Returns true for an attribute of the customer, such as `Customer age` or `Notas del comprador`. Its name has an
-    /// unknown word, its values are not ids, and a column of email addresses or names identifies the customer.
+    /// Returns true for an attribute of the customer, such as `Customer age` or `Notas del comprador`. Such a column
+    /// has an unknown word in its name, and its values are not ids. In addition, another column must identify the
+    /// customer by email address or name.
     private func isCustomerAttribute(_ column: Int) -> Bool {
         if profiles[column].endsInDigit && profiles[column].valueCounts.keys.contains(where: { $0.count > 3 }) {
             return false
@@ -202,7 +204,7 @@ extension ColumnFinder {
         }
     }
 
-    /// Column names that do not say whose name they hold. In a table of orders it is usually the buyer's.
+    /// Headers that indicate a person's name without saying whose. In a table of orders, it is usually the buyer's.
     static let personNameHeaders: Set<String> = [
         "name", "full name", "billing name", "nom", "nombre", "nome", "naam", "namn", "navn", "姓名", "氏名", "お名前",
     ]

@@ -22,7 +22,7 @@ extension ColumnFinder {
         fullName(column).map { "\(names[$0.given].text)+\(names[$0.family].text)" } ?? names[column].text
     }
 
-    /// Asks which column identifies the customer, and lists the `preferred` ones first.
+    /// Asks which column identifies the customer, and lists the `preferred` columns first.
     func buyerQuestion(preferring preferred: [Int]) -> Question {
         let others = names.indices.filter {
             !preferred.contains($0) && profiles[$0].filledRows > 0 && !profiles[$0].isTime
@@ -87,7 +87,8 @@ extension ColumnFinder {
         return nil
     }
 
-    /// Returns a column whose name indicates the customer at least as clearly, but that groups the rows differently.
+    /// Returns a column that groups the rows differently from `selected`, although its name indicates the customer at
+    /// least as clearly.
     private func equallyLikely(to selected: Int, beside columns: Columns) -> Int? {
         let isQualified = names[selected].hasUnknownWord && !names[selected].has(.name) && isGenericParty(selected)
         return names.indices.first { other in
@@ -117,9 +118,10 @@ extension ColumnFinder {
         return "may be the product, because each value has its own price"
     }
 
-    /// Returns the column of `rivals` that identifies the most orders whose chosen customer columns are empty. Also
-    /// returns how many such orders it identifies, and the total number of orders. Returns nil unless it identifies at
-    /// least three of them, and more than half of the total.
+    /// Finds the best fallback for orders that have no customer in the chosen columns. Returns the column in `rivals`
+    /// that has a customer for the most such orders, the number of orders that it covers, and the total number of
+    /// orders. The column must cover at least three orders and more than half of the total. Otherwise the result is
+    /// nil.
     private func bestFallback(of rivals: [Int], beside columns: Columns) -> (rival: Int, count: Int, orderCount: Int)? {
         let days = table.parsed.days(columns.times[0])
         let rows = table.sample.indices.filter { days[$0] != nil }

@@ -46,7 +46,7 @@ extension ColumnFinder {
             if name.has(.order) { score += 5 }
             // If a total is given in two currencies, prefer the shop's base currency to the buyer's.
             if name.normalised.hasSuffix("base") { score += 1 }
-            // A column such as `Payment charge` that is never positive is the last choice.
+            // A column that is never positive, such as `Payment charge`, is the last resort.
             if name.has(.paid), !name.has(.total), table.parsed.numbers(column).allSatisfy({ $0 ?? 0 <= 0 }) {
                 return 1
             }
@@ -87,7 +87,7 @@ extension ColumnFinder {
     /// A hint for the error message when no amount column was found.
     var amountHint: String { suggestions(possibleAmounts) }
 
-    /// The numeric columns that could be the amount, the likely ones first.
+    /// The numeric columns that could be the amount, with the likely ones first.
     var possibleAmounts: [Int] {
         let numbers = names.indices.filter {
             profiles[$0].isAmount && profiles[$0].nonzeroRows * 2 > profiles[$0].rows
@@ -97,8 +97,8 @@ extension ColumnFinder {
         return numbers.filter(isLikely) + numbers.filter { !isLikely($0) }
     }
 
-    /// Refuses the table if the given columns have different values. Judging by name, each of them is equally likely to
-    /// be the amount.
+    /// Refuses the table if the candidates have different values. Judging by their names, all candidates are equally
+    /// likely to be the amount.
     private func refuseIfTheyDiffer(_ candidates: [Int]) throws(Refusal) {
         guard let first = candidates.first else { return }
         for other in candidates.dropFirst() {
@@ -115,8 +115,8 @@ extension ColumnFinder {
         }
     }
 
-    /// Returns the column with the order total if the `paid` column always holds either that total or zero, as with
-    /// cash on delivery.
+    /// Returns the order total column if the `paid` column always holds either that total or zero, as with cash on
+    /// delivery.
     private func total(of paid: Int, among isCandidate: (Int) -> Bool) -> Int? {
         guard names[paid].has(.paid) else { return nil }
         return names.indices.first { column in
@@ -131,7 +131,7 @@ extension ColumnFinder {
         }
     }
 
-    /// Words for an accounting document. Such a column holds a document number, not an amount.
+    /// Words for an accounting document. A column with such a name holds a document number, not an amount.
     static let documentWords = ["document", "beleg", "dokument"]
 
     /// Returns the total column if the table has credit notes, which are rows with a negative total and nothing paid.
@@ -146,8 +146,8 @@ extension ColumnFinder {
         }
     }
 
-    /// Returns the column with the amount that the buyer paid if `total` is a marketplace's payout. The fees are listed
-    /// as negative amounts, so the buyer paid the payout plus those fees.
+    /// If `total` is a marketplace payout, returns the column that holds what the buyer paid. The fees are listed as
+    /// negative amounts, so the buyer paid the payout plus those fees.
     private func totalBeforeFees(_ total: Int) -> Int? {
         func isFee(_ column: Int) -> Bool { ColumnFinder.feeWords.contains(where: names[column].normalised.contains) }
         // Shipping may be deducted from the payout too.
@@ -177,7 +177,7 @@ extension ColumnFinder {
         "fee", "commission", "comision", "comissao", "cargo", "gebuhr", "provision", "手续费", "佣金",
     ]
 
-    /// Returns net amount plus taxes if the net column equals the gross column minus the discount. In that case the
+    /// Returns the net amount plus taxes if the net column equals the gross column minus the discount. In that case the
     /// gross amount is more than the customer paid.
     private func amountAfterDiscounts(_ gross: Int) -> Columns.Amount? {
         let amounts = names.indices.filter { $0 != gross && profiles[$0].isAmount }
@@ -279,8 +279,8 @@ extension ColumnFinder {
         return .parts(plus: [price] + extras, minus: discounts)
     }
 
-    /// Returns true if the price already covers the whole quantity. If the data does not show this, it is assumed only
-    /// for a marketplace's list of components.
+    /// Returns true if the price already covers the whole quantity. If the data is inconclusive, the price is assumed
+    /// to do so only in a marketplace's itemised breakdown.
     private func isLineTotal(_ price: Int, _ quantity: Int, hasExtras: Bool) -> Bool {
         if userColumn(for: .quantity) != nil { return false }
         guard let (proportionalCount, constantCount) = priceScaling(of: price, with: quantity) else {
@@ -305,10 +305,11 @@ extension ColumnFinder {
         columns.currency = bestColumn { column in
             if names[column].has(.currency) {
                 if names[column].has(.converted) { return 0 }
-                // A currency column whose values are not recognised is the last choice. If it is chosen, the import
+                // A currency column whose values are not recognised is the last resort. If it is chosen, the import
                 // later reports those values as an error.
                 if profiles[column].currencyWords == 0 { return isNamedAsCurrency(column) ? 1 : 0 }
-                // A home or payout currency is preferred only if the amount column's name has the same word.
+                // A home or payout currency is preferred only if the amount column's name also contains "home" or
+                // "payout", respectively.
                 let qualifier = ["home", "payout"].first(where: names[column].normalised.contains)
                 return qualifier.map { word in amounts.contains { names[$0].normalised.contains(word) } ? 5 : 3 } ?? 4
             }

@@ -1,11 +1,11 @@
-// Finds the column of order numbers. Candidates are chosen by name, and their values must confirm the choice. A visit
-// is a group of rows with the same customer and the same day.
+// Finds the order number column. Candidates are chosen by name, and their values must confirm the choice. A visit is a
+// group of rows with the same customer and the same day.
 
 extension ColumnFinder {
     /// The candidates for `Columns.orderKey` and `Columns.firstRowOrderID`, chosen by name alone.
     typealias OrderNumberColumns = (key: Int?, id: Int?)
 
-    /// Chooses the order number columns by name. `isAllowed` reports whether a column's values permit the choice.
+    /// Chooses the order number columns by name. `isAllowed` can reject a column based on its values.
     func orderNumbers(time: Int?, isAllowed: (Int) -> Bool = { _ in true }) -> OrderNumberColumns {
         if choices.isDeclaredAbsent(.order) { return (nil, nil) }
         if let chosen = userColumn(for: .order) { return (chosen, nil) }
@@ -17,8 +17,8 @@ extension ColumnFinder {
         }
         guard let maxFilled = scored.map({ profiles[$0.0].filledRows }).max() else { return (nil, nil) }
         var keys = scored.filter { profiles[$0.0].filledRows * 10 >= maxFilled * 9 }
-        // If one candidate repeats over several rows, a candidate that changes on every row numbers the lines, not the
-        // orders.
+        // If one candidate repeats over several rows, then any candidate that changes on every row is a line number
+        // rather than an order number.
         if keys.contains(where: { profiles[$0.0].repeated > 0 && $0.1 >= 30 }) {
             keys.removeAll { profiles[$0.0].hasNoConsecutiveRepeats && !names[$0.0].has(.order) }
         }
@@ -63,11 +63,11 @@ extension ColumnFinder {
     private func isConfirmedByValues(_ column: Int, _ groupings: [Int: Visits.Grouping]) -> Bool {
         guard let grouping = groupings[column] else { return false }
         let (name, profile) = (names[column], profiles[column])
-        // Reject a constant, such as the number of one invoice for a whole month. Numbers that a spreadsheet truncated
-        // pass here and are refused later.
+        // Reject a constant, such as a single invoice number for a whole month. Numbers truncated by a spreadsheet pass
+        // this check and are refused later.
         let isTruncated = profile.example.count > 15 || profile.example.uppercased().contains("E+")
         if profile.valueCounts.count == 1 && grouping.conflicting >= 2 && !isTruncated { return false }
-        // A clearly named column may repeat its values, because a till reuses receipt numbers and a refund has the
+        // A clearly named column may repeat its values, because a till reuses receipt numbers and a refund reuses the
         // number of its sale.
         if grouping.conflicting == 0 || isClearlyOrderNumber(column) && name.hasAny([.order, .invoice]) { return true }
         let others = groupings.filter { $0.key != column && profiles[$0.key].filledRows >= profile.filledRows }
@@ -87,7 +87,8 @@ extension ColumnFinder {
             || !grouping.isPerCustomer && (grouping.isConsistent || grouping.conflicting <= grouping.matching)
     }
 
-    /// Returns a column with an unrecognised name whose values group the rows by visit, and so look like order numbers.
+    /// Looks for order numbers among the columns with unrecognised names. A column qualifies if its values group the
+    /// rows by visit.
     private func orderNumberByValues(_ visits: Visits, beside columns: Columns) throws(Refusal) -> Int? {
         let found = unknownColumns(given: columns).filter { column in
             let profile = profiles[column]
@@ -111,7 +112,7 @@ extension ColumnFinder {
         }
         throw Refusal(
             "\(table.name): several rows have the same customer, day and '\(names[first].text)', such as '\(profiles[first].example)'. "
-                + "If that is the number of their order: --order \(quoted(first)). If each row is an order: --order none",
+                + "If that is the order number: --order \(quoted(first)). If each row is an order: --order none",
             asking: [.column(.order, in: table, among: [first])])
     }
 
@@ -147,7 +148,7 @@ extension ColumnFinder {
         if name.normalised == "id" { score = 60 }
         if score == 0, name.normalised == "name", profile.endsInDigit { score = 40 }
         if score == 0, name.has(.number), !name.has(.name), !spansSeveralDays(column, time) { score = 10 }
-        // "Orden" may mean a rank or the buyer's own reference, but is still a better candidate than a house number.
+        // "Orden" may mean a rank or the buyer's own reference, but it is still a better candidate than a house number.
         if score == 10 && name.normalised.hasSuffix("orden") { score = 15 }
         // A column of words rather than numbers holds the title of a deal or the name of the other party.
         let isWords =

@@ -12,7 +12,7 @@ extension ColumnFinder {
         let isTravelTable = names.contains {
             ["aller", "hin", "hinfahrt", "hinreise", "heen", "outbound"].contains($0.normalised)
         }
-        // Ignore the column if the amount is already net of refunds, or they would be deducted twice.
+        // Ignore the refund column if the amount is already net of refunds. Otherwise they would be deducted twice.
         columns.refunded =
             isSpecified(.refunded)
             ? userColumn(for: .refunded)
@@ -39,7 +39,7 @@ extension ColumnFinder {
     }
 
     /// Looks for refunds in a column with an unrecognised name. Such a column has amounts for only a few orders, and
-    /// they never exceed the order total.
+    /// those amounts never exceed the order total.
     func findUnnamedRefunds(_ columns: inout Columns) throws(Refusal) {
         guard case .column(let amount) = columns.amount, !isSpecified(.refunded),
             columns.refunded ?? columns.remaining ?? columns.refundList == nil

@@ -21,7 +21,7 @@ extension ColumnFinder {
         columns.cancelledAt = cancellationColumns.first {
             profiles[$0].isTime || isCheckbox($0, StatusWords.isCancelled)
         }
-        // The `--no-sales` values may be in a column of any name.
+        // The `--no-sales` values may be in any column, whatever its name.
         let matchingNonSales = names.indices.filter { column in
             profiles[column].valueCounts.keys.contains { nonSales.contains(ColumnName.normalised($0)) }
         }
@@ -73,7 +73,7 @@ extension ColumnFinder {
                 throw unknownStatus(column)
             }
         }
-        // A deal that is won keeps its last pipeline stage, so the stage must not exclude it.
+        // A won deal keeps its last pipeline stage, so the stage must not be used to exclude the deal.
         if columns.statuses.contains(where: {
             profiles[$0].valueCounts.keys.contains { ColumnName.normalised($0) == "won" }
         }
@@ -115,8 +115,8 @@ extension ColumnFinder {
         }
     }
 
-    /// Returns true if the name indicates a status. `State` may be a region and `Type` may be anything, so such names
-    /// also need a known status among their values.
+    /// Returns true if the name indicates a status. `State` may be a region and `Type` may be anything, so columns with
+    /// such names must also contain a known status.
     private func isNamedLikeStatus(_ column: Int, hasKnownWords: Bool) -> Bool {
         let name = names[column]
         if name.normalised.contains("status") || name.hasAll([.status, .paid]) { return true }
@@ -163,8 +163,8 @@ extension ColumnFinder {
         }
     }
 
-    /// Returns true for a payment status under an unrecognised name. All of its values must be known statuses. At least
-    /// one must mean "paid", and at least one must mean unpaid, cancelled or refunded.
+    /// Returns true for a payment status column with an unrecognised name. All of its values must be known statuses. At
+    /// least one must mean "paid", and at least one must mean unpaid, cancelled or refunded.
     private func looksLikePaymentStatus(_ column: Int) -> Bool {
         let profile = profiles[column]
         guard names[column].concepts.isSubset(of: [.order, .invoice]), profile.valueCounts.count <= 10,
@@ -176,9 +176,9 @@ extension ColumnFinder {
             && meanings.contains { [.open, .gone, .returned, .refund].contains($0) }
     }
 
-    /// Returns true if the known values of a mostly unknown column show that not every row is a sale.
+    /// Returns true if the few recognised values in the column show that some rows are not sales.
     private func hasNonSales(_ column: Int) -> Bool {
-        // Ignore values that start with "new". A new order may be paid, and the word also starts place names.
+        // Ignore values that start with "new". A new order may be paid, and some place names start with "New" too.
         let (name, words) = (
             names[column], profiles[column].valueCounts.keys.filter { !ColumnName.normalised($0).hasPrefix("new") }
         )
@@ -200,7 +200,7 @@ extension ColumnFinder {
             && (profile.isCheckMark || profile.valueCounts.keys.allSatisfy(isMarkerWord))
     }
 
-    /// Returns true for a status per item, which marketplaces report.
+    /// Returns true for a per-item status column, as found in marketplace exports.
     private func isItemStatus(_ column: Int) -> Bool {
         ["status", "状态", "状態"].contains(where: names[column].normalised.contains)
             && profiles[column].valueCounts.keys.contains { [.gone, .returned].contains(StatusWords.meaning($0)) }
@@ -294,7 +294,7 @@ extension ColumnFinder {
     }
 
     /// Returns true if the balance belongs to the account rather than to the invoice. An account's balance usually
-    /// exceeds the row's amount, whereas an invoice's is lower.
+    /// exceeds the row's amount, whereas an invoice's balance is lower.
     private func isAccountBalance(_ balance: Int, beside amount: Int) -> Bool {
         let differences = table.sample.compactMap { row -> Decimal? in
             guard let amount = parseAmount(row[amount]), amount.coefficient > 0 else { return nil }
@@ -349,11 +349,11 @@ extension ColumnFinder {
         ColumnFinder.unknownStatus(table, column, profiles[column].valueCounts.keys.sorted())
     }
 
-    /// Returns the refusal for unknown statuses. `values` are taken from the column, and at least one of them is
+    /// Returns the refusal for unknown statuses. `values` holds statuses from the column, at least one of which is
     /// unknown.
     static func unknownStatus(_ table: Table, _ column: Int, _ values: [String]) -> Refusal {
-        // List all statuses at once. A user may copy the suggested option, and that also affects every status that the
-        // option omits.
+        // List all statuses at once. The user may copy the suggested option, which also affects the statuses that it
+        // omits.
         let all = Set(values + table.profiles[column].valueCounts.keys.sorted().prefix(maxStatuses))
         let unknown = all.filter { StatusWords.meaning($0) == nil && !StatusWords.isPlaceholder($0) }.sorted()
         let sales = all.filter { StatusWords.meaning($0) == .sale }.sorted()
@@ -361,7 +361,7 @@ extension ColumnFinder {
         func list(_ words: some Sequence<String>) -> String { words.joined(separator: ",").shellQuoted }
         return Refusal(
             "\(table.name): which orders count? '\(table.columns[column].text)' says \(unknown.map { "'\($0)'" }.joined(separator: ", ")). "
-                + "List those that are not sales, separated by commas: --no-sales \(list(unknown)). If they count, list them with the "
+                + "List the statuses that are not sales, separated by commas: --no-sales \(list(unknown)). If they count, list them with the "
                 + "others: --sales \(list(sales + unknown))"
                 + (nonSales.isEmpty ? "" : ". \(list(nonSales)) count only if they are listed there too"),
             asking: [

@@ -17,15 +17,15 @@ extension ColumnFinder {
         return [first] + [paid].compactMap { $0 }
     }
 
-    /// Refuses the table if no name identifies the order date and the values suggest a different column from the chosen
-    /// one.
+    /// Refuses the table if the values suggest that the wrong time column was chosen, and no column name clearly
+    /// identifies the order date.
     func checkTime(_ columns: Columns) throws(Refusal) {
         guard userColumn(for: .time) == nil else { return }
         let (time, scores) = (columns.times[0], timeScores)
         if !names[time].has(.time), names[time].hasAny([.quantity, .price, .total, .email]) {
             throw Refusal(
                 "\(table.name): '\(names[time].text)' has dates, such as '\(profiles[time].example)': do the headers in row \(table.headerRow) line up with "
-                    + "their columns? If it says when an order was placed: --time \(quoted(time))",
+                    + "their columns? If it is the order date: --time \(quoted(time))",
                 asking: [.column(.time, in: table)])
         }
         let isGenericDate =
@@ -44,8 +44,8 @@ extension ColumnFinder {
                 && visits.grouped(by: other).laterVisitsWithNewValue == 0
             guard isPerCustomer || isShortlyBefore(other, time) else { continue }
             throw Refusal(
-                "\(table.name): two columns could say when an order was placed, '\(names[time].text)' and '\(names[other].text)': "
-                    + "say which with --time \(quoted(time)) or --time \(quoted(other))",
+                "\(table.name): two columns could be the order date, '\(names[time].text)' and '\(names[other].text)': "
+                    + "choose one with --time \(quoted(time)) or --time \(quoted(other))",
                 asking: [.column(.time, in: table, among: [time, other])])
         }
     }
@@ -59,14 +59,14 @@ extension ColumnFinder {
         return gaps.allSatisfy { $0 >= 0 } && gaps.contains { $0 > 0 } && gaps.count { $0 <= 90 } * 2 > gaps.count
     }
 
-    /// Names that mean only "date". They are taken to be the date of whatever the row represents.
+    /// Headers that simply mean "date". Such a column is assumed to hold the date of whatever the row represents.
     private static let genericDateHeaders: Set<String> = [
         "date", "day", "time", "date time", "datetime", "timestamp", "datum", "fecha", "data", "dato", "tarih",
         "tanggal", "дата",
         "日期", "日付", "时间", "날짜",
     ]
 
-    /// The score of a name that indicates a time but not which one.
+    /// The score for a column name that indicates a time without saying what happened at that time.
     private static let genericTimeScore = 40
 
     private var timeScores: [Int] {
@@ -75,7 +75,7 @@ extension ColumnFinder {
         }
         let hasOrders = names.contains { $0.has(.order) }
         return zip(names, profiles).map { name, profile in
-            // Prices, such as `Compare at price`, may fall in the range of a spreadsheet's serial dates.
+            // Prices, such as `Compare at price`, may fall in the range of spreadsheet serial dates.
             let isSerial = profile.isSerialTime && name.has(.time) && !name.hasAny([.zone, .price, .total])
             guard profile.isTime || isSerial, !name.has(.dueOrBirthDate) else { return 0 }
             if name.has(.laterEvent) { return name.has(.created) ? 30 : 5 }

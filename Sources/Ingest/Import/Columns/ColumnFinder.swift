@@ -1,5 +1,6 @@
 // Determines the role of each column of an imported table, such as customer, time or amount. If the table is ambiguous,
-// the finder throws a `Refusal` (an import error) that names the columns and the option that resolves the ambiguity.
+// the finder throws a `Refusal`. This import error names the columns in question and the option that resolves the
+// ambiguity.
 
 struct ColumnFinder {
     let table: Table
@@ -11,7 +12,7 @@ struct ColumnFinder {
 
     enum Classification {
         case orders(Columns)
-        /// The table has no orders. The string explains why, and the questions ask for the columns that are missing.
+        /// The table has no orders. The string explains why, and the questions ask the user for the missing columns.
         case none(NonOrderKind, String, [Question] = [])
     }
 
@@ -19,7 +20,7 @@ struct ColumnFinder {
     enum NonOrderKind: Equatable {
         /// The table has one row per customer.
         case customers
-        /// The table has no purchases. It lists products, stock, prices or the line items of orders, for example.
+        /// The table has no purchases. For example, it lists products, stock, prices or order line items.
         case noPurchases
         /// The table only lists the numbers of returned orders, in column `key`.
         case returns(key: Int)
@@ -40,7 +41,8 @@ struct ColumnFinder {
         let hasMoney = names.indices.contains {
             profiles[$0].isAmount && names[$0].hasAny([.amount, .total, .price, .paid])
         }
-        // Do not make the user choose an amount column in a table that has no orders anyway, such as a pivot table.
+        // If the table cannot have orders anyway, as with a pivot table, do not ask the user to choose an amount
+        // column.
         let cannotHaveOrders = times.isEmpty || customers.isEmpty || table.sheet != nil && !hasMoney
         let found = Result(catching: self.amount)
         let amount = cannotHaveOrders ? try? found.get() : try found.get()
@@ -81,9 +83,9 @@ struct ColumnFinder {
         return .orders(columns)
     }
 
-    /// Returns a best guess at the columns of a table that was refused. The import reads the table with them only to
-    /// find out which other options the user must pass. It assumes a customer and an amount column if they are unclear.
-    /// Returns nil for a table without times or numbers.
+    /// Returns a best guess at the columns of a table that was refused. The import uses the guess only to find out
+    /// which other options the user must pass. If the customer or amount column is unclear, this method picks one.
+    /// Returns nil if the table has no times or no numbers.
     func assumedColumns() -> Columns? {
         guard let times = try? orderTimes(), !times.isEmpty,
             let amount = (try? amount()) ?? possibleAmounts.first.map(Columns.Amount.column)
@@ -96,7 +98,7 @@ struct ColumnFinder {
         return columns
     }
 
-    /// Finds the columns that complete the customer's name and the order time.
+    /// Finds the columns that hold the remaining parts of the customer's name and of the order time.
     private func findCustomerAndTimeParts(_ columns: inout Columns) {
         let times = columns.times
         columns.fullName =
@@ -164,8 +166,8 @@ struct ColumnFinder {
         return examples.isEmpty ? "" : ": perhaps \(examples.joined(separator: "; or "))"
     }
 
-    /// Returns true if the table has items or numbers that may be amounts. In that case an order may have been returned
-    /// only in part.
+    /// Returns true if the table lists items, or has numbers that may be amounts. In that case an order may have been
+    /// returned only in part.
     private func mayHavePartialReturns(given key: Int) -> Bool {
         names.indices.contains {
             $0 != key
@@ -216,7 +218,7 @@ struct ColumnFinder {
 
     private func nonOrderKind(_ key: Int?, _ customers: [Int]) -> NonOrderKind {
         if key.map({ names[$0].hasAny([.order, .invoice, .transaction]) }) == true {
-            // Order numbers with items but no customer are the line items of orders in another table.
+            // A table with order numbers and items but no customer lists the line items of another table's orders.
             return customers.isEmpty && names.contains { $0.has(.item) } ? .noPurchases : .unclear
         }
         guard let customer = customers.first else { return .noPurchases }

@@ -45,7 +45,7 @@ struct ColumnName {
         static let otherParty = Concepts(rawValue: 1 << 29)
         /// Incidental information, such as addresses, notes and channels.
         static let incidental = Concepts(rawValue: 1 << 34)
-        /// A company, which is the customer in business sales if no person is named.
+        /// A company. In business sales, the company is the customer if no person is named.
         static let company = Concepts(rawValue: 1 << 35)
         /// The date on which the customer signed up.
         static let signUp = Concepts(rawValue: 1 << 36)
@@ -54,7 +54,7 @@ struct ColumnName {
         static let test = Concepts(rawValue: 1 << 38)
         /// A value that was converted to another currency.
         static let converted = Concepts(rawValue: 1 << 30)
-        /// The original of something, such as the order that a refund refers to or a price before discounts.
+        /// An original value, such as the order that a refund refers to or the price before discounts.
         static let original = Concepts(rawValue: 1 << 31)
         static let net = Concepts(rawValue: 1 << 32)
         /// A date that may be later than the export, such as a due date, or far earlier, such as a date of birth.
@@ -106,8 +106,8 @@ struct ColumnName {
     func hasAll(_ wanted: Concepts) -> Bool { concepts.isSuperset(of: wanted) }
     func hasAny(_ wanted: Concepts) -> Bool { !concepts.isDisjoint(with: wanted) }
 
-    /// Rewrites tax qualifiers that are part of a compound word, or that follow the word for tax, as `incl tax` or `ex
-    /// tax`.
+    /// Normalises tax qualifiers to `incl tax` or `ex tax`. This covers qualifiers that are part of a compound word or
+    /// that follow the word for tax.
     private static func withStandardTaxWords(_ normalised: String) -> String {
         if normalised.utf8.allSatisfy({ $0 < 0x80 }) && !normalised.contains("mw st") && !normalised.contains("inclu") {
             return normalised

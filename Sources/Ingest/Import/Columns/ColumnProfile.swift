@@ -6,32 +6,32 @@ struct ColumnProfile {
     private(set) var rows = 0
     private(set) var filledRows = 0
     private(set) var times = 0
-    /// Numbers that may be a spreadsheet's serial dates or Unix timestamps.
+    /// The count of numbers that may be spreadsheet serial dates or Unix timestamps.
     private(set) var serialTimes = 0
-    /// Times of day without a date.
+    /// The number of values that are a time of day without a date.
     private(set) var timesOfDay = 0
     private(set) var amounts = 0
     private(set) var nonzeroRows = 0
-    /// Amounts with non-zero cents, or 0.00. A value such as 17.00 does not count, because a spreadsheet may format any
-    /// number that way.
+    /// The number of amounts that have non-zero cents or are `0.00`. A value such as `17.00` does not count, because a
+    /// spreadsheet may format any number that way.
     private(set) var amountsWithCents = 0
     private(set) var emails = 0
     private(set) var currencies = 0
-    /// Currency codes, symbols and names, such as EUR, € and Euro.
+    /// The number of currency codes, symbols and names, such as `EUR`, `€` and `Euro`.
     private(set) var currencyWords = 0
-    /// Values with spaces and no digits, such as full names.
+    /// The number of values with spaces and no digits, such as full names.
     private(set) var multiWordNames = 0
-    /// Values with letters and no digits, such as full, first or last names.
+    /// The number of values with letters and no digits, such as full, first or last names.
     private(set) var textsWithoutDigits = 0
-    /// Phrases that may contain numbers, such as "2 croissants".
+    /// The number of phrases, with or without digits, such as `2 croissants`.
     private(set) var freeTexts = 0
-    /// Values that have only upper-case letters and digits, such as booking codes.
+    /// The number of values that have only upper-case letters and digits, such as booking codes.
     private(set) var uppercaseCodes = 0
-    /// Values without spaces that end in a digit, such as #1042 and INV-17.
+    /// The number of values that have no spaces and end in a digit, such as `#1042` and `INV-17`.
     private(set) var valuesEndingInDigit = 0
-    /// Values that are masked with asterisks, such as 138****1111.
+    /// The number of values that are masked with asterisks, such as `138****1111`.
     private(set) var masked = 0
-    /// Values that equal the previous value.
+    /// The number of values that equal the previous value.
     private(set) var repeated = 0
     private(set) var example = ""
     /// The number of rows for each distinct value, for up to `maxDistinctValues` values.

@@ -9,7 +9,8 @@ struct Columns {
         case parts(plus: [Int], minus: [Int])
     }
 
-    /// The column that has the same value on all rows of an order. If it is nil, each row is an order without a number.
+    /// The column that has the same value on all rows of an order. If there is no such column, each row is an order
+    /// without a number.
     var orderKey: Int?
     /// The order id, if it appears only on the first row of each order.
     var firstRowOrderID: Int?
@@ -18,16 +19,16 @@ struct Columns {
     var areNumbersReused = false
     /// True if a row without a number is still an order, for example because the number is a payment id.
     var isNumberOptional = false
-    /// True if no order in the sample has rows that differ from each other.
+    /// True if every order in the sample has either one row or several identical rows.
     var hasOneRowPerOrder = false
-    /// True if each row of an order is a separate payment, even if the rows are equal.
+    /// True if each row of an order is a separate payment, even if the rows are identical.
     var rowsAreInstalments = false
     /// The customer columns in order of preference. The first one that identifies a customer is used.
     var customers: [Int] = []
     /// The first-name and last-name columns, if the first customer column is one of them.
     var fullName: (given: Int, family: Int)?
-    /// The columns with the name of a guest, which is a buyer for whom the `customers` columns are empty. There are two
-    /// columns if first and last name are separate.
+    /// The columns that hold a guest's name. A guest is a buyer whose `customers` cells are empty. There are two
+    /// columns if the first and last names are separate.
     var guestName: [Int] = []
     /// All columns with information about the buyer. With `--named-once`, a row inherits the customer of the row above
     /// only if these columns do not name anyone else.
@@ -37,10 +38,10 @@ struct Columns {
     /// The time of day, if it has a separate column.
     var timeOfDay: Int?
     var zone: Int?
-    /// Other time columns whose values precede the export.
+    /// The other time columns whose values are earlier than the export time.
     var pastTimes: [Int] = []
     var amount: Amount
-    /// The total, if the amount column holds what was paid. It is negative on credit notes.
+    /// The total column, if the amount column holds the amount paid. The total is negative on credit notes.
     var creditNoteTotal: Int?
     /// The amount refunded so far.
     var refunded: Int?
@@ -52,7 +53,7 @@ struct Columns {
     var refundedAt: Int?
     /// A list of refunds in one cell, such as `amount:10.00|date:…;amount:5.00|…`.
     var refundList: Int?
-    /// The number of the row's items that were returned.
+    /// The quantity returned for the row's item.
     var returnedQuantity: Int?
     /// A yes/no column. Yes means a full refund, unless another column gives the refunded amount.
     var isReturned: Int?
@@ -69,12 +70,14 @@ struct Columns {
     var deliveryStatuses: Set<Int> = []
     /// True if the rows are invoices, so that the status "sent" refers to the invoice and not to a shipment.
     var rowsAreInvoices = false
-    /// A time or a mark that is present if the order was paid. It is used when no status says so.
+    /// A time or a mark that is present if the order was paid. It is used when no status shows whether the order was
+    /// paid.
     var paidAt: Int?
     /// A yes/no column for whether the order was paid.
     var isPaid: Int?
-    /// The amount paid so far. `owed` is the amount that is still outstanding.
+    /// The amount paid so far.
     var paid: Int?
+    /// The amount that is still outstanding.
     var owed: Int?
     /// PayPal's `Balance Impact` column, which says `Memo` if no money moved.
     var balanceImpact: Int?
@@ -86,13 +89,13 @@ struct Columns {
     /// The discounts that apply when the amount is price times quantity.
     var discounts: [Discount] = []
     var shipping: Int?
-    /// The column that marks test orders, and the value that it has for them.
+    /// The column that marks test orders, and the value that indicates a test order.
     var test: (column: Int, valueForTests: Bool)?
     /// The unit price, if the table also has an amount column.
     var price: Int?
     /// The number of the sale that a refund refers to.
     var originalOrderNumber: Int?
-    /// The reason for choosing a column, if it was not chosen by name.
+    /// Why each column was chosen. Columns that were chosen by name have no entry.
     var reasons: [Int: String] = [:]
 
     /// True if some column says whether an order counts, and not merely whether it was cancelled or returned.

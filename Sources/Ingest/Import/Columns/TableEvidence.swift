@@ -41,7 +41,7 @@ struct TableEvidence {
         }
     }
 
-    /// Adopts the date order and decimal separators that another table of the same export has established.
+    /// Adopts the date order and decimal separators found in another table of the same export.
     mutating func learn(from other: TableEvidence) {
         inheritedDateOrder = inheritedDateOrder ?? other.dates.order
         for (column, evidence) in other.separatorEvidence
@@ -67,7 +67,7 @@ struct TableEvidence {
     func dateOrder(_ choices: ImportChoices) throws(Refusal) -> DateOrder? {
         if table.format == "XLSX", choices.dateOrder == nil, let (text, row, column) = dates.unconvertedDate {
             throw Refusal(
-                "\(table.name): a spreadsheet swapped days and months in '\(table.columns[column].text)': the values that it could read that way became "
+                "\(table.name): a spreadsheet swapped days and months in '\(table.columns[column].text)': the values that are valid when swapped became "
                     + "dates, and '\(text)' in row \(row) remained text. Export again and import that file without opening it in a spreadsheet. If "
                     + "the dates are correct after all, confirm it with --dates dmy or --dates mdy",
                 asking: [
@@ -82,7 +82,7 @@ struct TableEvidence {
         if CellTime.isDotted(ambiguous.text) { return .dayFirst }
         let name = table.columns[ambiguous.column].text
         throw Refusal(
-            "\(table.name): days and months cannot be told apart in '\(name)': '\(ambiguous.text)' in row \(ambiguous.row) may be read both "
+            "\(table.name): days and months cannot be told apart in '\(name)': '\(ambiguous.text)' in row \(ambiguous.row) can be read both "
                 + "ways, and no other date settles it. Say which comes first: --dates dmy (the day) or --dates mdy (the month)",
             asking: [.values("dates", "Which comes first in dates such as \(ambiguous.text)?", Question.dateOrders)])
     }
@@ -134,7 +134,7 @@ struct DateOrderEvidence {
     private(set) var ambiguous: (text: String, row: Int, column: Int)?
     private var onlyDayFirst = 0
     private var onlyMonthFirst = 0
-    /// For some rows, the date under both interpretations and the order number.
+    /// A sample of rows, each with its order number and both interpretations of its date.
     private var days: [(dayFirst: Int64, monthFirst: Int64, number: Int64)] = []
 
     private static let maxDays = 20_000
@@ -142,8 +142,8 @@ struct DateOrderEvidence {
     private var (nativeDates, unambiguousNativeDates) = (0, 0)
     /// An unambiguous date that is stored as text.
     private var textDate: (text: String, row: Int, column: Int)?
-    /// An example of a date that a spreadsheet left as text after it swapped day and month in the others. It is nil
-    /// unless all ambiguous dates are native dates and only the rest are text.
+    /// A date that a spreadsheet left as text when it swapped the day and month in the other dates. Set only if all
+    /// ambiguous dates are native dates and all unambiguous dates are text.
     fileprivate var unconvertedDate: (text: String, row: Int, column: Int)? {
         nativeDates > 0 && unambiguousNativeDates == 0 && ambiguous == nil ? textDate : nil
     }
@@ -182,8 +182,8 @@ struct DateOrderEvidence {
         if onlyDayFirst > 0 || onlyMonthFirst > 0 {
             return onlyMonthFirst == 0 ? .dayFirst : onlyDayFirst == 0 ? .monthFirst : nil
         }
-        // Exports are usually sorted by time, or their orders are numbered in sequence. Use the interpretation that
-        // puts the dates in order, if only one does.
+        // Exports are usually sorted by time, or their orders are numbered in sequence. If exactly one interpretation
+        // puts the dates in order, use that one.
         return DateOrderEvidence.orderThatSorts(days)
             ?? DateOrderEvidence.orderThatSorts(days.sorted { $0.number < $1.number })
     }

@@ -6,18 +6,20 @@ struct Visits {
     struct Grouping {
         /// The number of rows that have a value.
         var rows = 0
-        /// Rows that repeat an earlier row's value, customer and day.
+        /// The number of rows that repeat an earlier row's value, customer and day.
         var matching = 0
-        /// Rows that repeat an earlier row's value with a different customer or day.
+        /// The number of rows that repeat an earlier row's value with a different customer or day.
         var conflicting = 0
-        /// The `conflicting` rows that have a different customer.
+        /// The number of `conflicting` rows that have a different customer.
         var otherCustomers = 0
-        /// Rows that have a new value although the customer and day are the same.
+        /// The number of rows that have a new value although the customer and day are the same.
         var newValuesWithinVisit = 0
-        /// How often a customer who returns on another day keeps the same value or gets a new one.
+        /// The number of times that a customer returns on another day with the same value and with a new value,
+        /// respectively.
         var (laterVisitsWithSameValue, laterVisitsWithNewValue) = (0, 0)
 
-        /// True if few rows conflict. Some may, because an item can be added to an order on a later day.
+        /// True if few rows conflict. A few conflicts are allowed, because an item can be added to an order on a later
+        /// day.
         var isConsistent: Bool { conflicting * 6 <= rows }
         /// True if most rows conflict.
         var isScattered: Bool { conflicting * 2 > rows }
@@ -43,7 +45,7 @@ struct Visits {
 
     init(_ table: Table, _ columns: Columns) {
         let (days, amounts) = (table.parsed.days(columns.times[0]), table.parsed.numbers(columns.amounts[0]))
-        // Skip refunds, because they have the number of their sale but a different date.
+        // Skip refunds, because a refund has the same number as its sale but a different date.
         visits = table.sample.indices.filter { amounts[$0] ?? 0 >= 0 }.map { row in
             let cells = table.sample[row]
             let customer = columns.customers.lazy.compactMap { CustomerText.identifier(cells[$0]) }.first

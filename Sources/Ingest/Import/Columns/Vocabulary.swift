@@ -1,5 +1,5 @@
-// The words that occur in column names, grouped by concept. They have no accents, because `ColumnName` removes those
-// before matching.
+// The words that occur in column names, grouped by concept. The words have no accents, because `ColumnName` strips
+// accents before matching.
 
 enum Vocabulary {
     /// A substring of a name, such as `bestell` in `bestelldatum`. With `isWholeWord` it matches only a whole word.
@@ -7,7 +7,7 @@ enum Vocabulary {
         fileprivate var text: [UInt8]
         var isWholeWord: Bool
 
-        /// Returns true if the stem occurs in `normalised`, which is a name or status that `ColumnName` has normalised.
+        /// Returns true if the stem occurs in `normalised`, a column name or status that `ColumnName` has normalised.
         func occurs(in normalised: [UInt8]) -> Bool { firstIndex(in: normalised) != nil }
 
         func range(in normalised: [UInt8]) -> Range<Int>? { firstIndex(in: normalised).map { $0..<$0 + text.count } }
@@ -43,7 +43,7 @@ enum Vocabulary {
     }
 
     /// Returns true if the text in a customer cell labels a total row, as `Summe`, `Total September` and `Übertrag` do.
-    /// `Total Energies` is a customer.
+    /// By contrast, `Total Energies` is a customer.
     static func isTotal(_ text: String) -> Bool {
         guard text.utf8.count <= 40, let first = text.utf8.first, first > 0x40 else { return false }
         let words = ColumnName.normalised(text).split(separator: " ").map(String.init)

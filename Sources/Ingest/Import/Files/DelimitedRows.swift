@@ -20,7 +20,7 @@ struct Dialect: Equatable {
 final class DelimitedRows: RowSource {
     private let text: TextStream
     private let dialect: Dialect
-    /// The name of the file in messages.
+    /// The file name to use in messages.
     private let name: String
     private let row = Row()
     private var chunk = UnsafeRawBufferPointer(start: nil, count: 0)
@@ -94,8 +94,8 @@ final class DelimitedRows: RowSource {
         }
     }
 
-    /// Reads a quoted cell, in which a literal quote is doubled. An undoubled quote that is not followed by a separator
-    /// is also kept as text, as in `"say "hi" to her"`.
+    /// Reads a quoted cell, in which a literal quote is doubled. A lone quote is also kept as text unless a separator
+    /// follows it, as in `"say "hi" to her"`.
     private func readQuoted() throws(Refusal) {
         let startLine = line
         cursor += 1
@@ -108,17 +108,17 @@ final class DelimitedRows: RowSource {
                 }
                 row.append(UnsafeRawBufferPointer(rebasing: chunk[start..<cursor]))
                 if row.pendingByteCount > Limits.importCellBytes {
-                    throw unclosedQuote(in: startLine, "for \(Limits.importCellBytes) bytes")
+                    throw unclosedQuote(in: startLine, "within \(Limits.importCellBytes) bytes")
                 }
                 continue
             }
             cursor += 1
-            guard let after = try peek() else { return }
-            if after == 0x22 {
+            guard let nextByte = try peek() else { return }
+            if nextByte == 0x22 {
                 cursor += 1
                 row.append(0x22)
-            } else if after == dialect.separator || after == 0x0A || after == 0x0D
-                || after == 0x20 && row.pendingByteCount == 0
+            } else if nextByte == dialect.separator || nextByte == 0x0A || nextByte == 0x0D
+                || nextByte == 0x20 && row.pendingByteCount == 0
             {
                 return
             } else {
@@ -131,7 +131,7 @@ final class DelimitedRows: RowSource {
 
     private func unclosedQuote(in line: Int, _ extent: String) -> Refusal {
         Refusal(
-            "\(name): line \(line): a quote (\") is opened and not closed \(extent): close it, or write it twice if it belongs to the text"
+            "\(name): line \(line): a quote (\") is not closed \(extent): close it, or double it if it is part of the text"
         )
     }
 }

@@ -1,4 +1,4 @@
-// Detects the dialect of a delimited file: the one that gives most rows the same number of cells.
+// Detects the dialect of a delimited file by choosing the one that gives the most rows the same number of cells.
 
 extension Dialect {
     /// Returns the best dialect, or nil if none splits the rows into columns.
@@ -17,7 +17,8 @@ extension Dialect {
 
     private static let sampleRows = 300
 
-    /// Scores a dialect. The score grows with the share of rows that have the most common width, and with that width.
+    /// Scores a dialect. The score grows with the most common row width and with the share of rows that have that
+    /// width.
     private static func score(_ text: TextStream, _ dialect: Dialect) throws(Refusal) -> Double {
         let rows = DelimitedRows(text, dialect)
         try rows.rewind()
@@ -33,7 +34,8 @@ extension Dialect {
         let commonWidth = widths.filter { $0.key > 1 }.max { ($0.value, $0.key) < ($1.value, $1.key) }
         guard let commonWidth, count > 0 else { return 0 }
         let share = Double(commonWidth.value) / Double(count)
-        // The last factor favours more rows. If the same text yields fewer, a misread quote has swallowed some.
+        // The last factor favours more rows. If a dialect yields fewer rows from the same text, a misread quote has
+        // swallowed some of them.
         return share * share * (1 + Double(min(commonWidth.key, 20)) / 20)
             * (1 + Double(commonWidth.value) / Double(sampleRows))
     }

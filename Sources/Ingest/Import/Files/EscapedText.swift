@@ -1,7 +1,7 @@
 // Decodes the escapes in the strings of an XLSX workbook (ST_Xstring in ECMA-376 part 1, 22.9.2.19).
 
-/// `_xHHHH_` stands for one UTF-16 code unit, such as `_x000D_` for a carriage return. Where the text itself has this
-/// form, its first underscore is written as `_x005F_`.
+/// `_xHHHH_` stands for one UTF-16 code unit, such as `_x000D_` for a carriage return. If literal text looks like an
+/// escape, its first underscore is written as `_x005F_`.
 enum EscapedText {
     private static let escapeLength = 7
 

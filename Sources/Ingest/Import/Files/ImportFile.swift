@@ -4,12 +4,13 @@ package protocol ImportFile: AnyObject {
     /// The path as the user gave it.
     var name: String { get }
     var size: Int { get }
-    /// Reads as many bytes as are available and fit into the buffer. Returns their number, or 0 at the end of the file.
+    /// Reads the available bytes, up to the size of the buffer. Returns the number of bytes read, or 0 at the end of
+    /// the file.
     func read(at offset: Int, into buffer: UnsafeMutableRawBufferPointer) throws(Refusal) -> Int
 }
 
 package enum FileNames {
-    /// Returns whether the name is that of a workbook or a compressed file, either of which may hold orders.
+    /// Returns whether the file extension indicates a workbook or a compressed file, either of which may hold orders.
     package static func isWorkbookOrArchive(_ name: String) -> Bool {
         let lowercased = name.lowercased()
         return suffixes.contains { lowercased.hasSuffix($0) }

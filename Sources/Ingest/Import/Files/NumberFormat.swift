@@ -24,8 +24,8 @@ enum NumberFormat: Equatable {
         } else if CurrencySymbols.currencies(section.displayed) != nil {
             self = .money(section.displayed)
         } else {
-            // A short label may be a currency that rfmd does not know. Keeping it prevents the amount from being read
-            // in another currency.
+            // A short label may be a currency that rfmd does not know. Keep the label so that the amount is not
+            // mistaken for another currency.
             self = (1...3).contains(section.label.count) ? .money(section.label) : .number
         }
     }
@@ -36,7 +36,7 @@ enum NumberFormat: Equatable {
         private var pattern = ""
         /// All letters and currency signs that the cell displays next to the number.
         private(set) var displayed = ""
-        /// The part of `displayed` that is quoted, in brackets, or a currency sign.
+        /// The characters of `displayed` that are quoted, bracketed or currency signs.
         private(set) var label = ""
 
         init(_ code: String) {
@@ -48,7 +48,7 @@ enum NumberFormat: Equatable {
             }
             while let character = rest.popFirst(), character != ";" {
                 switch character {
-                // `_x` leaves a gap as wide as x, so it does not display x. `*x` fills the cell with x.
+                // `_x` leaves a gap as wide as x without displaying it. `*x` fills the cell with x.
                 case "_", "*": rest = rest.dropFirst()
                 case "\\": if let literal = rest.popFirst() { display(literal) }
                 case "\"": for literal in take(until: "\"") { display(literal, isLabel: true) }

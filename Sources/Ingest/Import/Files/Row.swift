@@ -17,7 +17,7 @@ final class Row {
 
     /// The line number in the file or the row number in the sheet, starting at 1.
     var number = 0
-    /// The days to add to a serial date in this row, so that it counts from 1899-12-30.
+    /// The number of days to add to this row's serial dates to make them relative to 1899-12-30.
     var serialDateOffset: Int64 = 0
     private(set) var cells: [Cell] = []
     private let bytes = ByteBuffer(capacity: 4_096)
@@ -78,7 +78,7 @@ final class Row {
     }
 
     /// Converts a number or a time that has full-width characters, such as ５９．９０, to ASCII. Returns nil for any other
-    /// text, because a customer's name must keep the spelling that it has in the Kafka records.
+    /// text, because a customer's name must stay spelled exactly as in the Kafka records.
     private static func halfWidthValue(_ text: UnsafeRawBufferPointer) -> [UInt8]? {
         // In UTF-8, every full-width character begins with this byte.
         guard text.count <= 120, text.contains(0xEF) else { return nil }
@@ -97,7 +97,7 @@ final class Row {
             || text.count == 3 && text[0] == 0xE2 && text[1] == 0x80 && (text[2] == 0x93 || text[2] == 0x94)
     }
 
-    /// The bytes of a cell, which are empty if the row has no such cell.
+    /// The bytes of a cell, or an empty buffer if the row has no such cell.
     @inline(__always)
     subscript(_ column: Int) -> UnsafeRawBufferPointer {
         guard column < cells.count else { return UnsafeRawBufferPointer(start: nil, count: 0) }
@@ -108,8 +108,8 @@ final class Row {
     func isNumber(_ column: Int) -> Bool { column < cells.count && cells[column].isNumber }
     func isMergedCopy(_ column: Int) -> Bool { column < cells.count && cells[column].isMergedCopy }
 
-    /// Returns whether the cell is negative: -5, 5-, (5), or a leading U+2212. The dash in 59,- only means that there
-    /// are no cents.
+    /// Returns whether the cell is negative: `-5`, `5-`, `(5)`, or a leading U+2212. The dash in `59,-` only means that
+    /// there are no cents.
     func hasMinus(_ column: Int) -> Bool {
         let bytes = self[column]
         if let sign = bytes.firstIndex(of: 0x2D) {
@@ -132,7 +132,8 @@ final class Row {
 }
 
 extension Character {
-    /// The ASCII form of a full-width character, as Chinese and Japanese keyboards type it, or else the character itself.
+    /// The ASCII equivalent of a full-width character, or the character itself if it is not full-width. Chinese and
+    /// Japanese keyboards produce full-width characters.
     var halfWidth: Character {
         if self == "\u{3000}" { return " " }
         guard let codePoint = unicodeScalars.first?.value, (0xFF01...0xFF5E).contains(codePoint) else { return self }

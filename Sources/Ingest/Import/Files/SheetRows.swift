@@ -10,11 +10,12 @@ final class SheetRows: RowSource, XMLHandler {
     private var isAtEnd = false
     private let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: 1 << 16, alignment: 16)
 
-    /// The rows parsed from the current chunk. The first `consumedCount` have been returned, and they later move to
-    /// `spare` for reuse. `row` is the one being parsed.
+    /// The rows parsed from the current chunk. They later move to `spare` for reuse.
     private var ready: [Row] = []
+    /// The number of rows in `ready` that have been returned.
     private var consumedCount = 0
     private var spare: [Row] = []
+    /// The row that is being parsed.
     private var row = Row()
     private var rowNumber = 0
 
@@ -26,8 +27,8 @@ final class SheetRows: RowSource, XMLHandler {
     private var textStart = 0
     private var isInPhoneticRun = false
 
-    /// The last row of each vertically merged range, by column and first row. XLSX lists merged ranges after the rows,
-    /// so they are only known from the second pass on.
+    /// The last row of each vertically merged range, keyed by column and first row. XLSX lists merged ranges after the
+    /// rows, so the ranges are not known until the second pass.
     private var mergedRanges: [Int: [Int: Int]] = [:]
     private var mergedCount = 0
     /// The most recently started merged range of each column, with its value.
@@ -189,7 +190,7 @@ final class SheetRows: RowSource, XMLHandler {
         row.endCell(isNumber: isNumber)
     }
 
-    /// Appends a numeric cell. Returns false if its style makes it a date or time, or if it is empty.
+    /// Appends a numeric cell. Returns false if the cell is empty or is formatted as a date or time.
     private func append(number bytes: UnsafeRawBufferPointer) -> Bool {
         if bytes.isEmpty { return false }
         let format = workbook.styles.format(ofStyle: style)
@@ -211,8 +212,8 @@ final class SheetRows: RowSource, XMLHandler {
         return true
     }
 
-    /// Appends a date and time, given in seconds since the spreadsheet epoch, 1899-12-30. Less than a day is a time of
-    /// day.
+    /// Appends a date and time, given in seconds since the spreadsheet epoch, 1899-12-30. A value of less than one day
+    /// is treated as a time of day.
     private func append(time seconds: Int64) {
         let timeOfDay = seconds % 86_400
         if seconds >= 86_400 {

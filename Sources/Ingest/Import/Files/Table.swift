@@ -2,7 +2,7 @@
 
 final class Table {
     let file: String
-    /// The name of the sheet, or nil if the file has only one.
+    /// The name of the sheet, or nil if the file has only one sheet.
     let sheet: String?
     let rows: any RowSource
     /// Whether this table continues the one above it in the same sheet, with a different column layout.
@@ -17,13 +17,13 @@ final class Table {
     private(set) var profiles: [ColumnProfile]
     /// The first rows below the header, up to `retainedRows`.
     private(set) var sample: [[String]] = []
-    /// The row number in the file of each row in `sample`.
+    /// The original row number of each row in `sample`.
     private(set) var sampleRowNumbers: [Int] = []
     private(set) lazy var parsed = ParsedSample(sample)
 
     static let sampleRows = 5_000
     private static let retainedRows = 1_000
-    /// How many rows are searched for the header. The titles above a header take up fewer rows than this.
+    /// The number of rows to search for the header. It leaves enough room for any titles above the header.
     private static let headerSearchRows = 60
 
     /// Returns nil if no row looks like the header of an export. Pass `header` if its row and names are already known.
@@ -67,7 +67,7 @@ final class Table {
         while let row = try rows.next(), row.number < headerRow {}
     }
 
-    /// Returns the number of rows below the header that are not blank.
+    /// Returns the number of non-blank rows below the header.
     func countRows() throws(Refusal) -> Int {
         try rewind()
         return try rows.countRemaining()
@@ -78,8 +78,8 @@ final class Table {
 
     static func name(file: String, sheet: String?) -> String { sheet.map { "\(file), sheet '\($0)'" } ?? file }
 
-    /// Whether the file or sheet has a name such as `Returns.csv`, optionally with a month. All its rows are then
-    /// returns.
+    /// Whether the file or sheet has a name such as `Returns.csv`, optionally with a month. If so, every row is a
+    /// return.
     var isReturnsTable: Bool { isNamed(Table.returnNames) }
 
     /// Whether the name of the file or sheet shows that the table lists price quotations or abandoned checkouts, which
@@ -88,7 +88,7 @@ final class Table {
         isNamed(Table.quoteNames) || ["abandoned", "checkouts export"].contains(where: baseName.contains)
     }
 
-    /// The normalised name of the sheet or file. For a file in a zip archive, it excludes the archive's name.
+    /// The normalised name of the sheet or file. For a file in a zip archive, the archive's name is omitted.
     private var baseName: String { ColumnName.normalised(sheet ?? String(file.split { "/:".contains($0) }.last ?? "")) }
 
     private func isNamed(_ names: Set<String>) -> Bool {
@@ -121,7 +121,7 @@ final class Table {
     func hasSameColumns(_ other: Table) -> Bool { columns.map(\.text) == other.columns.map(\.text) }
 
     /// Finds the header: the row with the most recognised column names (orders, customers, times, amounts). If there is
-    /// none, it falls back to the row of words above the first row with a date.
+    /// no such row, falls back to the row of words just above the first date.
     private static func header(
         of rows: any RowSource, _ known: (row: Int, names: [String])?
     ) throws(Refusal) -> (number: Int, names: [String], titles: [String])? {

@@ -4,7 +4,7 @@ import Model
 enum TableFinder {
     struct Contents {
         var tables: [Table] = []
-        /// The sheets and archive entries that may hold orders but yield no table, each with the reason.
+        /// The sheets and archive entries that may hold orders but could not be read as a table, each with the reason.
         var unread: [String] = []
 
         mutating func append(_ other: Contents) {
@@ -45,13 +45,13 @@ enum TableFinder {
             Array("[{".utf8),
             "JSON, not a table: rfmd replay and the intake can read it with a mapping (docs/mapping.md)"
         ),
-        (Array("<".utf8), "a web page, whatever its name says: open it in a spreadsheet and save it as XLSX"),
+        (Array("<".utf8), "a web page, whatever its file extension: open it in a spreadsheet and save it as XLSX"),
     ]
 
     /// Unsupported formats that are zip archives, each recognised by one of its entries.
     private static let unsupportedZipFormats: [(part: String, advice: String)] = [
-        ("content.xml", "a LibreOffice spreadsheet (.ods): open it there and save it as XLSX or CSV"),
-        ("Document.iwa", "an Apple Numbers spreadsheet: open it there and export it as XLSX or CSV"),
+        ("content.xml", "a LibreOffice spreadsheet (.ods): open it in LibreOffice and save it as XLSX or CSV"),
+        ("Document.iwa", "an Apple Numbers spreadsheet: open it in Numbers and export it as XLSX or CSV"),
         ("word/document.xml", "a text document: save its table as XLSX or CSV"),
     ]
 
@@ -120,7 +120,7 @@ enum TableFinder {
         }
         if names.isEmpty {
             throw Refusal(
-                "\(file.shortName) is a zip without a workbook or CSV files in it: unpack it, and import only the file with the orders"
+                "\(file.shortName) is a zip without a workbook or any CSV files: unpack it, and import only the file with the orders"
             )
         }
         for name in names.sorted() {

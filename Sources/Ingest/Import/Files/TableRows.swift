@@ -4,7 +4,7 @@
 final class TableRows: RowSource {
     private let rows: any RowSource
     private let first: Int
-    /// The first row that is excluded, or nil to read to the end.
+    /// The first row to exclude, or nil to read to the end.
     private let end: Int?
 
     private init(_ rows: any RowSource, from first: Int, until end: Int?) {
@@ -47,8 +47,8 @@ final class TableRows: RowSource {
         }
         var parts: [(row: Int, names: [String])] = []
         for header in headers {
-            // A header that is only repeated, as between pages, or that adds columns at the end, does not start a new
-            // table.
+            // A header does not start a new table if it merely repeats the previous one, as at a page break, or only
+            // adds columns at the end.
             if let last = parts.last, haveSameLayout(last.names, header.names) {
                 if header.names.count > last.names.count { parts[parts.count - 1].names = header.names }
             } else {

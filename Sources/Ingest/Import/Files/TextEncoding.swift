@@ -11,8 +11,8 @@ struct TextEncoding: Equatable {
 
     /// Fragments of common column names in Polish, Czech, Slovak, Hungarian, Romanian, Croatian and Slovene.
     ///
-    /// They are matched before the encoding is known, so a space stands for a non-ASCII byte. For example, `zam wie`
-    /// matches the start of "zamówienie".
+    /// They are matched before the encoding is known, so a space in a fragment stands for a non-ASCII byte. For
+    /// example, `zam wie` matches the start of "zamówienie".
     fileprivate static let centralEuropeanHeaderFragments = [
         "objedn", "zakazn", "zam wie", "zamowie", "nabywc", "kwota", "nazwisk", "imi ", "jm no", "jmeno", "p ijmen",
         "celkem", "stka", "rendel",
@@ -41,14 +41,15 @@ struct TextEncoding: Equatable {
         if scan.invalidBytes == 0 {
             return TextEncoding(iconvName: nil, name: "UTF-8", bomLength: bomEncoding?.bomLength ?? 0)
         }
-        // A few invalid bytes mean that a program truncated a string inside a character. The file is still UTF-8.
+        // A few invalid bytes mean that a program truncated a string in the middle of a character. The file is still
+        // UTF-8.
         if bomEncoding != nil || scan.validCharacters > 10 * scan.invalidBytes {
             return TextEncoding(iconvName: "UTF-8", name: "UTF-8", bomLength: bomEncoding?.bomLength ?? 0)
         }
         return scan.guess()
     }
 
-    /// Detects UTF-16 without a byte order mark. In ASCII text, every second byte is then zero.
+    /// Detects UTF-16 without a byte order mark. When ASCII text is encoded as UTF-16, every other byte is zero.
     private static func utf16WithoutBOM(_ bytes: [UInt8]) -> TextEncoding? {
         let pairs = bytes.count / 2
         guard pairs > 8 else { return nil }
@@ -145,8 +146,8 @@ struct TextEncoding: Equatable {
             }
             uchardet_data_end(detector)
             let found = String(cString: uchardet_get_charset(detector))
-            // Prefer the Windows code pages. They contain the ISO ones, and have the euro sign and quotes where those
-            // have control characters.
+            // Prefer the Windows code pages. They match the ISO code pages, but replace control characters with the
+            // euro sign and quotation marks.
             let replacements = [
                 "": "WINDOWS-1252", "ASCII": "WINDOWS-1252", "ISO-8859-1": "WINDOWS-1252",
                 "ISO-8859-15": sample.contains { (0x80...0x9F).contains($0) } ? "WINDOWS-1252" : "ISO-8859-15",
@@ -159,7 +160,7 @@ struct TextEncoding: Equatable {
             return TextEncoding(iconvName: name, name: name)
         }
 
-        /// Whether most double-byte characters follow another one, as in Shift JIS. Accented letters in DOS and Mac
+        /// Whether most double-byte characters occur in runs, as in Shift JIS. Accented letters in DOS and Mac
         /// encodings use the same bytes, but appear alone between ASCII letters.
         private var hasDoubleByteRuns: Bool {
             var (pairs, runs, index) = (0, 0, 0)
@@ -178,8 +179,8 @@ struct TextEncoding: Equatable {
             return runs * 2 > pairs
         }
 
-        /// The DOS or classic Mac encoding, if the sample looks like one. Both have letters where Windows-1252 has
-        /// symbols, and symbols do not occur inside words.
+        /// The DOS or classic Mac encoding, if the sample looks like one. Both encodings have letters where
+        /// Windows-1252 has symbols, and symbols do not occur inside words.
         private var legacyEncoding: String? {
             var (dos, mac, windows) = (0, 0, 0)
             for index in sample.indices.dropFirst().dropLast() where sample[index] >= 0x80 {

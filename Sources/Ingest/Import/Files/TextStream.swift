@@ -9,8 +9,8 @@ final class TextStream {
     /// The buffer for converted text. No encoding expands one input byte to more than four output bytes.
     private let output: UnsafeMutableRawBufferPointer?
     private var offset = 0
-    /// The length of an incomplete character at the end of the last chunk. Its bytes have been moved to the start of
-    /// `input`.
+    /// The length of the incomplete character, if any, at the end of the previous chunk. Its bytes have been moved to
+    /// the start of `input`.
     private var carriedBytes = 0
 
     private static let chunkBytes = 1 << 18
@@ -27,7 +27,7 @@ final class TextStream {
         guard let opened, Int(bitPattern: opened) != -1 else {
             (converter, output) = (nil, nil)
             throw Refusal(
-                "'\(file.name)' is text in \(name), which this system cannot read: save it as UTF-8")
+                "'\(file.name)' is encoded as \(name), which this system cannot read: save it as UTF-8")
         }
         converter = opened
         output = .allocate(byteCount: 4 * TextStream.chunkBytes, alignment: 16)

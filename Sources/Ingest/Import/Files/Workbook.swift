@@ -6,7 +6,7 @@ final class Workbook {
     let sheets: [(name: String, entryPath: String)]
     let sharedStrings: SharedStrings
     let styles: CellStyles
-    /// The days from 1899-12-30 to the day from which dates count. That is 1904-01-01 in workbooks from old Macs.
+    /// The number of days from 1899-12-30 to the workbook's epoch. Workbooks from old Macs use 1904-01-01 as the epoch.
     let serialDateOffset: Int64
     let archive: ZipArchive
 
@@ -45,7 +45,7 @@ private final class SheetList: XMLHandler {
             sheets.append((EscapedText.unescaped(attributes.text("name") ?? ""), attributes.text("id") ?? ""))
         case "Relationship": targets[attributes.text("Id") ?? ""] = attributes.text("Target")
         case "workbookPr":
-            // Excel adds a second element of this name, in another namespace and without the attribute.
+            // Excel adds a second element with this name, in another namespace and without the attribute.
             if let value = attributes.text("date1904") { uses1904Dates = value == "1" || value == "true" }
         default: break
         }

@@ -52,7 +52,7 @@ extension UnsafePointer<CChar> {
 
 final class XMLReader {
     private let parser: XML_Parser
-    /// Expat holds an unretained pointer to this box, so the reader keeps it alive.
+    /// Expat holds an unretained pointer to this box, so the reader must keep the box alive.
     private let handler: Box
 
     private final class Box {

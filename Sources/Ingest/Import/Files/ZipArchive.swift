@@ -1,10 +1,10 @@
-// Reads a zip archive with libzip from an `ImportFile`, without loading all of it into memory.
+// Uses libzip to read a zip archive from an `ImportFile` without loading the whole archive into memory.
 import CZip
 import Model
 
 final class ZipArchive {
     fileprivate let archive: OpaquePointer
-    /// The name of the archive in messages.
+    /// The archive name to use in messages.
     fileprivate let fileName: String
     /// The source that libzip reads from. It must live as long as the archive.
     private let bytes: ZipSource

@@ -5,7 +5,7 @@ import Codec
 import Intake
 import Model
 
-/// The links of one import. They change nothing unless the configuration has `identity` or `erasure`. All stored ids
+/// The links of one import. They take effect only if the configuration has `identity` or `erasure`. All stored ids
 /// include the shop's id prefixes.
 final class CustomerLinks {
     /// Evidence from one row that an email address belongs to an account.
@@ -17,9 +17,9 @@ final class CustomerLinks {
 
     let identity: IdentityPolicy?
     let prefixes: ShopPrefixes
-    /// The email address that an order's row has in addition to its account id, by the order's index in the ledger.
+    /// The email address of each order whose row has both an address and an account id, keyed by ledger index.
     var addresses: [Int32: String] = [:]
-    /// The email address in an order's row, for orders whose customer the import has replaced with an account id.
+    /// The original email address of each order that the import has reassigned to an account, keyed by ledger index.
     var guestAddresses: [Int32: String] = [:]
     /// The ledger indexes of the orders that belong to erased people.
     var erasedOrders: Set<Int32> = []
@@ -33,8 +33,8 @@ final class CustomerLinks {
     private var claims: [Claim] = []
     /// The claims that resulted in a link.
     private(set) var accepted: [Claim] = []
-    /// The linked addresses of the customer export, by account.
-    private var listed: [String: [String]] = [:]
+    /// The linked addresses from the customer export, keyed by account.
+    private var exportedAddresses: [String: [String]] = [:]
     /// The linked addresses that appear as customer ids in the live records.
     private var liveGuests: Set<[UInt8]> = []
 
@@ -45,7 +45,7 @@ final class CustomerLinks {
 
     var aliases: AliasTable { router.aliases }
 
-    /// Returns true if `identity.ignore` matches an id as the files spell it.
+    /// Returns true if `identity.ignore` matches `id`. Pass the id as it appears in the files, without prefixes.
     func ignores(_ id: String) -> Bool {
         guard let identity, !identity.ignored.isEmpty else { return false }
         return identity.ignores(Array(prefixes.customer(id).utf8))
@@ -53,15 +53,15 @@ final class CustomerLinks {
 
     // MARK: Linking
 
-    /// Adds another identifier of an account from the customer export, such as an email address. Returns false if
-    /// `name` must not be treated as that account.
+    /// Adds an alternative identifier, such as an email address, that the customer export lists for an account. Returns
+    /// false if `name` must not be mapped to that account.
     func addFromCustomerExport(_ name: String, of account: String) -> Bool {
         if ignores(name) || ignores(account) { return false }
         guard identity != nil, name.utf8.contains(0x40) else { return true }
         let claim = Claim(
             address: prefixes.customer(name), account: prefixes.customer(account), time: Limits.earliestTime)
         guard add(claim) else { return false }
-        listed[claim.account, default: []].append(claim.address)
+        exportedAddresses[claim.account, default: []].append(claim.address)
         return true
     }
 
@@ -93,8 +93,8 @@ final class CustomerLinks {
     }
 
     /// Returns true if this address must be linked only after all orders have been sent. If rfmd already knows the
-    /// guest, it may keep their old orders only as totals. Those orders would count twice if they were sent to the
-    /// account before the merge has finished.
+    /// guest, it may have kept only the totals of the guest's old orders. Those orders would count twice if they were
+    /// sent to the account before the merge has finished.
     func isPostponed(_ id: [UInt8]) -> Bool {
         (postponesAllLinks || liveGuests.contains(id)) && router.aliases[id] != nil && liveAliases[id] == nil
     }
@@ -108,14 +108,14 @@ final class CustomerLinks {
         return String(decoding: isPostponed(live) ? live : router.aliases.survivor(of: live), as: UTF8.self)
     }
 
-    /// Appends the JSON member `also`, which lists a customer's other ids, to an event. It appends nothing if the
+    /// Appends the JSON member `also` to an event. This member lists the customer's other ids, and is omitted if the
     /// customer has no linked addresses. `id` is the customer's id in the ledger.
     func appendAlso(of id: String, order: Int32?, at time: Int64, to buffer: ByteBuffer) {
         if accepted.isEmpty { return }
         let (written, person) = (customer(id), router.aliases.survivor(of: Array(id.utf8)))
-        let ofOrder: String? = order.flatMap { addresses[$0] ?? guestAddresses[$0] }
-        var candidates = [ofOrder ?? id]
-        candidates += listed[written] ?? []
+        let orderAddress: String? = order.flatMap { addresses[$0] ?? guestAddresses[$0] }
+        var candidates = [orderAddress ?? id]
+        candidates += exportedAddresses[written] ?? []
         var seen: Set<String> = [written]
         for address in candidates {
             let bytes = Array(address.utf8)
@@ -134,7 +134,7 @@ final class CustomerLinks {
 
     func use(_ erased: ErasedList) { self.erased = erased }
 
-    /// Returns true if an erasure of this id, or of the account that it is linked to, covers an event at `time`.
+    /// Returns true if an event at `time` is covered by an erasure of this id or of its linked account.
     func isErased(_ id: String, at time: Int64, isOrder: Bool) -> Bool {
         if erased.isEmpty { return false }
         let id = Array(id.utf8)

@@ -1,10 +1,10 @@
-// Checks that the imported files and the live records (those already in Kafka) identify customers in the same way.
-// Otherwise one person would become two customers.
+// Checks that the imported files and the live records identify customers in the same way. Otherwise one person would
+// become two customers. Live records are the ones that are already in Kafka.
 
 package enum CustomerNames {
     /// Returns a message that explains why one person would become two customers, or nil if there is no sign of that.
     ///
-    /// `matched` maps the imported customers who are known to be in the live records to their live ids. The others are
+    /// `matched` maps imported ids to live ids for the customers who are known to be in both. The other customers are
     /// judged by the format of their ids.
     package static func mismatch(
         _ live: Set<String>, _ imported: Set<String>, matched: [String: String] = [:]
@@ -18,8 +18,8 @@ package enum CustomerNames {
             : "Of the \(imported.count) customers in the files, \(common) are in the live records, and each of the others would become two customers"
         if let (inFiles, inLive) = spellingMismatch(live, imported, unknown) {
             return
-                "one customer is '\(inFiles)' in the files and '\(inLive)' in the live records. \(overlap). Write them "
-                + "in the files as in the live records, choose another column (--buyer COLUMN), \(mappingAdvice)"
+                "one customer is '\(inFiles)' in the files and '\(inLive)' in the live records. \(overlap). Change the ids "
+                + "in the files to match the live records, choose another column (--buyer COLUMN), \(mappingAdvice)"
         }
         guard let (inFiles, inLive) = kindMismatch(live, imported, matched) else { return nil }
         return
@@ -77,8 +77,8 @@ package enum CustomerNames {
             $0.value.count * 100 >= matched.count
         }
         for kind in inLive.sorted where (inLive.isCommon(kind) || proven[kind] != nil) && !inFiles.has(kind) {
-            // Live records may identify guests by e-mail address or telephone, and other customers by number. The
-            // absence of such guests from the files is not evidence of a mismatch.
+            // Live records may identify guests by e-mail address or telephone, and other customers by number. It is not
+            // a mismatch if such guests are missing from the files.
             if inLive.isCommon(dominant) && (kind == .emailAddress || kind == .telephone) { continue }
             guard let same = proven[kind]?.min(by: { $0.key < $1.key }) else {
                 return (inFiles.kindExample(dominant), inLive.kindExample(kind))
@@ -109,8 +109,8 @@ enum CustomerIDKind: String {
         }
     }
 
-    /// Recognises telephone numbers such as 01701234567, 00491701234567 and 13800138000, which a sequential id would
-    /// not reach.
+    /// Recognises telephone numbers such as 01701234567, 00491701234567 and 13800138000. A sequential id would never
+    /// get that large.
     private static func looksLikePhoneNumber(_ digits: String) -> Bool {
         if digits.hasPrefix("00") { return (11...15).contains(digits.count) && !digits.hasPrefix("000") }
         if digits.hasPrefix("0") { return (9...12).contains(digits.count) }
@@ -126,8 +126,8 @@ private struct CustomerIDsByKind {
     init(_ ids: Set<String>, comparedWith others: Set<String>) {
         idsByKind = Dictionary(grouping: ids, by: CustomerIDKind.init)
         count = ids.count
-        // An id such as 2125551234 could be a customer number. Treat it as a telephone number if the other side's
-        // numbers are all much shorter.
+        // An id such as 2125551234 could be a customer number. Treat it as a telephone number if the numeric ids in
+        // `others` are all much shorter.
         let (ownLengths, other) = (CustomerIDsByKind.lengths(ids), CustomerIDsByKind.lengths(others))
         if let ownLengths, let other, ownLengths.lowerBound >= 9, ownLengths.upperBound <= 12,
             other.upperBound + 2 <= ownLengths.lowerBound
@@ -136,7 +136,8 @@ private struct CustomerIDsByKind {
         }
     }
 
-    /// Returns the range of lengths of the numeric ids, ignoring 5% at each end, or nil if there are too few ids.
+    /// Returns the length range of the numeric ids, ignoring the shortest and longest 5%. Returns nil if there are too
+    /// few ids.
     private static func lengths(_ ids: Set<String>) -> ClosedRange<Int>? {
         let all = ids.filter { CustomerIDKind($0) == .number }.map(\.utf8.count).sorted()
         return all.count < 10 ? nil : all[all.count / 20]...all[all.count - 1 - all.count / 20]

@@ -7,9 +7,9 @@ package struct ImportedEvent {
     package var customer: String
     /// The event time, in ms since 1970.
     package var time: Int64
-    /// Whether the live topics contained this order before, or may have.
+    /// True if the live topics contain this order, or may have contained it earlier.
     package var isAlreadyKnown: Bool
-    /// The encoded event. The bytes are valid until the next event.
+    /// The encoded event. The bytes are valid until the next event is encoded.
     package var json: UnsafeRawBufferPointer
 }
 
@@ -79,7 +79,8 @@ extension Importer {
         }
     }
 
-    /// Appends the events to `buffer`, one per line. Calls `flush` after each, so that the caller can drain the buffer.
+    /// Appends the events to `buffer`, one per line. Calls `flush` after each event, so that the caller can drain the
+    /// buffer.
     package func writeEvents(to buffer: ByteBuffer, flush: () -> Void) {
         forEachEvent { event in
             buffer.append(contentsOf: event.json)
@@ -88,8 +89,8 @@ extension Importer {
         }
     }
 
-    /// Appends a refund event. The order event already includes the amount, so this event only adds the date of the
-    /// customer's activity.
+    /// Appends a refund event. The order event already includes the amount, so this event only records when the
+    /// customer was active.
     private func append(_ refund: FinalRefund, to buffer: ByteBuffer) {
         let order = ledger.orders[Int(finalOrders.orders[Int(refund.order)].ledgerIndex)]
         append("refund", refund.id, of: order, refund.time, refund.minorUnits, to: buffer)

@@ -8,7 +8,7 @@ struct FinalOrder {
     var time: Int64
     var amount: Int64
     var returned: Int64
-    /// The time as of which this state holds. `returned` includes all refunds up to that time.
+    /// The time at which the order had this state. `returned` includes all refunds up to that time.
     var updatedAt: Int64
 
     var remaining: Int64 { amount - returned }
@@ -42,8 +42,8 @@ struct FinalOrders {
     private var finalIndexes: [Int32] = []
     private var account: Reconciliation { ledger.reconciliation }
 
-    /// Computes the final state of each order. It also records each row and amount in the ledger's reconciliation, as
-    /// either imported or left out.
+    /// Computes the final state of each order. Also records every row and amount as either imported or left out in the
+    /// ledger's reconciliation.
     init(_ ledger: OrderLedger, _ tables: [ParsedTable], now: Int64) {
         (self.ledger, self.now) = (ledger, now)
         finalIndexes = Array(repeating: -1, count: ledger.orders.count)
@@ -89,8 +89,8 @@ struct FinalOrders {
         }
     }
 
-    /// Returns, for each table, whether an order's rows have their own amounts and must be added up. A table that
-    /// repeats the order total instead has the same amount on all of an order's rows.
+    /// Returns, for each table, whether an order's rows have their own amounts and must be added up. The alternative is
+    /// a table that repeats the order total on every row of the order.
     static func sumsRows(_ ledger: OrderLedger, _ tables: [ParsedTable]) -> [Bool] {
         var uniform = Array(repeating: 0, count: tables.count)
         var varying = uniform
@@ -213,8 +213,8 @@ struct FinalOrders {
 
     // MARK: Returns on separate rows
 
-    /// Returns the indexes of the return rows that only repeat the first row of their credit note. A table that repeats
-    /// an invoice's total on every row may do the same for credit notes.
+    /// Returns the indexes of the return rows that merely repeat the first row of their credit note. A table that
+    /// repeats an invoice's total on every row may do the same for credit notes.
     private func repeatedReturns(_ tables: [ParsedTable]) -> Set<Int> {
         let repeating = Set(
             ledger.orders.lazy.filter { $0.amount.rows > 1 && !tables[Int($0.table)].isSummed }.map(\.table))
@@ -226,7 +226,8 @@ struct FinalOrders {
         return Set(creditNotes.values.flatMap { $0.dropFirst() })
     }
 
-    /// Records the dates of the refunds that have the number of their sale, and are therefore already subtracted.
+    /// Records the dates of refunds that share an order number with their sale. Their amounts have already been
+    /// subtracted.
     private mutating func dateRefundsInOrders() {
         var reversals = ledger.reversals
         for refund in ledger.returns {
@@ -244,7 +245,7 @@ struct FinalOrders {
 
     private mutating func applyReturns(_ tables: [ParsedTable]) {
         dateRefundsInOrders()
-        // The rows of a credit note that are not returns have no amount, or reverse the refund.
+        // In a credit note, a row that is not a return either has no amount or reverses the refund.
         for note in ledger.orders where note.isReturn && !note.isReplaced {
             let reason: ExclusionReason = note.reversedRefunds > 0 ? .reversed : note.returnRows > 0 ? .repeated : .gone
             account.leaveOut(rows: note.rows, note.reversedRefunds, of: note, as: reason)
@@ -255,7 +256,7 @@ struct FinalOrders {
         let haveOriginalNumbers = ledger.returns.contains {
             !$0.isOriginalCertain && sales.sale(named: $0.original) != nil
         }
-        // Process the returns that name their sale first, so that no other return uses up that sale's amount.
+        // Returns that name their sale go first, so that no other return uses up that sale's amount.
         let queue = ledger.returns.enumerated().filter { _, refund in
             ledger.orders[Int(refund.order)].isReturn && !ledger.orders[Int(refund.order)].isReplaced
         }.map { index, refund in
@@ -283,8 +284,8 @@ struct FinalOrders {
         }
     }
 
-    /// Subtracts a return from the sale that it names, or else from the customer's earlier orders. Returns nil if all of
-    /// it was subtracted, or else the reason for leaving out the `rest`.
+    /// Subtracts a return from the sale that it names, or else from the customer's earlier orders. Returns nil if the
+    /// whole amount was subtracted. Otherwise returns the reason for leaving out `rest`.
     private mutating func apply(_ refund: Return, _ rest: inout Int64, namesSale: Bool, _ sales: SaleMatcher)
         -> ExclusionReason?
     {
@@ -308,7 +309,7 @@ struct FinalOrders {
         return rest > 0 ? .excessRefund : nil
     }
 
-    /// Subtracts as much of `rest` from a final order as remains of that order.
+    /// Subtracts `rest` from a final order, up to the order's remaining amount.
     private mutating func subtract(_ rest: inout Int64, of refund: Return, from sale: Int) {
         let (note, part) = (ledger.orders[Int(refund.order)], min(rest, orders[sale].remaining))
         rest -= part

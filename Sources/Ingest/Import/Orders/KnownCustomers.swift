@@ -8,8 +8,8 @@ struct KnownCustomers {
 
     init() {}
 
-    /// Reads the tables of the file that the user passed with `--customers`. If they link no address to a number, `file`
-    /// stays empty.
+    /// Reads the tables of the file that the user passed with `--customers`. `file` is set only if the tables link at
+    /// least one address to a customer number.
     init(file: String, _ tables: [Table], _ links: CustomerLinks) throws(Refusal) {
         for table in tables { try learn(from: table, links) }
         if !numbers.isEmpty { self.file = file }
@@ -44,7 +44,7 @@ struct KnownCustomers {
     /// Returns the customer number for `name`, or nil if the name is unknown.
     func number(of name: String) -> String? { numbers.isEmpty ? nil : numbers[name.lowercased()] }
 
-    /// Returns the names that are not customer numbers in the export, and do not look like such numbers.
+    /// Returns the names that neither match nor resemble the export's customer numbers.
     func unmatched(among names: some Sequence<String>) -> [String] {
         let ids = Set(numbers.values)
         let commonKind = CustomerNames.mostCommonKind(of: ids)
