@@ -15,14 +15,15 @@ package struct Question: Equatable, Sendable {
     /// The name of the option that the answer sets.
     package var option: String
     package var text: String
-    /// The possible answers. It is empty for the time zone and the currency, which are typed in.
+    /// The possible answers. The list is empty for the time zone and the currency, which are entered as free text.
     package var choices: [Choice] = []
     package var suggestion: String?
 
-    /// Whether the answer may name several choices. The answers to several such questions add up.
+    /// Whether the answer may name several choices. If there are several such questions, their answers are combined.
     package var takesList: Bool { option == "no-sales" }
 
-    /// Returns the options that `answer` stands for. `zoneName` returns the exact name of a zone as someone typed it.
+    /// Returns the options that `answer` stands for. `zoneName` converts a time zone name, as the user typed it, to its
+    /// exact spelling.
     package func options(for answer: String, zoneName: (String) -> String?) throws(Refusal) -> [String: String] {
         let answer = Question.trimmed(answer)
         if option == "zone" {
@@ -41,8 +42,8 @@ package struct Question: Equatable, Sendable {
                     : "'\(answer)' may be \(codes.joined(separator: " or ")). Type the code.")
         }
         guard takesList else { return try choice(answer).options }
-        // If `--no-sales` has any value, all unknown statuses that it does not list count as sales. So pass a dummy
-        // value that matches no status. The word "none" would not do, because a column may contain it.
+        // Once `--no-sales` is set, any unknown status that it omits counts as a sale, so pass a dummy value that
+        // matches no status. The word "none" would not do, because a column may contain it.
         if answer.lowercased() == "none" { return [option: "unknown-ones-count"] }
         let isNumbers = answer.allSatisfy { $0.isWholeNumber || $0 == " " || $0 == "," }
         var names: [String] = []
@@ -88,7 +89,8 @@ extension Question {
 
     static let dateOrders = [(name: "dmy", detail: "day"), (name: "mdy", detail: "month")]
 
-    /// Asks which column has a role. It offers `candidates`, or else every column that could have the role.
+    /// Asks which column has a role. The choices are `candidates` if given, and otherwise every column that could have
+    /// the role.
     static func column(_ role: ImportChoices.Role, in table: Table, among candidates: [Int]? = nil) -> Question {
         let columns =
             candidates
@@ -110,19 +112,19 @@ extension Question {
             case .amount: ("has the amount", nil)
             case .order: ("has the order number", "each row is an order")
             case .quantity: ("has the quantity", "each row is a single item")
-            case .refunded: ("has the refunded amount", "no column has it")
+            case .refunded: ("has the refunded amount", "there is no such column")
             }
         if let absence { values.append(("none", absence)) }
         return .values(role.rawValue, "Which column of \(table.name) \(subject)?", values)
     }
 
-    /// Asks whether a row's amount is the column `total`, or the column `price` times the column `quantity`.
+    /// Asks whether a row's amount comes from the `total` column or from `price` times `quantity`.
     static func amount(in table: Table, total: Int, orPrice price: Int, times quantity: Int) -> Question {
         let (total, price, quantity) = (
             table.columns[total].text, table.columns[price].text, table.columns[quantity].text
         )
         return Question(
-            option: "amount", text: "What is the amount of a row of \(table.name)?",
+            option: "amount", text: "What is the amount of each row in \(table.name)?",
             choices: [
                 Choice(
                     name: "product", detail: "'\(price)' times '\(quantity)'",

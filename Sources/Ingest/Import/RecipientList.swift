@@ -1,17 +1,17 @@
 // Reads the recipients of a campaign from a CSV, TSV or XLSX file (docs/campaigns.md). Each recipient belongs to a
-// group, or arm, which is a variant of the campaign or its control group.
+// group, also called an arm. A group is either a campaign variant or the control group.
 import Codec
 import Model
 
 package struct RecipientList {
-    /// The options of `rfmd campaigns` that say how to read a list.
+    /// The `rfmd campaigns` options that control how a list is read.
     package struct Choices {
         package var customerColumn: String?
-        /// The value `none` means that all rows are one group.
+        /// The value `none` puts all rows in a single group.
         package var groupColumn: String?
         package var sentColumn: String?
         package var control: String?
-        /// The time of sending for rows that have none, in ms.
+        /// The default send time in ms, for rows without one.
         package var sentAt: Int64?
         package var dateOrder: DateOrder?
 
@@ -38,7 +38,7 @@ package struct RecipientList {
     private var sheets: [Sheet] = []
     private var entries: [Entry] = []
     private var ambiguousDate: (text: String, entry: Int)?
-    /// The first cell that names a control group, but is not in the column of groups.
+    /// The first cell outside the group column that names a control group.
     private var strayControl: (text: String, column: String, entry: Int)?
 
     private static let maxGroups = 20
@@ -53,7 +53,7 @@ package struct RecipientList {
         "control", "control group", "holdout", "hold out", "held out", "kontrolle", "kontrollgruppe", "对照", "对照组",
     ]
 
-    /// `zone` applies to times that name none. `now` is the wall-clock time in ms.
+    /// `zone` is the default for times without a time zone. `now` is the wall-clock time in ms.
     package init(_ file: any ImportFile, _ choices: Choices, zone: ZoneTable, now: Int64) throws(Refusal) {
         self.choices = choices
         if try TableFinder.isArchive(file) {
@@ -61,7 +61,7 @@ package struct RecipientList {
                 ($0.name, $0.sheet, $0.rows)
             }
         } else {
-            // A list of nothing but ids has no separator to detect.
+            // A plain list of ids has no separator to detect.
             let text = try TextStream(file, try TextEncoding.detect(file))
             let dialect = try Dialect.detect(text) ?? Dialect(separator: 0x2C)
             sheets = [(file.shortName, nil, DelimitedRows(text, dialect, name: file.shortName))]
@@ -137,8 +137,8 @@ package struct RecipientList {
         }
         let customer = customerColumn(columns) ?? 0
         let hasGroups = choices.groupColumn?.lowercased() != "none"
-        // `segment` is used as the group only if there is no column such as `group`. Otherwise it describes the
-        // customer.
+        // `segment` is used as the group only if there is no column such as `group`. If there is one, `segment` just
+        // describes the customer.
         let segment: Int? = columns.firstIndex { hasGroups && $0.normalised == "segment" }
         let group =
             try chosen(hasGroups ? choices.groupColumn : nil, "--group names no column")
@@ -190,12 +190,12 @@ package struct RecipientList {
         }
         report += "\(name): \(read.isEmpty ? "each row is a customer" : read.joined(separator: ", "))\n"
         if let first = anonymous.first {
-            report += "Left out: \(anonymous.count.counted("row")) without a customer, the first in row \(first)\n"
+            report += "Left out: \(anonymous.count.counted("row")) without a customer (the first is row \(first))\n"
         }
     }
 
-    /// Returns the first column whose name suggests the time of sending and that contains a date. The second condition
-    /// excludes a count such as `Emails sent`.
+    /// Returns the first column that is named like a send time and contains a date. Requiring a date rules out counts
+    /// such as `Emails sent`.
     private func sentColumn(_ columns: [ColumnName], _ rows: any RowSource, below headerRow: Int) throws(Refusal)
         -> Int?
     {
@@ -230,7 +230,7 @@ package struct RecipientList {
         return Self.controlNames.contains(name) || name == choices.control?.lowercased()
     }
 
-    /// Refuses a list whose only control group is in a column that was not read.
+    /// Throws if a control group is mentioned only in an unused column.
     private func requireNoOverlookedControl() throws(Refusal) {
         guard let stray = strayControl, !entries.contains(where: { isControl($0.group ?? "") }) else { return }
         throw refusal(
@@ -239,7 +239,7 @@ package struct RecipientList {
         )
     }
 
-    /// Returns each entry's arm. Spellings that differ only in case are one group.
+    /// Returns each entry's arm. Group names are compared case-insensitively.
     private mutating func arms() throws(Refusal) -> [String] {
         var names: [String] = []
         var indices: [String: Int] = [:]
@@ -265,7 +265,7 @@ package struct RecipientList {
         if let control = choices.control {
             guard let index = indices[control.lowercased()], entries[0].group != nil else {
                 let known =
-                    entries[0].group == nil ? "Name the column of groups with --group" : "Its groups are \(listed)"
+                    entries[0].group == nil ? "Name the group column with --group" : "Its groups are \(listed)"
                 throw Refusal("--control: the list has no group '\(control)'. \(known)")
             }
             arms[index] = Assignment.holdoutName
@@ -285,7 +285,7 @@ package struct RecipientList {
         return groups.map { arms[$0] }
     }
 
-    /// Returns each entry's time of sending. A date stands for the start of that day.
+    /// Returns each entry's send time. A date stands for the start of that day.
     private func times(zone: ZoneTable, now: Int64) throws(Refusal) -> [Int64] {
         let order = try dateOrder()
         let stated = entries.map { entry -> Int64? in
@@ -293,8 +293,8 @@ package struct RecipientList {
             let local = day * CivilTime.millisecondsPerDay + (time.timeOfDay ?? 0)
             return time.offset.map { local - $0 } ?? zone.timestamp(ofLocal: local)
         }
-        // A control group was sent nothing, so its rows often have no date. If all dated rows are from the same day,
-        // rows without a date get the earliest of their times.
+        // Nothing is sent to a control group, so its rows often have no date. If all dated rows are from the same day,
+        // the undated rows get the earliest time found.
         let known = stated.compactMap(\.self)
         let isOneDay = Set(known.lazy.map { zone.day(of: $0) }).count == 1
         let fallback = choices.sentAt ?? (isOneDay ? known.min() : nil)
@@ -304,7 +304,8 @@ package struct RecipientList {
                 throw known.isEmpty
                     ? Refusal("\(sheets[entry.sheet].name) does not say when the campaign was sent: add --sent DATE")
                     : refusal(
-                        entry, "the date is empty, and the other rows have several: fill it in, or add --sent DATE")
+                        entry,
+                        "the date is empty, and the other rows have different dates: fill it in, or add --sent DATE")
             }
             guard time > 0, time <= now + CivilTime.millisecondsPerDay else {
                 throw refusal(

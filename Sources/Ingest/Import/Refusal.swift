@@ -9,17 +9,17 @@ package struct Refusal: Error, Equatable {
     package init(_ message: String) { self.message = message }
 
     /// Creates a refusal with questions. A multiple-choice question without choices is dropped, because it cannot be
-    /// answered. The time zone and the currency are typed in, so they need no choices.
+    /// answered. The time zone and the currency are entered as free text, so they need no choices.
     init(_ message: String, asking questions: [Question]) {
         self.message = message
         self.questions = questions.filter { !$0.choices.isEmpty || ["zone", "currency"].contains($0.option) }
     }
 }
 
-/// Collects the refusals of one import, so that the user learns of all missing options at once. After a refusal, the
-/// import assumes a value and continues, but only in order to find further errors.
+/// Collects the refusals of one import, so that the user sees all missing options at once. After a refusal, the import
+/// assumes a value and continues, but only in order to find further errors.
 final class Refusals {
-    /// An option that applies to all tables, so that one refusal about it is enough.
+    /// An option that applies to all tables, and therefore needs to be reported only once.
     enum Option {
         case zone, currency, dates, decimal
     }
@@ -39,7 +39,7 @@ final class Refusals {
         }
     }
 
-    /// Returns the result of `step`. If it throws, this adds the refusal and returns nil.
+    /// Returns the result of `step`. If `step` throws, adds the refusal and returns nil.
     @discardableResult
     func attempt<Value>(about option: Option? = nil, _ step: () throws(Refusal) -> Value) -> Value? {
         do throws(Refusal) { return try step() } catch {
@@ -59,10 +59,11 @@ final class Refusals {
 }
 
 extension String {
-    /// The string quoted for a shell. Users copy suggested options, and text from a file must not be interpreted there.
+    /// The string quoted for a shell. Users paste suggested options into a shell, which must not interpret text that
+    /// came from a file.
     var shellQuoted: String { "'\(replacing("'", with: "'\\''"))'" }
 
-    /// The string as one word of a command line. It is quoted only if a shell would otherwise interpret it.
+    /// The string as a single command-line argument. It is quoted only if a shell would otherwise interpret it.
     package var commandLineWord: String {
         let isPlain = !isEmpty && allSatisfy { $0.isLetter || $0.isWholeNumber || "-_./:,+@".contains($0) }
         return isPlain ? self : shellQuoted

@@ -1,5 +1,6 @@
-// Compares the import files with the live records, which are those already in rfmd's Kafka input topics. It finds each
-// order's existing customer, each customer's id in those topics, and the orders that rfmd may already know.
+// Compares the import files with the live records, which are those already in rfmd's Kafka input topics. The comparison
+// finds the customer that each order already belongs to, each customer's id in those topics, and the orders that rfmd
+// may have seen before.
 import Intake
 import Model
 
@@ -23,24 +24,27 @@ package final class LiveRecords {
     /// numbering every day.
     private var orderIndexes: [String: Int32] = [:]
     private var owners: [Int32: Owner] = [:]
-    /// The other customers under whom an order has appeared. An order can move from one customer to another. Because
-    /// the partitions are read one after another, the former owner's record may be read after the current owner's.
+    /// The other customers that each order has been assigned to. An order can move from one customer to another.
+    /// Because the partitions are read one after another, the former owner's record may be read after the current
+    /// owner's.
     private var otherOwners: [Int32: [Owner]] = [:]
     /// Maps a customer's id in the files to their id in the live records. Both are indexes into the ledger's customers.
     private var liveIDs: [Int32: Int32] = [:]
     /// A sample of live customer ids, large enough to show which id formats are in use.
     private var sampledLiveIDs: Set<String> = []
-    /// The number of live orders within the files' time span that are in the files, and the number that are not.
+    /// Counts of the live orders that fall within the files' time span, split by whether the files contain them.
     private var (liveOrdersInFiles, liveOrdersNotInFiles) = (0, 0)
     private let fileTimeRange: ClosedRange<Int64>
 
-    /// The refunded orders from files with an unknown export time, mapped to the newest timestamp in that file.
+    /// Maps each refunded order to the newest timestamp in its file. Only files with an unknown export time are
+    /// included.
     private var refundedAsOf: [Int32: Int64] = [:]
-    /// For each order in `refundedAsOf`, the time of the latest live refund that is newer than the order's file.
-    /// `lastUpdates` holds the time of the latest live order update.
+    /// The time of the latest live refund for each order in `refundedAsOf`. Only refunds that are newer than the
+    /// order's file are recorded.
     private var laterRefunds: [Int32: Int64] = [:]
+    /// The time of the latest live order update for each order in `refundedAsOf`.
     private var lastUpdates: [Int32: Int64] = [:]
-    /// The imported orders whose id is used by a different live order, each with that live order's customer.
+    /// The imported orders that share an id with a different live order. The value is the live order's customer.
     private var idCollisions: [Int32: Int32] = [:]
 
     private static let maxSampledIDs = 100_000
@@ -61,21 +65,21 @@ package final class LiveRecords {
 
     /// Adds one record: its customer, and its order if it has one. Returns whether the files contain the order.
     ///
-    /// `isImported` marks a record from an earlier import, which is no evidence of how the shop identifies its
+    /// `isImported` marks a record from an earlier import, which says nothing about how the shop identifies its
     /// customers.
     @discardableResult
     package func add(customer: String, order: (id: String, time: Int64)?, isImported: Bool) -> Bool {
         let customer = survivor(of: customer)
         importer.links.addLiveCustomer(customer)
-        // Ids from an earlier import are normally ignored. They count if this import has only profiles, which must
-        // match those ids too.
+        // Ids from an earlier import are normally ignored. The exception is an import that has only profiles, because
+        // the profiles must match those ids too.
         if !isImported || importer.tables.isEmpty { recordCustomerID(customer) }
         guard let order else { return false }
         let isInSpan = !isImported && fileTimeRange.contains(order.time)
         let candidate = orderIndexes[order.id] ?? orderIndexes[LiveRecords.withoutDateSuffix(order)]
         guard let index = candidate, index >= 0, isSame(order, as: ledger.orders[Int(index)]) else {
-            // Two systems may date one order a few days apart, but not months apart. This is a different order with the
-            // same id.
+            // Two systems may date the same order a few days apart, but not months apart. A larger gap means that a
+            // different order has the same id.
             if let candidate, candidate >= 0, let time = ledger.orders[Int(candidate)].time,
                 abs(time - order.time) > OrderLedger.maxDateDifference
             {
@@ -104,7 +108,7 @@ package final class LiveRecords {
         if owners[index]?.customer == former, let other = otherOwners[index]?.popLast() { owners[index] = other }
     }
 
-    /// Returns the id into which rfmd has merged this one, or else the id itself.
+    /// Returns the id that rfmd has merged `id` into, or `id` itself if it has not been merged.
     package func survivor(of id: String) -> String {
         let aliases = importer.links.liveAliases
         return aliases.isEmpty ? id : String(decoding: aliases.survivor(of: Array(id.utf8)), as: UTF8.self)
@@ -140,7 +144,7 @@ package final class LiveRecords {
     }
 
     /// Returns whether a live order is the same as an imported order with that id. Short order ids may be reused every
-    /// year or every day, so their times must be closer.
+    /// year or every day, so the time tolerance is smaller for them.
     private func isSame(_ live: (id: String, time: Int64), as order: Order) -> Bool {
         guard let time = order.time else { return false }
         let tolerance = live.id.utf8.count >= 8 ? OrderLedger.maxDateDifference : CivilTime.millisecondsPerDay
@@ -155,7 +159,8 @@ package final class LiveRecords {
     /// Assigns each order to the customer that it already has in the topics, and moves that customer's other orders
     /// with it. Returns a summary for the user.
     ///
-    /// Throws, and changes nothing, if one person would become two customers or a refund might be deducted twice.
+    /// Throws without changing anything if one person would be split into two customers or a refund might be deducted
+    /// twice.
     package func reconcile() throws(Refusal) -> String {
         let matchedIDs = matchedCustomers()
         if let problem = mismatch(matchedIDs) { throw Refusal(problem) }
@@ -210,8 +215,8 @@ package final class LiveRecords {
             // Records with the customer's account id may have expired, leaving only their guest orders.
             matchedIDs = matchedIDs.filter { $0 == $1 || !liveTopicsUse(CustomerIDKind(ledger.customers[Int($0)])) }
         }
-        // A customer whose orders appear under another live id gets that id. If there are several, the latest order
-        // decides.
+        // A customer whose orders appear under another live id gets that id. If there are several such ids, the one on
+        // the latest order wins.
         for order in importer.finalOrders.orders {
             let fileCustomer = ledger.orders[Int(order.ledgerIndex)].customer
             guard liveIDs[fileCustomer] == nil, let owner = owners[order.ledgerIndex], owner.isLive else { continue }

@@ -12,17 +12,18 @@ struct Order {
     var offsetQuarterHours: Int8 = 0
     /// An index into the ledger's currencies, or -1 if the currency is unknown.
     var currency: Int16 = -1
-    /// Whether a row names the currency, so that it is not merely the table's default.
+    /// Whether the currency comes from a row rather than from the table's default.
     var statesCurrency = false
     var table: Int32
-    /// The number of the order's first row in the file.
+    /// The row number at which the order first appears in the file.
     var row: Int32
-    /// The number of the order's rows that are not returns, and the number of those that are.
+    /// The number of rows in the order, excluding returns.
     var rows: Int32 = 0
+    /// The number of return rows in the order.
     var returnRows: Int32 = 0
     var status: OrderStatus?
     var isPaid = false
-    /// Whether this is a payment. If the customer has invoices, it settles one of them and is not a new order.
+    /// Whether this is a payment. If the customer has invoices, a payment settles one of them and is not a new order.
     var isPayment = false
     /// The amount that was refunded and later recovered, as with a chargeback that the shop won.
     var reversedRefunds: Int64 = 0
@@ -41,20 +42,20 @@ struct Order {
     var remaining = RowSum()
     /// The total of the order's negative rows.
     var deducted: Int64 = 0
-    /// Whether `deducted` is a refund rather than a discount, because a row has a different time or is marked as a
-    /// refund.
+    /// Whether `deducted` is a refund rather than a discount. It is a refund if a negative row has a different time
+    /// from the order or is marked as a refund.
     var deductionIsRefund = false
     /// Whether all of the order's rows are returns.
     var isReturn = false
-    /// Whether the same order in another table supersedes this one. That table is newer, or has the same export time
-    /// and was read first.
+    /// Whether a copy of this order in another table supersedes it. The newer table wins. If the export times are
+    /// equal, the table that was read first wins.
     var isReplaced = false
     /// The index of the order with the same number in an earlier table, or -1.
     var duplicateOf: Int32 = -1
     /// Whether rfmd has received this order before, or may have.
     var isAlreadyKnown = false
 
-    /// The sum of the amounts in the order's rows, in which returns are negative.
+    /// The sum of the order's row amounts, with returns counted as negative.
     var sumOfRows: Int64 { amount.sum &+ reversedRefunds &- deducted }
 
     static let quarterHour: Int64 = 900_000
@@ -88,10 +89,10 @@ struct Return {
     var order: Int32
     /// The number of the original sale, or an empty string if the row has none.
     var original: String
-    /// If false, `original` may be the return's own number instead.
+    /// Whether `original` is known to refer to the sale. If false, it may be the return's own number.
     var isOriginalCertain: Bool
-    /// Whether the refund status describes the order itself, rather than a separate refund. It applies only if no other
-    /// row records the order as a sale.
+    /// Whether the refund status describes the order itself, rather than a separate refund. Such a status applies only
+    /// if no other row records the order as a sale.
     var statusDescribesOrder: Bool
     var time: Int64?
     var minorUnits: Int64
@@ -131,15 +132,15 @@ final class OrderLedger {
     var soldLines: [SoldLine] = []
     /// The number of reversed refunds for each order and amount.
     private(set) var reversals: [RefundReversal: Int] = [:]
-    /// The duplicate orders whose amounts differ between tables: the one that counts, and the one that does not.
+    /// Pairs of duplicate orders whose amounts differ between tables. Only `kept` counts.
     private(set) var conflicts: [(kept: Int, other: Int)] = []
-    /// For each order that another table supersedes, the index of the order that supersedes it.
+    /// Maps the index of each superseded order to the index of its replacement.
     private(set) var replacements: [Int32: Int32] = [:]
     private(set) var customers: [String] = []
     private(set) var currencies: [(code: String, exponent: Int)] = []
     private var orderIndexes: [String: Int32] = [:]
     private var customerIndexes: [String: Int32] = [:]
-    /// Customer indexes by the other identifiers in their rows. The index is -1 if several customers share an
+    /// Maps a customer's other identifiers to the customer's index. The index is -1 if several customers share an
     /// identifier.
     private var aliases: [String: Int32] = [:]
     private var products: [String: Int32] = [:]
@@ -198,7 +199,7 @@ final class OrderLedger {
         return Int16(currencies.count - 1)
     }
 
-    /// Returns the number of decimal places of a currency. An unknown currency has two.
+    /// Returns the number of decimal places of a currency. The default for an unknown currency is two.
     func exponent(of currency: Int16) -> Int { currency < 0 ? 2 : currencies[Int(currency)].exponent }
 
     /// Returns the index of the order with this number in this table, and creates the order if necessary.
@@ -269,7 +270,7 @@ final class OrderLedger {
         return false
     }
 
-    /// The largest difference between two exports' dates for the same order. One may use the order date and the other
-    /// the payment date.
+    /// The maximum difference between the dates that two exports give for the same order. One export may use the order
+    /// date and the other the payment date.
     static let maxDateDifference = 60 * CivilTime.millisecondsPerDay
 }

@@ -4,7 +4,7 @@ import Model
 /// The values of one row.
 struct RowValues {
     var customer: String?
-    /// The name of a guest, if the row has no other customer.
+    /// The guest's name. It is set only if `customer` is nil.
     var guest: String?
     var time: ParsedTime?
     /// The amount in minor units before discounts, with the sign that the file gives it.
@@ -15,14 +15,14 @@ struct RowValues {
     var isPartlyRefunded: Bool
     var isReturn: Bool
 
-    /// Returns an amount of this row with the sign that it has in the reconciliation.
+    /// Returns one of this row's amounts with the sign that the reconciliation uses.
     func signed(_ amount: Int64) -> Int64 { status == .refundReversed ? abs(amount) : isReturn ? -abs(amount) : amount }
 }
 
-/// Counts the rows with a time or an amount that is present but cannot be read.
+/// Counts the rows that contain an unreadable time or amount. Empty cells are not counted.
 struct UnreadableRows {
     var rows = 0
-    /// The number of rows that have such a cell or a readable amount.
+    /// The number of rows that have either an unreadable cell or a readable amount.
     var checkedRows = 0
     var first: (text: String, row: Int, column: Int)?
 }
@@ -34,7 +34,7 @@ extension OrderReader {
         let amount = minorUnits(row, &currency)
         // A footer may have arbitrary text in the status column. Do not refuse that text as an unknown status.
         var status = status(row, isFooter: time == nil && amount == nil)
-        // In a table of returns, some were only requested, and do not count.
+        // A returns table may also list returns that were only requested. Those do not count.
         if isReturnsTable && status != .open && status != .gone { status = .refund }
         return RowValues(
             customer: customer, guest: customer == nil ? guest(row) : nil, time: time, amount: amount,
@@ -53,20 +53,20 @@ extension OrderReader {
         return status == .refund || isNegative || columns.quantity.map(row.hasMinus) ?? false
     }
 
-    /// Returns whether the row has text in the amount column, but no amount that can be read.
+    /// Returns whether the row's amount column contains text that cannot be parsed as an amount.
     func hasUnreadableAmount(_ row: Row, _ values: RowValues) -> Bool {
         guard values.amount == nil else { return false }
         return !row[amountColumns[0]].isEmpty && !row.isMergedCopy(amountColumns[0])
     }
 
-    /// Returns the first column of the row whose time or amount cannot be read.
+    /// Returns the first column in which the row has an unreadable time or amount.
     func unreadableColumn(_ row: Row, _ values: RowValues) -> Int? {
         if values.time == nil, let column = columns.times.first(where: { !row[$0].isEmpty }) { return column }
         if hasUnreadableAmount(row, values) {
             guard case .product(let price, let quantity) = columns.amount else { return amountColumns[0] }
             return CellAmount.shape(row[price]) == nil ? price : quantity
         }
-        // The discounts come last. They may be percentages or voucher codes.
+        // Skip the discount columns, which come last. They may contain percentages or voucher codes.
         return amountColumns.dropFirst().dropLast(columns.discounts.count).first {
             !row[$0].isEmpty && CellAmount.shape(row[$0]) == nil && !StatusWords.isPlaceholder(row.text($0))
         }
@@ -85,14 +85,14 @@ extension OrderReader {
         return inheritsCustomerFromAbove && !namesAnotherBuyer(row) ? lastCustomer : nil
     }
 
-    /// Returns whether the row has a buyer cell that is not empty and differs from the previous customer's row. Any
-    /// text counts, even `guest`.
+    /// Returns whether any buyer cell has text that differs from the same cell in the previous customer's row. Any text
+    /// counts, even `guest`.
     private func namesAnotherBuyer(_ row: Row) -> Bool {
         zip(columns.buyerColumns, lastBuyerCells).contains { !row[$0].isEmpty && row.text($0) != $1 }
     }
 
     /// Returns the name of the row's guest, or nil. If the row's email address is a placeholder, the name is assumed to
-    /// be one too.
+    /// be a placeholder too.
     private func guest(_ row: Row) -> String? {
         guard let name = name(row, columns.guestName) else { return nil }
         return columns.customers.contains { CustomerText.isPlaceholderAddress(row.text($0)) } ? nil : name
@@ -190,7 +190,8 @@ extension OrderReader {
     /// Returns whether the paid or owed column shows that nothing has been paid.
     private func isUnpaid(_ row: Row) -> Bool {
         guard columns.paid ?? columns.owed != nil, case .column(let amount) = columns.amount else { return false }
-        // A user who lists an unpaid status in `--sales`, as for cash on delivery, knows that the money is still owed.
+        // A user who lists an unpaid status in `--sales`, as for cash on delivery, wants those orders to count even
+        // though the money is still owed.
         if let chosen = columns.salesOptionColumn, !unpaidSaleStatuses.isEmpty,
             unpaidSaleStatuses.contains(ColumnName.normalised(row.text(chosen)))
         {
@@ -221,8 +222,7 @@ extension OrderReader {
         return found == .closed ? closedStatus : found
     }
 
-    /// Interprets a column that does not decide whether an order counts, but can show that it was cancelled or
-    /// returned.
+    /// Interprets a secondary status column, which can only show that an order was cancelled or returned.
     private func cancellationOrReturnStatus(_ text: String, _ found: OrderStatus?, _ column: Int) -> OrderStatus? {
         let normalisedText = ColumnName.normalised(text)
         // If the table has no other status column, an order that is still in progress counts as a sale.
@@ -272,8 +272,8 @@ extension OrderReader {
         }
     }
 
-    /// Applies the row's discounts to `amount`, which is price times quantity and is negative for a return. `isFirst`
-    /// is true for the order's first row.
+    /// Applies the row's discounts to `amount`. The amount is price times quantity, and is negative for a return.
+    /// `isFirst` is true for the order's first row.
     func discounted(
         _ amount: Int64, _ row: Row, isFirst: Bool, _ currency: inout Int16
     ) -> Int64 {

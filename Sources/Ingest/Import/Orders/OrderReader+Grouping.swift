@@ -10,7 +10,7 @@ extension OrderReader {
     func orderIndex(_ row: Row, _ values: inout RowValues) -> Result<Int, ExclusionReason> {
         let (time, amount, status) = (values.time?.timestamp, values.amount, values.status)
         // If the order number is missing or reused, the guest's name is needed to identify the order. Otherwise the
-        // name is not used yet, because another row of the order may have a customer id.
+        // name is held back, because another row of the order may have a customer id.
         if time != nil, columns.areNumbersReused || columns.orderKey.map({ row[$0].isEmpty }) ?? true {
             values.customer = values.customer ?? values.guest
         }
@@ -63,7 +63,7 @@ extension OrderReader {
         return .success(index)
     }
 
-    /// Returns why a row without an order number is not an order, given that it lacks a customer, a time or an amount.
+    /// Returns the reason for excluding a row that has no order number and also lacks a customer, a time or an amount.
     private func missingValue(_ row: Row, _ values: RowValues) -> ExclusionReason {
         let (isNamed, isUnreadable) = (values.customer != nil || values.guest != nil, hasUnreadableAmount(row, values))
         if values.time != nil {
@@ -73,8 +73,8 @@ extension OrderReader {
         return hasAmount && isNamed && !row.isTotalRow ? .noTime : .total
     }
 
-    /// Returns whether the row continues an order in a table where only the first item has the order number, but every
-    /// item has the customer and the time.
+    /// Returns whether the row continues the order at `index`. In some tables, only the first item has the order
+    /// number, but every item has the customer and the time.
     private func continues(_ index: Int, _ row: Row, _ customer: String?, _ time: Int64?) -> Bool {
         guard let key = columns.orderKey, row[key].isEmpty, let product = columns.product, !row[product].isEmpty else {
             return false
@@ -95,8 +95,8 @@ extension OrderReader {
         }
     }
 
-    /// Finds or creates the order for a number. Tills restart at 1 every day, so the same number is a different order
-    /// if the customer differs or the dates are months apart. `time` is only set for a sale.
+    /// Finds or creates the order for a number. Tills restart their numbering at 1 every day, so the same number refers
+    /// to a different order if the customer differs or the dates are months apart. `time` is only set for a sale.
     private func order(_ key: String, _ customer: String?, _ time: Int64?, _ row: Row) -> Int {
         if let lastOrder, key == lastKey, matches(customer, lastOrder), matches(time, lastOrder),
             matchesDay(time, lastOrder)
@@ -115,7 +115,7 @@ extension OrderReader {
         return order("\(key)/\(CivilTime.text(time).prefix(10))", of: customer, sharingNumberWith: index, row)
     }
 
-    /// Finds or creates this customer's order with a number that the order at index `other` also uses.
+    /// Finds or creates this customer's order when its number is already taken by the order at index `other`.
     private func order(_ id: String, of customer: String, sharingNumberWith other: Int, _ row: Row) -> Int {
         let count = ledger.orders.count
         let customerOrder = ledger.order("\(id)\n\(customer)", table: tableIndex, row: row.number)
@@ -129,7 +129,8 @@ extension OrderReader {
         return customerOrder
     }
 
-    /// Returns whether `time` is on the order's day. This is only checked in tables that reuse order numbers regularly.
+    /// Returns whether `time` falls on the same day as the order. This is only checked in tables that reuse order
+    /// numbers regularly.
     private func matchesDay(_ time: Int64?, _ index: Int) -> Bool {
         guard columns.areNumbersReused, let time, let orderTime = ledger.orders[index].time else { return true }
         return ledger.orders[index].day(of: time) == ledger.orders[index].day(of: orderTime)

@@ -1,5 +1,5 @@
 // Reads the rows of one imported table into the order ledger, which collects the orders of all tables. Each row is also
-// counted in the reconciliation, which shows that no row or amount gets lost.
+// counted in the reconciliation, which verifies that no row or amount is lost.
 import Codec
 import Model
 
@@ -13,57 +13,58 @@ final class OrderReader {
     let moneyParser: MoneyParser
     private let recordsSoldLines: Bool
     private let refusals: Refusals
-    /// The columns that hold amounts. The first has the row's own amount.
+    /// The columns that hold amounts. The first column is the row's main amount.
     let amountColumns: [Int]
     private(set) var unreadable = UnreadableRows()
-    /// The statuses whose meaning is not known, by column.
+    /// The unrecognised statuses, by column.
     var unknownStatuses: [Int: Set<String>] = [:]
     /// The names of guests by order index. A name applies only if no row of the order has a customer id.
     private var guests: [Int: String] = [:]
     private(set) var rowCount = 0
-    /// The count and sum of the amounts since the last subtotal. `runningTotal` covers the whole table so far.
+    /// The count and sum of the amounts since the last subtotal.
     private var rowsAbove: (count: Int, sum: Int64) = (0, 0)
+    /// The sum of all amounts in the table so far.
     private var runningTotal: Int64 = 0
     /// The index of the previous row's order.
     var lastOrder: Int?
     var lastKey = ""
-    /// The latest time in the table. The table shows its orders' state as of at least that time.
+    /// The latest time in the table. The order states in the table are at least this recent.
     var latestTime = Int64.min
     /// The UTC offset in which `latestTime` was written, in ms.
     var utcOffset: Int64 = 0
-    /// `continuationRows` counts the rows after an order's first. `lineTotalRows` counts those among them whose amount
-    /// equals their own price times quantity.
+    /// The number of continuation rows whose amount equals the row's price times quantity.
     private(set) var lineTotalRows = 0
+    /// The number of continuation rows, which are all rows of an order except the first.
     private(set) var continuationRows = 0
     let closedStatus: OrderStatus
-    /// The meaning of each status seen so far, by column. It is nil for a status that carries no information.
+    /// The meaning of each status seen so far, by column. The meaning is nil if the status carries no information.
     var statusCache: [Int: [String: OrderStatus?]] = [:]
     /// Whether the statuses are order states rather than document types such as `Sale` and `Refund`.
     private let statusesAreStates: Bool
-    /// Whether every row is a return, so that its order number refers to the original sale.
+    /// Whether every row is a return. If so, a row's order number refers to the original sale.
     let isReturnsTable: Bool
     /// Whether the table lists invoices. An invoice and its payment row then count as one sale.
     let hasInvoices: Bool
     /// The previous row's customer, which a ditto mark (`"`) refers to.
     private(set) var lastCustomer: String?
-    /// With `--named-once`, the text of `Columns.buyerColumns` in the row that named `lastCustomer`.
+    /// The cells of `Columns.buyerColumns` in the row that named `lastCustomer`. Used only with `--named-once`.
     private(set) var lastBuyerCells: [String]
-    /// Whether an empty customer cell means the customer above.
+    /// Whether a row with an empty customer cell inherits the customer from the row above.
     let inheritsCustomerFromAbove: Bool
     /// The first named column, which is used to detect a repeated header.
     private let header: (column: Int, name: [UInt8])?
     let saleStatuses: Set<String>
-    /// The statuses in `saleStatuses` that normally mean that an order is not paid yet.
+    /// The statuses in `saleStatuses` that normally indicate an unpaid order.
     let unpaidSaleStatuses: Set<String>
     /// The statuses that the user excluded with `--no-sales`.
     let nonSaleStatuses: Set<String>
     let knownCustomers: KnownCustomers
     /// The store for customer attributes and order dimensions (such as categories), and the columns to read them from.
     var portraits: (store: ImportedPortraits, columns: [PortraitColumn])?
-    /// The links between email addresses and accounts. It is nil unless the configuration has `identity`.
+    /// The links between email addresses and accounts. This is set only if `identity` is configured.
     var links: CustomerLinks?
 
-    /// The maximum number of a column's unknown statuses that a refusal lists.
+    /// A refusal lists at most this many unknown statuses per column.
     static let maxUnknownStatuses = 20
 
     init(
@@ -113,17 +114,17 @@ final class OrderReader {
 
     /// Counts the row in the reconciliation, and then either adds it to an order or records why it is left out.
     private func read(_ row: Row) {
-        let account = ledger.reconciliation
+        let reconciliation = ledger.reconciliation
         if isHeader(row) {
-            account.read.rows += 1
-            return account.leaveOut(Tally(rows: 1, 0, in: -1), as: .total, table: tableIndex, row: row.number)
+            reconciliation.read.rows += 1
+            return reconciliation.leaveOut(Tally(rows: 1, 0, in: -1), as: .total, table: tableIndex, row: row.number)
         }
         var values = values(row)
         let reason = record(row, &values)
         let amount = values.signed(values.amount ?? 0)
-        account.read.add(rows: 1, amount, in: values.currency)
+        reconciliation.read.add(rows: 1, amount, in: values.currency)
         if let reason {
-            account.leaveOut(
+            reconciliation.leaveOut(
                 Tally(rows: 1, amount, in: values.currency), as: reason, table: tableIndex, row: row.number)
         }
         if reason == .total || values.status == .gone || values.status == .open { return }
@@ -134,8 +135,8 @@ final class OrderReader {
         unreadable.first = unreadable.first ?? (row.text(column), row.number, column)
     }
 
-    /// Adds the row to its order and returns nil, or returns the reason for leaving it out. A row that names no currency
-    /// gets that of its order.
+    /// Adds the row to its order and returns nil, or returns the reason for leaving it out. A row without a currency
+    /// inherits the order's currency.
     private func record(_ row: Row, _ values: inout RowValues) -> ExclusionReason? {
         if isSubtotal(row, values.amount) { return .total }
         remember(customerOf: row, values)
@@ -179,7 +180,7 @@ final class OrderReader {
         merge(row, into: index, values, status)
         defer { readOtherAmounts(row, into: index, amount, isReturn: isReturn, currency) }
         if let exclusion { return exclusion }
-        // If the order has other rows, it still counts, but with too small a total.
+        // An order with other rows still counts, but its total will be too low.
         if hasUnreadableAmount(row, values) { return unpaid ?? .noAmount }
         ledger.reconciliation.adjust(.discounts, by: discount, in: currency)
         if let amount, isReturn {
@@ -192,15 +193,16 @@ final class OrderReader {
         return nil
     }
 
-    /// Keeps the row's customer, to whom the next row may refer with a ditto mark or an empty cell.
+    /// Remembers the row's customer, because the next row may refer to that customer with a ditto mark or an empty
+    /// cell.
     private func remember(customerOf row: Row, _ values: RowValues) {
         let customer = values.customer ?? values.guest
         if inheritsCustomerFromAbove && customer != lastCustomer { lastBuyerCells = columns.buyerColumns.map(row.text) }
         lastCustomer = customer
     }
 
-    /// Gives the row and its order the same currency. Returns false if the row states a different currency from the
-    /// order's.
+    /// Gives the row and its order the same currency. Returns false if the row explicitly states a conflicting
+    /// currency.
     private func shareCurrency(_ values: inout RowValues, with index: Int) -> Bool {
         let order = ledger.orders[index]
         if order.currency < 0 && values.currency >= 0 {
@@ -260,7 +262,8 @@ final class OrderReader {
     }
 
     /// Returns whether the row is a total, such as `2025-09-30, Total September, 70.00`. The customer cell must be a
-    /// word for a total, or contain one while the rows above add up to the amount.
+    /// word such as `Total`. A cell that merely contains such a word qualifies only if the rows above add up to the
+    /// row's amount.
     private func isSubtotal(_ row: Row, _ amount: Int64?) -> Bool {
         guard let amount else { return false }
         // A row with an order number is an order, whatever its customer is called.
@@ -314,9 +317,9 @@ final class OrderReader {
         ledger.orders[index].row = Int32(row.number)
     }
 
-    /// Returns the reason for excluding this line from an order that counts, if there is one. Some shops cancel single
-    /// items, and the order then consists of the remaining ones. If an order starts with lines that do not count, they
-    /// are excluded here when its first line that counts is read.
+    /// Returns the reason to exclude this line from an order that otherwise counts, or nil to keep the line. Some shops
+    /// cancel individual items, and the order then consists of the remaining ones. If an order starts with cancelled,
+    /// unpaid or returned lines, they are excluded retroactively when the first sold line is read.
     private func excludeLine(_ status: OrderStatus?, _ index: Int) -> ExclusionReason? {
         func reason(_ status: OrderStatus?) -> ExclusionReason? {
             status == .gone ? .gone : status == .open ? .open : status == .returned ? .returnedItem : nil

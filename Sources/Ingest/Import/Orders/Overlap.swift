@@ -2,7 +2,7 @@
 // payments.
 
 extension Importer {
-    /// Throws if two tables seem to list the same sales, because the sales would count twice.
+    /// Throws if two tables seem to list the same sales, which would then be counted twice.
     func refuseOverlap() throws(Refusal) {
         let layouts = tables.map { parsed in tables.firstIndex { $0.table.hasSameColumns(parsed.table) } ?? 0 }
         guard Set(layouts).count > 1, let (pair, reason) = matchingAmounts(layouts) ?? paymentsAlongsideSales(layouts)
@@ -70,8 +70,8 @@ extension Importer {
         }
     }
 
-    /// Detects a table of payments from the customers of a table of sales. One payment may cover several invoices, so
-    /// the amounts need not match.
+    /// Detects a payments table whose payers are the customers in a sales table. One payment may cover several
+    /// invoices, so the amounts need not match.
     private func paymentsAlongsideSales(_ layouts: [Int]) -> (Pair, String)? {
         func isPaymentTable(_ layout: Int) -> Bool {
             tables[layout].columns.orderKey.map { tables[layout].table.columns[$0].has(.paid) } ?? false

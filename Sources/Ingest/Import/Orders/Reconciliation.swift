@@ -1,6 +1,6 @@
 // Accounts for every row and every amount of the imported tables. Each one is either imported or left out for a reason.
 
-/// The reason why a row or an amount is not imported. The raw value appears in the report.
+/// The reason that a row or an amount is not imported. The raw value appears in the report.
 package enum ExclusionReason: String, CaseIterable, Error {
     case open = "not paid yet"
     case gone = "canceled, failed or lost"
@@ -10,22 +10,23 @@ package enum ExclusionReason: String, CaseIterable, Error {
     case total = "a total or a remark, not an order"
     case repeated = "already in the total of its order"
     case duplicate = "also in another table"
-    case payment = "a payment of an invoice"
+    case payment = "an invoice payment"
     case noNumber = "no order number"
-    case noTime = "no time that can be read"
+    case noTime = "no readable time"
     case noAmount = "no amount that can be read"
     case otherCurrency = "not in the currency of its order"
     case orphanRefund = "refund of an order that is not in the files"
     case excessRefund = "refund of more than was bought"
     case reversed = "a reversed refund, or its reversal"
-    case future = "lies in the future"
+    case future = "dated in the future"
     case test = "a test"
 }
 
-/// A number of rows and the sum of their amounts in each currency. Returns and refunds count as negative amounts.
+/// A row count and the total amount in each currency. Returns and refunds count as negative amounts.
 struct Tally: Equatable {
     var rows = 0
-    /// Minor units by index into the ledger's currencies, or -1 for an unknown currency. No sum is zero.
+    /// The totals in minor units. The key is an index into the ledger's currencies, or -1 for an unknown currency. Zero
+    /// totals are omitted.
     private(set) var sums: [Int16: Int64] = [:]
 
     init() {}
@@ -52,8 +53,8 @@ struct Tally: Equatable {
 }
 
 /// A double-entry check of the import. On one side, `OrderReader` adds every row to `read`, whether or not it is
-/// imported. The other side is recorded by the code that imports a row or leaves it out, and its imported sums are
-/// those of the events. Neither side is derived from the other, so a row or an amount that gets lost shows up in
+/// imported. The other side is recorded by the code that imports a row or leaves it out, and takes the imported totals
+/// from the events. Neither side is derived from the other, so a row or an amount that gets lost shows up in
 /// `difference`.
 final class Reconciliation {
     /// An amount that is not part of a row's own amount. The raw value appears in the report.
@@ -65,7 +66,7 @@ final class Reconciliation {
 
     struct Exclusion {
         var tally = Tally()
-        /// The row numbers at which the user can find what was left out. For an order with several rows, only the first
+        /// The row numbers that point the user to what was left out. For an order with several rows, only the first row
         /// is listed.
         var rowNumbers: [Int] = []
     }
@@ -93,7 +94,7 @@ final class Reconciliation {
         if minorUnits != 0 { adjustments[adjustment, default: Tally()].add(minorUnits, in: currency) }
     }
 
-    /// Moves an amount that was read without a currency of its own to the currency of its order.
+    /// Reassigns an amount that was read without an explicit currency to its order's currency.
     func restate(_ minorUnits: Int64, from assumed: Int16, to currency: Int16) {
         read.add(0 &- minorUnits, in: assumed)
         read.add(minorUnits, in: currency)
@@ -105,7 +106,7 @@ final class Reconciliation {
         exclusions[table, default: [:]][reason, default: Exclusion()].rowNumbers.append(row)
     }
 
-    /// Leaves out some rows or a part of the amount of a ledger entry.
+    /// Leaves out part of a ledger entry: some of its rows, or some of its amount.
     func leaveOut(rows: Int32 = 0, _ minorUnits: Int64, of order: Order, as reason: ExclusionReason) {
         leaveOut(
             Tally(rows: Int(rows), minorUnits, in: order.currency), as: reason, table: order.table, row: Int(order.row))

@@ -21,7 +21,8 @@ extension OrderLedger {
         return indexes.count
     }
 
-    /// Returns whether the return was approved. Some were only requested, or were rejected.
+    /// Returns whether the return was approved. The table may also list returns that were only requested or were
+    /// rejected.
     private static func isApproved(_ word: String) -> Bool {
         if let flag = ColumnProfile.yesOrNo(word) { return flag }
         let meaning = StatusWords.meaning(word)

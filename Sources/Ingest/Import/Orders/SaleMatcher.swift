@@ -1,5 +1,5 @@
 // Finds the sale that an imported return belongs to: by order number, by product or by amount. The ledger holds
-// everything that was read from the files, and the final orders are those of them that count.
+// everything that was read from the files, and the final orders are the entries that count.
 
 struct SaleMatcher {
     private let ledger: OrderLedger
@@ -7,7 +7,7 @@ struct SaleMatcher {
     private let finalIndexes: [Int32]
     /// The sold line items, sorted by customer, product and time.
     private let lines: [SoldLine]
-    /// Indexes into the final orders by customer, sorted by time.
+    /// Each customer's orders, as indexes into the final orders, sorted by time.
     private let ordersByCustomer: [Int32: [Int]]
 
     init(_ ledger: OrderLedger, _ orders: [FinalOrder], _ finalIndexes: [Int32]) {
@@ -21,7 +21,7 @@ struct SaleMatcher {
         ordersByCustomer = Dictionary(grouping: orders.indices) { ledger.orders[Int(orders[$0].ledgerIndex)].customer }
     }
 
-    /// Returns the index in the final orders of the sale with this number, or nil if no such sale counts.
+    /// Looks up a sale by order number. Returns its index in the final orders, or nil if it is not among them.
     func sale(named number: String) -> Int? {
         ledger.order(named: number).flatMap { finalIndexes[$0] < 0 ? nil : Int(finalIndexes[$0]) }
     }
@@ -32,16 +32,17 @@ struct SaleMatcher {
         return first.map { orders[$0].time <= refund.time ?? .max } ?? false
     }
 
-    /// Returns whether the return can be subtracted from the sale without converting it.
+    /// Returns whether the return can be subtracted from the sale without currency conversion.
     func haveSameCurrency(_ refund: Return, _ sale: FinalOrder) -> Bool {
         let (entry, currency) = (ledger.orders[Int(refund.order)], ledger.orders[Int(sale.ledgerIndex)].currency)
         return entry.currency == currency
             || !entry.statesCurrency && ledger.exponent(of: entry.currency) == ledger.exponent(of: currency)
     }
 
-    /// Returns the earlier order of the same customer from which to subtract `minorUnits` of a return that names no
-    /// order, or nil if nothing is left of those orders. It prefers the latest order with that product, then the latest
-    /// with exactly that amount left, then the latest with enough left, and then the latest with anything left.
+    /// Chooses which of the customer's earlier orders to subtract `minorUnits` from, for a return that names no order.
+    /// It prefers the latest order with the same product, then the latest with exactly that amount left, then the
+    /// latest with enough left, and finally the latest with anything left. Returns nil if no earlier order has anything
+    /// left.
     func earlierSale(for minorUnits: Int64, of refund: Return, _ orders: [FinalOrder]) -> Int? {
         let customer = ledger.orders[Int(refund.order)].customer
         func isCandidate(_ index: Int) -> Bool {

@@ -1,5 +1,5 @@
-// The prefixes that a shop's inputs add to order and customer ids when there are several shops. The shop's exports lack
-// them, so the import adds them.
+// With several shops, each shop's inputs add prefixes to its order and customer ids. Export files lack these prefixes,
+// so the import has to add them.
 import Codec
 import Intake
 

@@ -1,11 +1,11 @@
 // Stores the portrait (profile) data of an import: customer attributes such as `region`, and order dimensions such as
-// `category`. Each distinct string is stored once. A field is an index into the schema's attributes followed by its
-// dimensions.
+// `category`. Each distinct string is stored once. A field is an index into a combined list: first the schema's
+// attributes, then its dimensions.
 import Codec
 import Model
 
 final class ImportedPortraits {
-    /// One value of an order or of a profile.
+    /// One value that belongs to an order or a profile.
     struct Value {
         /// An index into the ledger's orders, or into `profiles`.
         var owner: Int32
@@ -21,20 +21,20 @@ final class ImportedPortraits {
     }
 
     var schema = PortraitSchema()
-    /// The standard attributes and dimensions (`PortraitSchema.usual`) for which the files have values, whether or not
+    /// The standard attributes and dimensions (`PortraitSchema.usual`) that have values in the files, whether or not
     /// the configuration declares them.
     var found = PortraitSchema()
-    /// The columns that are read, in all tables.
+    /// The columns being read, across all tables.
     var columns: [PortraitColumn] = []
     /// The number of unusable values, by field.
     private(set) var dropped: [Int: Int] = [:]
     var profiles: [Profile] = []
-    /// The time of the profiles in ms since 1970, or nil if nothing says when the customers were exported.
+    /// The timestamp for the profiles, in ms since 1970, or nil if there is no indication of when they were exported.
     var profileTime: Int64?
-    /// The timestamp for consents that customers have refused, in ms since 1970. It is the time of the customer export,
-    /// or nil if that is unknown.
+    /// The timestamp for refused consents, in ms since 1970. It is the time of the customer export, or nil if that is
+    /// unknown.
     var consentRefusalTime: Int64?
-    /// The number of rows in the customer export that have values, but no id of the kind that the orders use.
+    /// The number of customer export rows that have values but lack the kind of id that the orders use.
     var unidentifiedRows = 0
 
     private var texts: [String] = []
@@ -44,12 +44,13 @@ final class ImportedPortraits {
     /// at `starts[n]`.
     private var orderValues: [Value] = []
     private var starts: [Int32] = []
-    /// For an order whose first lines were cancelled, the index in `orderValues` at which its other lines begin.
+    /// The index in `orderValues` at which an order's valid lines begin. It is set only for orders whose first lines
+    /// were cancelled.
     private var firstCountingValue: [Int32: Int] = [:]
-    /// The latest value of each field, so that a value that every line repeats is stored once.
-    private var latest: [Value?] = Array(repeating: nil, count: Limits.attributes + Limits.dimensions)
+    /// The latest value of each field. It is used to avoid storing a value again when every line repeats it.
+    private var latestValues: [Value?] = Array(repeating: nil, count: Limits.attributes + Limits.dimensions)
 
-    /// The most bytes of values in one event, which keeps it below the size limit of a record.
+    /// The maximum total size of the values in one event, in bytes. This keeps the event below the record size limit.
     private static let maxBytesPerOrder = 128 << 10
 
     private func isAttribute(_ field: some BinaryInteger) -> Bool { field < schema.attributes.count }
@@ -71,20 +72,22 @@ final class ImportedPortraits {
 
     func read(_ row: Row, _ columns: [PortraitColumn], into order: Int) {
         for column in columns {
-            if isAttribute(column.field) && latest[column.field]?.owner == Int32(order) { continue }
+            if isAttribute(column.field) && latestValues[column.field]?.owner == Int32(order) { continue }
             for value in values(row, column, of: order) {
-                if let last = latest[column.field], last.owner == value.owner, last.text == value.text { continue }
-                latest[column.field] = value
+                if let last = latestValues[column.field], last.owner == value.owner, last.text == value.text {
+                    continue
+                }
+                latestValues[column.field] = value
                 orderValues.append(value)
             }
         }
     }
 
-    /// Forgets the dimensions of the order's lines so far, because those lines do not count.
+    /// Discards the dimensions read from the order's lines so far, because those lines do not count.
     func discardLines(of order: Int) {
         if schema.dimensions.isEmpty { return }
         firstCountingValue[Int32(order)] = orderValues.count
-        for field in latest.indices where !isAttribute(field) { latest[field] = nil }
+        for field in latestValues.indices where !isAttribute(field) { latestValues[field] = nil }
     }
 
     /// Adds a profile if the row has any value. `customer` returns nil if the row identifies nobody.
@@ -99,8 +102,8 @@ final class ImportedPortraits {
         profileValues += values
     }
 
-    /// Merges the values of each order's lines. If an order appears in several tables, the superseded copies supply the
-    /// fields that the copy that counts lacks.
+    /// Merges the values of each order's lines. If an order appears in several tables, any fields missing from the
+    /// winning copy are filled in from the superseded copies.
     func finish(_ ledger: OrderLedger) {
         textIndexes = [:]
         if orderValues.isEmpty { return }
@@ -112,7 +115,7 @@ final class ImportedPortraits {
             entries.append((order, value))
         }
         orderValues.removeAll(keepingCapacity: true)
-        // The sort is stable, so the values stay in the order of their lines.
+        // The sort is stable, so the values stay in line order.
         entries.sort {
             ($0.order, $0.value.field, $0.order == $0.value.owner ? 0 : 1)
                 < ($1.order, $1.value.field, $1.order == $1.value.owner ? 0 : 1)

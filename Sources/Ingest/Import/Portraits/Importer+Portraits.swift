@@ -7,10 +7,10 @@ extension Importer {
     /// The attributes and dimensions that the events carry.
     package var schema: PortraitSchema { portraits.schema }
     package var profileCount: Int { portraits.profiles.count }
-    /// Whether there are profiles whose export time is unknown.
+    /// Whether there are profiles but their export time is unknown.
     package var lacksProfileTime: Bool { profileCount > 0 && portraits.profileTime == nil }
 
-    /// Chooses the schema, and checks the values of `--column` against it and the tables.
+    /// Chooses the schema, and validates the `--column` options against the schema and the tables.
     func chooseSchema(_ tables: [StandardColumns]) throws(Refusal) {
         portraits.found = PortraitSchema(foundIn: tables)
         let chosen = choices.portraitColumns.sorted { $0.key < $1.key }
@@ -82,7 +82,7 @@ extension Importer {
         portraits.consentRefusalTime = (choices.exportTime ?? stated.max()).map { min($0, environment.now) }
     }
 
-    /// Calls `body` for each profile event. None is dated after `limit`.
+    /// Calls `body` for each profile event. Event times are capped at `limit`.
     package func forEachProfile<Failure: Error>(
         notAfter limit: Int64 = .max, _ body: (ImportedEvent) throws(Failure) -> Void
     ) throws(Failure) {
@@ -103,8 +103,8 @@ extension Importer {
             try body(ImportedEvent(customer: customer, time: time, isAlreadyKnown: false, json: json.bytes))
         }
         for index in portraits.profiles.indices { try write(index, at: time, onlyRefusedConsents: false) }
-        // A refused consent was still in force at the time of the export, so it must override a live grant from before
-        // then. Refused consents are therefore written again with the export time.
+        // A refused consent was still in force at the time of the export, so it must override any earlier grant in the
+        // live records. Refused consents are therefore written again with the export time.
         guard let consentRefusalTime = portraits.consentRefusalTime.map({ min($0, limit) }), consentRefusalTime > time
         else { return }
         for index in portraits.profiles.indices where !portraits.refusals(of: portraits.profiles[index]).isEmpty {
@@ -114,8 +114,8 @@ extension Importer {
 
     // MARK: The report
 
-    /// Returns the columns with contact details, whose values the report must not show. The customer's id is always
-    /// shown.
+    /// Returns the columns that contain contact details. The report must not show their values. The customer's id is
+    /// always shown.
     func contactColumns(_ parsed: ParsedTable) -> Set<Int> {
         let contacts = portraits.columns.filter { $0.table === parsed.table && $0.type == .contact }
         if contacts.isEmpty { return [] }

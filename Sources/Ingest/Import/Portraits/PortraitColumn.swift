@@ -3,7 +3,7 @@
 import Model
 
 struct PortraitColumn {
-    /// An index into the schema's attributes followed by its dimensions.
+    /// An index into a combined list: first the schema's attributes, then its dimensions.
     let field: Int
     let name: String
     let type: PortraitSchema.AttributeType
@@ -28,22 +28,22 @@ struct PortraitColumn {
     /// Returns the table's columns for the attributes and dimensions in `schema`. A table of customers has no
     /// dimensions. `dateOrder` and `decimalSeparator` apply to a column whose own values do not reveal its format.
     static func all(
-        in usual: StandardColumns, _ schema: PortraitSchema, _ choices: ImportChoices, dateOrder: DateOrder?,
+        in standardColumns: StandardColumns, _ schema: PortraitSchema, _ choices: ImportChoices, dateOrder: DateOrder?,
         decimalSeparator: UInt8?, now: Int64
     ) -> [PortraitColumn] {
-        let names = schema.attributes + (usual.roles == nil ? [] : schema.dimensions.map { .init($0, .text) })
+        let names = schema.attributes + (standardColumns.roles == nil ? [] : schema.dimensions.map { .init($0, .text) })
         return names.enumerated().compactMap { field, declared in
             let chosen = choices.portraitColumns[declared.name]
             if chosen?.lowercased() == "none" { return nil }
-            let sources = chosen.flatMap { source(named: $0, in: usual.table) }.map { [$0] }
+            let sources = chosen.flatMap { source(named: $0, in: standardColumns.table) }.map { [$0] }
             var column = PortraitColumn(
                 field: field, name: declared.name, type: declared.type,
-                sources: sources ?? usual.sources(of: declared.name), table: usual.table,
+                sources: sources ?? standardColumns.sources(of: declared.name), table: standardColumns.table,
                 today: now / CivilTime.millisecondsPerDay)
             if column.sources.isEmpty { return nil }
             column.isCheckoutBox =
-                usual.roles != nil && declared.type == .consent
-                && usual.table.columns[column.sources[0].columns[0]].normalised.hasSuffix("accepts marketing")
+                standardColumns.roles != nil && declared.type == .consent
+                && standardColumns.table.columns[column.sources[0].columns[0]].normalised.hasSuffix("accepts marketing")
             column.learnFormats()
             column.dateOrder = column.dateOrder ?? choices.dateOrder ?? dateOrder
             column.decimalSeparator = column.decimalSeparator ?? choices.decimalSeparator ?? decimalSeparator
@@ -51,7 +51,8 @@ struct PortraitColumn {
         }
     }
 
-    /// Returns the source for a value of `--column`, which is one column or `First name+Last name`.
+    /// Returns the source that a `--column` value refers to: either a single column or a pair such as
+    /// `First name+Last name`.
     static func source(named requested: String, in table: Table) -> PortraitSource? {
         if let column = table.column(named: requested) { return .cell(column) }
         let parts = requested.split(separator: "+").map { table.column(named: String($0)) }
@@ -71,7 +72,7 @@ struct PortraitColumn {
         }
     }
 
-    /// Returns the usable values of the first source that has any, and the number of values that were dropped instead.
+    /// Returns the usable values from the first source that has any, along with the number of dropped values.
     func values(_ row: Row) -> (texts: [String], dropped: Int) {
         var dropped = 0
         for source in sources {

@@ -37,14 +37,15 @@ enum PortraitSource: Equatable {
         }
     }
 
-    /// Returns the cell's text, or nil if it is empty or a database's word for a missing value, such as `NULL`.
+    /// Returns the cell's text, or nil if the cell is empty or holds a null marker such as `NULL`.
     private static func text(_ row: Row, _ column: Int) -> String? {
         let text = row.text(column)
         return text.isEmpty || text.utf8.count <= 4 && ["null", "\\n", "n/a", "nan"].contains(text.lowercased())
             ? nil : text
     }
 
-    /// Returns the province and the city at the start of a Chinese address, as far as their suffixes identify them.
+    /// Returns the province and the city at the start of a Chinese address. Each is included only if its suffix
+    /// identifies it.
     private static func places(_ address: String) -> [String] {
         if let city = ["北京", "上海", "天津", "重庆"].first(where: address.hasPrefix) { return ["\(city)市", "\(city)市"] }
         var (rest, places) = (address[...], [String]())

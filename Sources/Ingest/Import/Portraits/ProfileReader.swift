@@ -1,19 +1,19 @@
-// Reads the rows of a customer export as profiles (sets of attributes), and gives each profile the id that its customer
-// has in the imported orders.
+// Reads the rows of a customer export as profiles (sets of attributes), and assigns each profile the customer id that
+// the imported orders use.
 import Model
 
 struct ProfileReader {
     private let table: Table
     private let ledger: OrderLedger
-    /// The columns with numbers, user names, email addresses and telephone numbers, in order of preference.
+    /// The columns with customer numbers, user names, email addresses and telephone numbers, in order of preference.
     private let identifiers: [PortraitSource]
     /// The column that identifies customers in the same way as the orders do, if there is one.
-    private var main: PortraitSource?
+    private var mainIdentifier: PortraitSource?
 
     /// `buyers` are the ids of the customers in the orders.
     init(_ table: Table, _ ledger: OrderLedger, buyers: Set<String>, _ choices: ImportChoices) {
         (self.table, self.ledger) = (table, ledger)
-        let usual = StandardColumns(table: table, roles: nil)
+        let standardColumns = StandardColumns(table: table, roles: nil)
         let chosen = choices.columns[.buyer].flatMap { PortraitColumn.source(named: $0, in: table) }
         let number = KnownCustomers.numberColumn(in: table)
         let plain = table.columns.indices.filter {
@@ -21,31 +21,31 @@ struct ProfileReader {
                 || table.columns[$0].has(.login) && table.profiles[$0].filledRows > 0
         }
         identifiers =
-            ([number].compactMap { $0 } + plain).map(PortraitSource.cell) + usual.sources(of: "email")
-            + usual.sources(of: "phone")
+            ([number].compactMap { $0 } + plain).map(PortraitSource.cell) + standardColumns.sources(of: "email")
+            + standardColumns.sources(of: "phone")
         guard let kind = CustomerNames.mostCommonKind(of: buyers) else {
-            main = chosen ?? identifiers.first ?? usual.sources(of: "name").first
+            mainIdentifier = chosen ?? identifiers.first ?? standardColumns.sources(of: "name").first
             return
         }
         var bestCount = -1
-        for source in [chosen].compactMap({ $0 }) + identifiers + usual.sources(of: "name") {
+        for source in [chosen].compactMap({ $0 }) + identifiers + standardColumns.sources(of: "name") {
             let ids = Set(
                 table.sample.compactMap { row in identifier(source.columns.map { row[$0] }, source) })
             let count = ids.count { ledger.index(ofCustomer: $0) != nil }
             // A column of personal names is a candidate only if the orders contain some of those names. Its format
             // proves nothing, because names fall into the catch-all kind of id.
             let isCandidate = count > 0 || source == chosen || identifiers.contains(source)
-            // The column of customer numbers fits as soon as the orders use one of them. The import has already
+            // The customer number column fits if the orders use even one of its numbers. The import has already
             // replaced known addresses with these numbers, but most buyers may be guests, whose ids are of another
             // kind.
             let fits = CustomerNames.mostCommonKind(of: ids) == kind || count > 0 && source.columns[0] == number
             if isCandidate && fits && count > bestCount {
-                (main, bestCount) = (source, count)
+                (mainIdentifier, bestCount) = (source, count)
             }
         }
     }
 
-    var identifiesCustomers: Bool { main != nil || !identifiers.isEmpty }
+    var identifiesCustomers: Bool { mainIdentifier != nil || !identifiers.isEmpty }
 
     private func identifier(_ cells: [String], _ source: PortraitSource) -> String? {
         var text = cells.filter { !$0.isEmpty }.joined(separator: " ")
@@ -53,8 +53,8 @@ struct ProfileReader {
         return text.withUTF8 { CustomerText.identifier(UnsafeRawBufferPointer($0), isPhone: isPhone) }
     }
 
-    /// Reads all rows, and returns the latest time in them that is not in the future. The export cannot be older than
-    /// that.
+    /// Reads all rows and returns the latest time found, ignoring future times. This is a lower bound on the export
+    /// time.
     func read(_ columns: [PortraitColumn], into portraits: ImportedPortraits, _ times: TimeParser, now: Int64)
         throws(Refusal) -> Int64?
     {
@@ -81,12 +81,13 @@ struct ProfileReader {
         let others = identifiers.compactMap(id)
         // The other identifiers are matched only if the row has no main id, because several family members may share an
         // address.
-        guard let own = main.flatMap(id) else {
-            return others.lazy.compactMap(known).first ?? (main == nil ? nil : others.first.map(ledger.customer))
+        guard let mainID = mainIdentifier.flatMap(id) else {
+            return others.lazy.compactMap(known).first
+                ?? (mainIdentifier == nil ? nil : others.first.map(ledger.customer))
         }
-        if let customer = ledger.index(ofCustomer: own) { return customer }
-        if let customer = ledger.customer(withAlias: own) { return customer }
-        let customer = ledger.customer(own)
+        if let customer = ledger.index(ofCustomer: mainID) { return customer }
+        if let customer = ledger.customer(withAlias: mainID) { return customer }
+        let customer = ledger.customer(mainID)
         for other in others where known(other) == nil { ledger.addAlias(other, of: customer) }
         return customer
     }

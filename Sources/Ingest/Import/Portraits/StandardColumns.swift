@@ -4,7 +4,7 @@ import Model
 
 struct StandardColumns {
     let table: Table
-    /// The roles of the columns in a table of orders. It is nil for a table of customers.
+    /// The column roles for a table of orders, or nil for a table of customers.
     let roles: Columns?
 
     /// Returns the columns that hold the attribute or dimension `name`, in order of preference.
@@ -30,7 +30,7 @@ struct StandardColumns {
             if found.isEmpty && !items.isEmpty { return [.members("name", items)] }
             return found + matches(StandardColumns.productCodes, for: "").map(PortraitSource.cell)
         case "joined" where found.isEmpty && roles == nil:
-            // In a table of orders, these columns have the date of the order.
+            // In a table of orders, these columns would hold the order date instead.
             return matches(StandardColumns.creationDates, for: name).map(PortraitSource.cell)
         case "coupon" where found.isEmpty:
             return table.column(named: "coupon_items").map { [.members("code", [$0])] } ?? []
@@ -46,7 +46,7 @@ struct StandardColumns {
         sources(of: name).contains { $0.columns.contains { table.profiles[$0].filledRows > 0 } }
     }
 
-    /// Returns the best matching column, followed by those that have the same word with another prefix, such as
+    /// Returns the best matching column, followed by any columns that differ from it only in their prefix, such as
     /// `Billing country` and `Shipping country`. The shipping country can then replace an empty billing country.
     /// Columns with a different word are left out, so a province's code is never mixed with its name.
     private func matches(_ words: [String], for name: String) -> [Int] {
@@ -70,7 +70,8 @@ struct StandardColumns {
         return found.filter { $0.word == found[0].word || name == "phone" }.map(\.column)
     }
 
-    /// Returns false if the column's name is ambiguous, and its role or its values show that it means something else.
+    /// Returns whether the column can hold `name`. A header may be ambiguous, so the column's role and values are
+    /// checked too.
     private func fits(_ column: Int, _ name: String) -> Bool {
         let (header, profile) = (table.columns[column].normalised, table.profiles[column])
         if name == "email" { return profile.filledRows == 0 || profile.isEmail }
@@ -88,7 +89,7 @@ struct StandardColumns {
         if name == "product" && StandardColumns.descriptions.contains(header) {
             return roles.quantity != nil || roles.product != nil
         }
-        // A number under `Item` is a position or a code, and under `Coupon` it is usually the discount.
+        // A number in an `Item` column is a line number or a code. In a `Coupon` column, it is usually the discount.
         return !(name == "product" && profile.isAmount || name == "coupon" && profile.isMoney)
     }
 
@@ -241,7 +242,7 @@ extension PortraitSchema {
             .init("name", .contact), .init("email", .contact), .init("phone", .contact),
         ], dimensions: ["category", "product", "channel", "store", "coupon"])
 
-    /// Creates a schema of the standard attributes and dimensions for which any of the tables has values.
+    /// Creates a schema from the standard attributes and dimensions that have values in any of the tables.
     init(foundIn tables: [StandardColumns]) {
         self.init(
             attributes: PortraitSchema.usual.attributes.filter { usual in tables.contains { $0.has(usual.name) } },
@@ -250,8 +251,7 @@ extension PortraitSchema {
             })
     }
 
-    /// Creates a schema of the standard attributes and dimensions for which an export of orders or customers has
-    /// values.
+    /// Creates a schema from the standard attributes and dimensions that have values in an order or customer export.
     package init(foundIn file: any ImportFile) throws(Refusal) {
         var tables: [StandardColumns] = []
         for table in try TableFinder.contents(of: file, mayListCustomers: true).tables {
@@ -265,7 +265,7 @@ extension PortraitSchema {
         self.init(foundIn: tables)
     }
 
-    /// Returns this schema with the names of `other` that it lacks.
+    /// Returns this schema, extended with any names that only `other` has.
     package func adding(_ other: PortraitSchema) -> PortraitSchema {
         PortraitSchema(
             attributes: attributes + other.attributes.filter { field(ofAttribute: $0.name) == nil },

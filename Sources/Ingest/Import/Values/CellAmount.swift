@@ -1,4 +1,4 @@
-// Detects the decimal separator of a column from those of its amounts that can only be read in one way.
+// Detects a column's decimal separator from its unambiguous amounts.
 import Intake
 import Model
 
@@ -6,7 +6,7 @@ enum CellAmount {
     /// The properties of an amount that do not depend on knowing its decimal separator.
     struct Shape: Equatable {
         var isNonzero: Bool
-        /// The decimal separator, if the text proves it.
+        /// The decimal separator, if the text is unambiguous about it.
         var decimalSeparator: UInt8?
         /// Whether the separator could mark either thousands or decimals, as in 1.234 and 1,234.
         var isAmbiguous: Bool
@@ -21,7 +21,7 @@ enum CellAmount {
         var startsWithZero = false
         var letters = 0
         /// The separator in an amount such as `59,-`, where the dash means zero cents.
-        var beforeDash: UInt8?
+        var separatorBeforeDash: UInt8?
         for (index, byte) in text.enumerated() {
             switch byte {
             case 0x30...0x39:
@@ -30,7 +30,7 @@ enum CellAmount {
                 if byte != 0x30 { isNonzero = true }
             case 0x2E, 0x2C:
                 // A point or comma with no digit after it, as in `Fr. 5` or `59,-`, is not counted as a separator.
-                if digits > 0, index + 1 < text.count, text[index + 1] == 0x2D { beforeDash = byte }
+                if digits > 0, index + 1 < text.count, text[index + 1] == 0x2D { separatorBeforeDash = byte }
                 guard digits > 0, index + 1 < text.count, text[index + 1] &- 0x30 < 10 else { continue }
                 if points + commas + others == 0 { digitsBefore = digits }
                 if byte == 0x2E { points += 1 } else { commas += 1 }
@@ -41,7 +41,7 @@ enum CellAmount {
                     (others, digitsAfter) = (others + 1, 0)
                 }
             case 0x2D, 0x28, 0x29, 0x2B:
-                if byte == 0x2D && digits > 0 && beforeDash == nil && index + 1 < text.count { return nil }
+                if byte == 0x2D && digits > 0 && separatorBeforeDash == nil && index + 1 < text.count { return nil }
             case 0x2F, 0x3A, 0x40, 0x5F, 0x23, 0x25, 0x3D: return nil
             default: letters += 1
             }
@@ -49,8 +49,8 @@ enum CellAmount {
         guard digits > 0, letters <= 9 else { return nil }
         if letters > 0, !isMoneyText(text) { return nil }
         var shape = Shape(isNonzero: isNonzero, decimalSeparator: nil, isAmbiguous: false)
-        if let beforeDash {
-            shape.decimalSeparator = beforeDash
+        if let separatorBeforeDash {
+            shape.decimalSeparator = separatorBeforeDash
         } else if points > 0 && commas > 0 {
             shape.decimalSeparator = last
         } else if points + commas > 1 {

@@ -9,9 +9,9 @@ package enum DateOrder: String, Sendable {
 }
 
 struct CellTime: Equatable {
-    /// The date in days since 1970 when read with the day first, and when read with the month first. Each is nil if
-    /// that reading is invalid.
+    /// The date in days since 1970 when read day first, or nil if that reading is invalid.
     var dayFirst: Int64?
+    /// The date in days since 1970 when read month first, or nil if that reading is invalid.
     var monthFirst: Int64?
     /// The time of day in ms since midnight, or nil for a date without a time.
     var timeOfDay: Int64?
@@ -79,8 +79,8 @@ struct CellTime: Equatable {
         return reader.read() && reader.isTimeOnly ? reader.timeOfDay : nil
     }
 
-    /// Parses a numeric time: a spreadsheet's days since 1899-12-30, or seconds or ms since 1970. The days of a
-    /// spreadsheet with a later epoch are shifted by `serialDateOffset`.
+    /// Parses a numeric time: a spreadsheet's days since 1899-12-30, or seconds or ms since 1970. `serialDateOffset`
+    /// corrects the day count for spreadsheets that use a later epoch.
     init?(number text: UnsafeRawBufferPointer, serialDateOffset: Int64 = 0) {
         // Spreadsheets in some locales write a decimal comma, as in 45914,425.
         let withDecimalPoint = text.contains(0x2C) ? text.map { $0 == 0x2C ? 0x2E : $0 } : []
@@ -238,7 +238,7 @@ private struct TimeScanner {
         return true
     }
 
-    /// Returns the index after the m in `p.m.` or `p. m.`.
+    /// Returns the index after the `m` in `p.m.` or `p. m.`.
     private func endOfMeridiem() -> Int? {
         guard cursor < text.count, text[cursor] == 0x2E else { return nil }
         var next = cursor + 1
@@ -247,7 +247,7 @@ private struct TimeScanner {
         return next < text.count && text[next] | 0x20 == 0x6D ? next + 1 : nil
     }
 
-    /// Returns the date in days since 1970, read with the day first and with the month first.
+    /// Returns the date in days since 1970, first in its day-first reading and then in its month-first reading.
     func days() -> (Int64?, Int64?) {
         func year(_ value: Int64, _ digits: Int) -> Int64 {
             digits == 4 ? value : digits == 2 ? value + (value < 70 ? 2_000 : 1_900) : -1
@@ -313,10 +313,11 @@ enum TimeWords {
         "am": false, "pm": true, "上午": false, "下午": true, "午前": false, "午後": true, "오전": false, "오후": true, "晚上": true,
     ]
 
-    /// Words that mean AM or PM only after a time. Before one, "Sa" means Saturday.
+    /// Words that mean AM or PM only when they follow a time. Before the time, `Sa` means Saturday.
     fileprivate static let trailingMeridiems: [String: Bool] = ["sa": false, "ch": true, "ص": false, "م": true]
 
-    /// UTC offsets in hours. CST and IST can each mean three zones, so such a time is treated as having no zone.
+    /// UTC offsets in hours. CST and IST can each mean three zones, so a time with either abbreviation is treated as
+    /// having no zone.
     fileprivate static let zones: [String: Int] = [
         "utc": 0, "gmt": 0, "z": 0, "wet": 0, "west": 1, "bst": 1, "cet": 1, "mez": 1, "cest": 2, "mesz": 2, "eet": 2,
         "eest": 3,

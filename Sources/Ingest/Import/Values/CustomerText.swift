@@ -24,7 +24,7 @@ enum CustomerText {
         return text.withUTF8 { identifier(UnsafeRawBufferPointer($0)) }
     }
 
-    /// Returns whether the text is an address that stands for nobody, such as `deleted@site.invalid`.
+    /// Returns whether the text is a placeholder email address, such as `deleted@site.invalid`.
     static func isPlaceholderAddress(_ text: String) -> Bool {
         var address = IDSpelling.normalised(text, false)
         return address.withUTF8 { UnsafeRawBufferPointer.isPlaceholderAddress(UnsafeRawBufferPointer($0)) }
@@ -39,7 +39,7 @@ enum CustomerText {
             as: UTF8.self)
     }
 
-    /// Returns whether the cell is a ditto mark, which means the same as in the row above.
+    /// Returns whether the cell is a ditto mark, which means "same as the row above".
     static func isDitto(_ bytes: UnsafeRawBufferPointer, isLogin: Bool) -> Bool {
         guard bytes.count <= 6, let first = bytes.first else { return false }
         // A word such as "dto" could be a real user name.
@@ -51,7 +51,8 @@ enum CustomerText {
         "\"", "\"\"", "''", "〃", "″", "„", "“", "”", "dto.", "dto", "do.", "idem", "同上", "同左",
     ]
 
-    /// Placeholders for anonymous buyers, as at a till. Treated as one customer, they would outrank every real one.
+    /// Placeholders for anonymous buyers, as at a till. If these buyers were treated as one customer, that customer
+    /// would outrank every real one.
     private static let anonymousNames: Set<String> = [
         "walk in", "walk in customer", "walkin", "walk in client", "cash", "cash sale", "cash customer",
         "cash sales", "counter sale", "guest checkout",

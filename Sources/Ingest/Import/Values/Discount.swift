@@ -9,7 +9,7 @@ struct Discount: Equatable {
         case money
         /// An amount for the whole order, repeated on each of its rows.
         case moneyPerOrder
-        /// A share of 100 (a percentage) or of 1 (a fraction).
+        /// A share of the price. The denominator is 100 for a percentage and 1 for a fraction.
         case share(of: Int64)
     }
 
@@ -40,8 +40,8 @@ struct Discount: Equatable {
 }
 
 extension ColumnFinder {
-    /// Finds the discount columns. They only apply if the amount is price times quantity, rather than a column with the
-    /// amount paid.
+    /// Finds the discount columns. Discounts apply only if the amount is computed as price times quantity. A column
+    /// with the amount paid already includes them.
     func discounts(applyingTo amount: Columns.Amount, _ key: Int?) throws(Refusal) -> [Discount] {
         guard case .product = amount else { return [] }
         var found: [Discount] = []
@@ -54,7 +54,7 @@ extension ColumnFinder {
 
     private static let percentWords = ["percent", "prozent", "pourcent", "porcent", "pct", "=rate", "比例", "折扣率"]
 
-    /// Returns the form of a discount column, or nil if it holds no numbers or only zeros.
+    /// Returns the form of a discount column, or nil if the column is not numeric or contains only zeros.
     private func form(of column: Int, _ key: Int?) throws(Refusal) -> Discount.Form? {
         let texts = profiles[column].valueCounts.keys
         let numbers = texts.compactMap { text in
@@ -84,13 +84,13 @@ extension ColumnFinder {
                 asking: [
                     .values(
                         "discounts", "What are the discounts in '\(name.text)', such as \(texts.max() ?? "")?",
-                        [("money", "amounts"), ("percent", "shares of the price")])
+                        [("money", "amounts"), ("percent", "percentages of the price")])
                 ])
         }
         return isPerOrder(column, key) ? .moneyPerOrder : .money
     }
 
-    /// Returns whether every discounted order with several rows has the same discount on all of them.
+    /// Returns whether every discounted multi-row order repeats the same discount on each row.
     private func isPerOrder(_ column: Int, _ key: Int?) -> Bool {
         guard let key else { return false }
         let orders = Dictionary(grouping: table.sample, by: { $0[key] }).values.filter { rows in

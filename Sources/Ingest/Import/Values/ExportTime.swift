@@ -3,8 +3,8 @@
 import Model
 
 enum ExportTime {
-    /// Returns all times in the text, each rounded up, so a date without a time means the end of that day. `order` is
-    /// the date order of the file's rows, if it is known.
+    /// Returns all times in the text. Each is rounded up, so a date without a time means the end of that day. `order`
+    /// is the date order of the file's rows, if it is known.
     static func times(in text: String, _ zone: ZoneTable, _ order: DateOrder? = nil) -> [Int64] {
         var reader = Reader(rest: Array(text)[...], order: order)
         var times: [Int64] = []

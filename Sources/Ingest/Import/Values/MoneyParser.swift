@@ -8,7 +8,7 @@ final class MoneyParser {
     private let ledger: OrderLedger
     private let table: Table
     private let column: Int?
-    /// The currency for rows that specify none, or -1 if there is no default.
+    /// The default currency for rows without one, or -1 if there is no default.
     private let fallback: Int16
     private let preferred: [String]
     /// The columns whose amounts are already in minor units.
@@ -18,9 +18,9 @@ final class MoneyParser {
     private var lastCode: [UInt8] = []
     private var lastCurrency: Int16 = -1
     private var currencyBySymbol: [[String]: Int16] = [:]
-    /// The currencies that the current row's symbol may stand for, if nothing says which of them is meant.
+    /// The candidate currencies if the current row's symbol is ambiguous and could not be resolved.
     private var undecidedCodes: [String] = []
-    /// Whether the current row names no currency, so that the default applies.
+    /// Whether the current row falls back to the default currency.
     private(set) var usesFallback = false
 
     /// `preferred` lists the currencies to choose when a symbol could mean several.
@@ -68,8 +68,8 @@ final class MoneyParser {
         "tsd", "thousand", "thousands", "tausend", "milliers", "migliaia", "tys", "тыс",
     ]
 
-    /// Begins a row. Returns the currency in its currency column, or -1 if there is none. The table's default is applied
-    /// later, with the amount.
+    /// Begins a row and returns the value of its currency column, or -1 if there is none. The table's default is
+    /// applied later, when the amount is parsed.
     func currency(_ row: Row) -> Int16 {
         (undecidedCodes, usesFallback) = ([], false)
         guard let column, !row[column].isEmpty else { return -1 }
@@ -103,7 +103,8 @@ final class MoneyParser {
     }
 
     private func chooseCurrency(_ codes: [String]) -> String? {
-        // An ambiguous dollar sign means US dollars, unless the user or the configuration prefers another dollar.
+        // An ambiguous dollar sign means US dollars, unless the user or the configuration prefers another dollar
+        // currency.
         preferred.first(where: codes.contains) ?? (codes.count == 1 || codes.first == "USD" ? codes.first : nil)
     }
 
@@ -157,7 +158,7 @@ final class MoneyParser {
         return number.flatMap { rounded($0, currency, nil) }
     }
 
-    /// Returns price times quantity in minor units. Each line is rounded separately, half to even.
+    /// Returns price times quantity in minor units. Each line is rounded separately, using round-half-to-even.
     func product(
         _ row: Row, _ price: Int, _ decimalSeparator: UInt8?, _ quantity: Int, _ currency: inout Int16
     ) -> Int64? {

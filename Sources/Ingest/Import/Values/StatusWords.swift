@@ -10,7 +10,7 @@ enum OrderStatus: Equatable {
     case gone
     /// Paid and fully refunded.
     case returned
-    /// The row is a refund of an order, not an order.
+    /// The row is a refund rather than an order.
     case refund
     /// Closed, which means completed in some shops and abandoned in others.
     case closed
@@ -30,7 +30,8 @@ package enum StatusWords {
         }
     }
 
-    /// Returns whether the text is a placeholder, such as `n/a`, that some programs write instead of an empty cell.
+    /// Returns whether the text is a placeholder, such as `n/a`, that some programs write instead of leaving a cell
+    /// empty.
     static func isPlaceholder(_ text: String) -> Bool { placeholders.contains(text.lowercased()) }
 
     private static let placeholders: Set<String> = [
@@ -104,7 +105,7 @@ package enum StatusWords {
 
     private static let returnWords = stems(
         "refund, return, cancelation request, cancellation request, chargeback, dispute, erstattung, retoure")
-    /// Statuses that have this meaning only if they are the entire text.
+    /// Statuses that are recognised only if they match the entire text.
     private static let exactMatches: [String: OrderStatus] = [
         "fee": .gone, "fees": .gone, "tax": .gone, "adjustment": .gone, "other adjustment": .gone,
         "reserve transaction": .gone,
@@ -130,7 +131,8 @@ package enum StatusWords {
         ColumnName.normalised(text).split(separator: " ").first.map { paidWords.contains(String($0)) } == true
     }
 
-    /// Returns whether the order is open because it is unpaid or a draft, and not only because it has not shipped.
+    /// Returns whether the status describes an unpaid order or a draft, as opposed to an order that is merely waiting
+    /// to ship.
     static func isUnpaid(_ text: String) -> Bool {
         let bytes = Array(ColumnName.normalised(text).utf8)
         return meaning(text) == .open && (paymentWords + draftWords).contains { $0.occurs(in: bytes) }
@@ -172,7 +174,7 @@ package enum StatusWords {
                 let (stem, index) = stems.lazy.compactMap({ stem in stem.firstIndex(in: bytes).map { (stem, $0) } })
                     .first
             else { continue }
-            // A prefix can negate the word, as in obetald, onbetaald and nezaplaceno.
+            // A prefix can negate the word, as in `obetald`, `onbetaald` and `nezaplaceno`.
             let begin = bytes[..<index].lastIndex(of: 0x20).map { $0 + 1 } ?? 0
             let isNegated =
                 !stem.isWholeWord && negatingPrefixes.contains(String(decoding: bytes[begin..<index], as: UTF8.self))
@@ -205,7 +207,7 @@ package enum StatusWords {
         odesl, verzond, skick, lever, sendt, kargo, отправ, достав, 发货, 發貨, 出荷, 発送, 배송, dispatch, pick, prepar
         """)
 
-    /// Returns whether the text contains a word that means "cancelled" in any column.
+    /// Returns whether the text contains a word that always means "cancelled", whichever column it is in.
     static func isCancelled(_ text: String) -> Bool {
         let bytes = Array(ColumnName.normalised(text).utf8)
         return cancellationWords.contains { $0.occurs(in: bytes) }
@@ -219,7 +221,7 @@ package enum StatusWords {
 
     private static func stems(_ text: String) -> [Vocabulary.Stem] { Vocabulary.stems(text) }
 
-    /// The stems for each status. The first entry that matches the text determines its meaning.
+    /// The stems for each status. The first matching entry wins.
     private static let meanings: [(OrderStatus, [Vocabulary.Stem])] = [
         // A PayPal statement lists the shop's own spending as well as its sales.
         (.gone, stems("删除, pal debit card, card cash back")),

@@ -1,4 +1,4 @@
-// Converts the times in rows to timestamps, using the time zone given by the value, by its column or by the user.
+// Converts the times in rows to timestamps, taking the time zone from the value, from its column or from the user.
 import Intake
 import Model
 
@@ -16,12 +16,12 @@ final class TimeParser {
     private let table: Table
     private let dateOrder: DateOrder?
     private let zones: (String) -> ZoneTable?
-    /// The zone for times that specify none, or nil if there is no default.
+    /// The default zone for times without one, or nil if there is no default.
     private let zone: ZoneTable?
     private let now: Int64
     private let refusals: Refusals
     private var zoneCache: [String: ZoneTable?] = [:]
-    /// For each column, whether its name says that its times are in UTC.
+    /// Whether each column's header marks its times as UTC.
     private let isUTC: [Bool]
 
     init(
@@ -66,8 +66,8 @@ final class TimeParser {
             if timeOfDay != nil {
                 refusals.add(
                     Refusal(
-                        "\(table.name): the times in '\(table.columns[column].text)', such as '\(String(decoding: bytes, as: UTF8.self))' in row \(row.number), do not say "
-                            + "in which time zone they are: add --zone, such as --zone Europe/Berlin",
+                        "\(table.name): the times in '\(table.columns[column].text)', such as '\(String(decoding: bytes, as: UTF8.self))' in row \(row.number), have no "
+                            + "time zone: add --zone, such as --zone Europe/Berlin",
                         asking: [.zone]), about: .zone)
             }
             return dateOnly(of: local, .utc)
@@ -90,8 +90,8 @@ final class TimeParser {
         return ParsedTime(timestamp: min(latest, noonTimestamp), latest: latest, utcOffset: noon - noonTimestamp)
     }
 
-    /// Returns the result for a timestamp in the future. Such a time is probably a typing error, so `latest` is `.min`,
-    /// which keeps it out of the estimate of when the file was exported.
+    /// Returns the result for a timestamp in the future. Such a time is probably a typo, so `latest` is set to `.min`
+    /// to keep the time from affecting the estimated export time.
     private func future(_ timestamp: Int64) -> ParsedTime {
         ParsedTime(timestamp: timestamp, latest: .min, utcOffset: 0)
     }

@@ -4,7 +4,7 @@ enum ZoneNames {
     /// Returns the tzdata name for `text`, or `text` itself if it is not in the table.
     static func canonical(_ text: String) -> String { names[text] ?? text }
 
-    /// The zone names of Ruby on Rails, which many shops display, and of Windows.
+    /// The zone names used by Ruby on Rails and by Windows. Many shops display the Rails names.
     private static let names: [String: String] = [
         "Eastern Time (US & Canada)": "America/New_York", "Central Time (US & Canada)": "America/Chicago",
         "Mountain Time (US & Canada)": "America/Denver", "Pacific Time (US & Canada)": "America/Los_Angeles",

@@ -5,7 +5,7 @@ import Model
 /// Decodes the values of one schema. Not thread-safe.
 ///
 /// Decimals become numbers, times and enums become strings, a union becomes the value of its branch, and bytes become
-/// base64. Fields keep their names, so a mapping finds them as it does in any other JSON.
+/// base64. Fields keep their names, so a mapping can address them as in any other JSON.
 package final class AvroReader {
     private let schema: AvroTable
 
@@ -25,7 +25,8 @@ package final class AvroReader {
     }
 }
 
-/// A schema in unmanaged memory. This avoids reference counting on the lookup that every value of a record needs.
+/// A schema in unmanaged memory. Every decoded value needs a schema lookup, and this keeps those lookups free of
+/// reference counting.
 private final class AvroTable {
     let types: UnsafeMutablePointer<AvroSchema.AvroType>
     let parts: UnsafeMutablePointer<AvroSchema.Part>
@@ -49,7 +50,7 @@ private final class AvroTable {
     }
 }
 
-/// The state of decoding one value.
+/// The decoder state for one value.
 private struct AvroDecoder {
     let types: UnsafePointer<AvroSchema.AvroType>
     let parts: UnsafePointer<AvroSchema.Part>
@@ -57,9 +58,9 @@ private struct AvroDecoder {
     let bytes: UnsafeRawBufferPointer
     let text: ByteBuffer
     var cursor = 0
-    /// The size limit of the output. Without it, array items that occupy no bytes could exhaust memory.
+    /// The output size limit. Without it, zero-length array items could exhaust memory.
     private let maxOutputBytes: Int
-    /// The output bytes allowed per input byte. A one-byte boolean may have a field name of 30 bytes.
+    /// The number of output bytes allowed per input byte. A one-byte boolean may have a 30-byte field name.
     private static let maxExpansion = 32
 
     /// The caller must keep `schema` alive.
@@ -263,8 +264,8 @@ extension AvroDecoder {
         return combinedBits & 0x8080_8080_8080_8080 == 0
     }
 
-    /// Appends the shortest digits that round-trip. NaN and infinity are written as strings, because JSON has no
-    /// numbers for them.
+    /// Appends the shortest digits that round-trip. NaN and infinity are written as strings, because JSON numbers
+    /// cannot represent them.
     private func appendFloat<Number: BinaryFloatingPoint & LosslessStringConvertible>(_ value: Number) {
         if value.isFinite { text.append(text: value.description) } else { text.appendJSON(value.description) }
     }

@@ -20,14 +20,14 @@ struct AvroSchema {
     enum Form: UInt8 {
         case null, boolean, int, long, float, double, bytes, string, fixed
         case enumeration, array, map, union, record
-        /// Integers that represent a time, with `unitsPerSecond` as the resolution. `isLong` distinguishes long from
-        /// int.
+        /// Integers that represent a time, with `unitsPerSecond` as the resolution. `isLong` distinguishes `long` from
+        /// `int`.
         case date, timeOfDay, timestamp, localTime
-        /// A string with a local time, which Debezium ends with a `Z` although it is not in UTC.
+        /// A local time as a string. Debezium appends a `Z` even though the time is not in UTC.
         case localTimeText
         /// A two's complement integer with `scale` decimal places.
         case decimal, fixedDecimal
-        /// Bytes that contain both such an integer and its scale.
+        /// Bytes that contain both a two's complement integer and its scale.
         case bigDecimal
         /// A record with a scale and a value. Debezium writes it for columns that declare no scale.
         case variableDecimal
@@ -37,8 +37,8 @@ struct AvroSchema {
     /// One type. It holds only trivial values, so decoding a record needs no reference counting.
     struct AvroType {
         var form: Form
-        /// The range in `parts` of a record's fields, a union's branches, an enum's symbols, or the item type of an
-        /// array or map.
+        /// The range of `AvroSchema.parts` that holds a record's fields, a union's branches, an enum's symbols, or the
+        /// item type of an array or map.
         var parts = 0..<0
         /// The size of a fixed type, in bytes.
         var size = 0
@@ -49,7 +49,7 @@ struct AvroSchema {
 
     struct Part {
         var type = 0
-        /// The range in `names` of a field's or symbol's name, which is stored as a quoted JSON string.
+        /// The range of `names` that holds the field or symbol name, as a quoted JSON string.
         var name = 0..<0
     }
 
@@ -61,7 +61,7 @@ struct AvroSchema {
     private let text = ByteBuffer()
     private let hasLocalConnectTimestamps: Bool
 
-    /// The largest scale that a decimal may have. With a larger one, the logical type is ignored.
+    /// The maximum scale of a decimal. If the scale is larger, the logical type is ignored.
     static let maxScale = 1_000
 
     init(_ schema: RegisteredSchema, hasLocalConnectTimestamps: Bool) throws(AvroFailure) {
@@ -140,8 +140,8 @@ struct AvroSchema {
         name.contains(".") || namespace.isEmpty ? name : "\(namespace).\(name)"
     }
 
-    /// Registers a named type before its contents are parsed, because they may refer to it. Returns its index and the
-    /// namespace for its contents.
+    /// Registers a named type before its contents are parsed, because the type may be recursive. Returns the type's
+    /// index and the namespace for its contents.
     private mutating func define(
         _ type: AvroType, _ node: Node, _ namespace: String
     ) throws(AvroFailure) -> (typeIndex: Int, namespace: String) {

@@ -20,7 +20,7 @@ package struct RegistryResponse: Equatable, Sendable {
         references = root.elements("references").compactMap { reference in
             guard let subject = reference.member("subject")?.text, let version = reference.member("version")?.integer
             else { return nil }
-            // A reference that names no context is in the context of the schema that contains it.
+            // An unqualified reference inherits the context of the schema that contains it.
             let isQualified = RegistryResponse.context(of: subject) != nil
             return Reference(subject: isQualified ? subject : context + subject, version: version)
         }

@@ -7,7 +7,8 @@ package enum SchemaID: Hashable, Sendable, CustomStringConvertible {
     /// A GUID, which is unique across contexts.
     case guid(UInt128)
 
-    /// Parses the id at the start of `bytes`: a zero and a 4-byte number, or a one and a 16-byte GUID.
+    /// Parses the id at the start of `bytes`: either the byte 0 followed by a 4-byte number, or the byte 1 followed by
+    /// a 16-byte GUID.
     init?(startOf bytes: UnsafeRawBufferPointer) {
         switch bytes.first {
         case 0 where bytes.count >= 5:
@@ -18,7 +19,7 @@ package enum SchemaID: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// The id as the registry's API spells it.
+    /// The id in the form that the registry API uses.
     package var description: String {
         switch self {
         case .number(let number): return String(number)

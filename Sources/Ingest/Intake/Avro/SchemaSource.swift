@@ -1,9 +1,9 @@
-// The interface through which the intake (the stage that maps and repartitions source records) uses a schema registry.
+// The intake's interface to a schema registry. The intake is the stage that maps and repartitions source records.
 
 /// Looks up schemas by id. Implementations cache the results.
 package protocol SchemaSource: AnyObject {
     /// `subject` is the name under which a serializer registers the schema by default, such as `orders-value`. The
-    /// registry uses it to choose among contexts that have the same number.
+    /// registry uses the subject to disambiguate a schema number that exists in several contexts.
     func schema(_ id: SchemaID, subject: String) -> SchemaLookup
 }
 
@@ -21,7 +21,7 @@ package struct RegisteredSchema: Equatable, Sendable {
     package var text: String
     /// The definitions of the referenced schemas, dependencies first.
     package var references: [String]
-    /// The references that the registry does not have. A later lookup may find them.
+    /// The references that are missing from the registry. A later lookup may find them.
     package var missingReferences: [RegistryResponse.Reference] = []
 
     package init(type: String = "AVRO", text: String, references: [String] = []) {

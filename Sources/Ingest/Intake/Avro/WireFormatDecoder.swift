@@ -33,13 +33,13 @@ final class WireFormatDecoder {
     private let hasLocalConnectTimestamps: Bool
     /// The header in which Confluent's serializers can write the schema id.
     private let idHeader: String
-    /// The headers in which Apicurio's serializers can write ids of their own.
+    /// The headers in which Apicurio's serializers can write Apicurio-specific ids.
     private let apicurioHeaders: [String]
     private var readers: [SchemaID: Reader] = [:]
     private let text = ByteBuffer(capacity: 4_096)
     private lazy var document = Document()
     private static let maxCachedReaders = 1_000
-    /// The length of a prefix, which is a zero byte and the schema's number.
+    /// The length of the wire format prefix: a zero byte followed by the schema number.
     private static let prefixBytes = 5
     private static let apicurioAdvice =
         "a 4-byte schema id before the data: set apicurio.registry.headers.enabled=false and "
@@ -55,7 +55,7 @@ final class WireFormatDecoder {
 
     /// Converts a key or value to JSON. Bytes without a schema id are returned unchanged.
     func read(_ bytes: UnsafeRawBufferPointer, _ headers: [SourceRecord.Header]) throws(Failure) -> Decoded {
-        // A header takes precedence, because Avro without a prefix may begin with a zero too.
+        // A header takes precedence, because unprefixed Avro data may also begin with a zero byte.
         if let header = value(of: idHeader, in: headers) {
             guard let id = SchemaID(startOf: header) else {
                 let expected = "a zero and a 4-byte schema id, or a one and a 16-byte GUID"
@@ -67,7 +67,7 @@ final class WireFormatDecoder {
         let prefix = bytes.count > WireFormatDecoder.prefixBytes && bytes[0] == 0 ? SchemaID(startOf: bytes) : nil
         for name in apicurioHeaders {
             guard let header = value(of: name, in: headers) else { continue }
-            // The header does no harm if the prefix repeats its id.
+            // The header is harmless if the prefix contains the same id.
             if prefix != nil, header.suffix(4).elementsEqual(bytes[1..<WireFormatDecoder.prefixBytes]) { break }
             let rejection = Rejection(
                 .unknownSchema, field: "header \(name)", expected: WireFormatDecoder.apicurioAdvice)
@@ -81,8 +81,8 @@ final class WireFormatDecoder {
         headers.last { $0.name.elementsEqual(name.utf8) }?.value
     }
 
-    /// Decodes a payload as its schema's type requires. The first bytes do not show the type, because an Avro `double`
-    /// or `fixed` may begin with any bytes.
+    /// Decodes a payload according to its schema type. The type cannot be detected from the first bytes, because an
+    /// Avro `double` or `fixed` may begin with any bytes.
     private func decode(_ payload: UnsafeRawBufferPointer, _ id: SchemaID) throws(Failure) -> Decoded {
         guard let schemas else {
             if WireFormatDecoder.beginsLikeJSON(payload) { return (payload, .json) }
@@ -126,7 +126,8 @@ final class WireFormatDecoder {
         case .unreachable(let reason): throw .waiting(reason)
         // An unknown schema is not cached here, because it may be registered later.
         case .unknown:
-            // No registry issues the number 0. It is the first half of an 8-byte id, which Apicurio 2 writes.
+            // No registry issues schema number 0. A zero here is the first half of the 8-byte id that Apicurio 2
+            // writes.
             let expected = id == .number(0) ? WireFormatDecoder.apicurioAdvice : nil
             return .unusable(WireFormatDecoder.rejection(.unknownSchema, id, expected))
         case .schema(let schema):
@@ -163,7 +164,7 @@ final class WireFormatDecoder {
 }
 
 extension SourceMapping {
-    /// True if some path refers to the record's key, so that the key has to be decoded too.
+    /// True if any path refers to the record key, in which case the key must be decoded too.
     var readsKeys: Bool {
         let conditions = (testConditions + backfillConditions + events.flatMap(\.when)).joined()
         let sources = events.flatMap { $0.fields.values.joined() } + events.flatMap(\.excluded)

@@ -1,5 +1,5 @@
-// Records which customer ids have been merged, and into whom. An id that was merged is an alias, and the id that
-// remains is its survivor. A merge is "open" until the alias's state has been passed on to the survivor's shard.
+// Records which customer ids have been merged into which. An id that was merged is an alias, and the id that remains is
+// its survivor. A merge is "open" until the alias's state has been passed on to the survivor's shard.
 import Model
 
 package struct AliasTable: Sendable {
@@ -7,9 +7,10 @@ package struct AliasTable: Sendable {
         package var id: [UInt8]
         /// The survivor at the time of the merge. It may have become an alias since.
         package var into: [UInt8]
-        /// True for a requested merge. False for a link, a merge that rfmd inferred because an event listed both ids.
+        /// True for an explicitly requested merge, and false for a link. A link is a merge that rfmd inferred because
+        /// an event listed both ids.
         package var isExplicit: Bool
-        /// The number that identifies the merge while it is open, and nil afterwards.
+        /// The merge number while the merge is open, or nil once it is closed.
         package var openMerge: Int64?
 
         package init(id: [UInt8], into: [UInt8], isExplicit: Bool, openMerge: Int64?) {
@@ -18,9 +19,9 @@ package struct AliasTable: Sendable {
     }
 
     private var aliases: [[UInt8]: Alias] = [:]
-    /// The aliases of each survivor, including those of earlier survivors.
+    /// The aliases of each survivor, including aliases inherited from earlier survivors.
     private var members: [[UInt8]: [[UInt8]]] = [:]
-    /// The numbers of the open merges, by their alias.
+    /// The merge number of each open merge, keyed by alias.
     package private(set) var openMerges: [[UInt8]: Int64] = [:]
 
     /// Builds the table from the stored aliases.
@@ -39,7 +40,7 @@ package struct AliasTable: Sendable {
     /// Follows the chain of merges from `id` to its current survivor. Returns `id` itself if it is not an alias.
     package func survivor(of id: [UInt8]) -> [UInt8] {
         var current = id
-        // The loop is bounded in case another program has written a cycle of aliases to the topic that stores them.
+        // The loop is bounded in case another program has written a cycle to the topic that stores the aliases.
         for _ in 0..<Limits.idsPerCustomer {
             guard let next = aliases[current]?.into else { break }
             current = next

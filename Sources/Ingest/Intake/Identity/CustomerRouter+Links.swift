@@ -1,10 +1,10 @@
-// Lets an import link customer ids that come from a table instead of a record, under the router's usual rules. A link
-// is a merge that rfmd infers because two ids, such as an account and a guest's email address, appear together.
+// Applies the router's usual linking rules to customer ids that come from an imported table rather than a record. A
+// link is a merge that rfmd infers because two ids, such as an account and a guest's email address, appear together.
 import Codec
 
 extension CustomerRouter {
-    /// Tries to link `id` to `account`, by routing an order of `account` that lists `id` as a further id. The merge
-    /// completes immediately. Returns true if `id` was merged.
+    /// Tries to link `id` to `account`, by routing an order from `account` that lists `id` as an additional id. The
+    /// merge completes immediately. Returns true if `id` was merged.
     package func link(_ id: [UInt8], to account: [UInt8], at time: Int64) -> Bool {
         var state: ControlRecord?
         account.withUnsafeBytes { account in
@@ -23,6 +23,6 @@ extension CustomerRouter {
 }
 
 extension IdentityPolicy {
-    /// Returns true if the id matches `identity.ignore`, which lists placeholders that identify no customer.
+    /// Returns true if the id matches `identity.ignore`, which lists placeholder ids.
     package func ignores(_ id: [UInt8]) -> Bool { id.withUnsafeBytes { id in ignored.contains { $0.matches(id) } } }
 }

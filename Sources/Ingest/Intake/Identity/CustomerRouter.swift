@@ -2,10 +2,10 @@
 // the shards (docs/development/decisions/0051). The router sees all records in a single order, so it alone decides who
 // is merged or erased.
 //
-// An id that was merged is an alias, and the id that remains is its survivor. A merge is either requested explicitly,
-// or is a link, which is inferred when an event lists further ids of its customer. The router sends `leave` to the
-// alias's shard and `suspend` to the survivor's. The first shard replies with the alias's state on the relay topic, and
-// the router forwards that state in a `join`. Until then, the merge is open.
+// An id that was merged is an alias, and the id that remains is its survivor. A merge is either explicitly requested or
+// inferred. An inferred merge, called a link, happens when an event lists additional ids for its customer. The router
+// sends `leave` to the alias's shard and `suspend` to the survivor's. The alias's shard replies with the alias's state
+// on the relay topic, and the router forwards that state in a `join`. Until then, the merge is open.
 import Codec
 import Model
 
@@ -18,7 +18,7 @@ package final class CustomerRouter {
 
     /// The changes to the router's state. They must be stored in the same transaction as the outputs.
     package struct Changes {
-        /// The aliases that have changed. `alias` is nil for one that was removed.
+        /// The aliases that have changed. `alias` is nil if the alias was removed.
         package var aliases: [(id: [UInt8], alias: AliasTable.Alias?)] = []
         package var erasedRecords: [ErasedList.Record] = []
         package var erasedIDs: [[UInt8]] = []
@@ -27,11 +27,11 @@ package final class CustomerRouter {
     package struct Counts: Equatable, Sendable {
         package var merges: UInt64 = 0
         package var links: UInt64 = 0
-        /// The links that were not made, because the id belongs to someone else or the person has too many ids.
+        /// The number of links refused because the id belongs to someone else or the person has too many ids.
         package var refusedLinks: UInt64 = 0
         package var movedOrders: UInt64 = 0
         package var erasures: UInt64 = 0
-        /// The events that were dropped because they name an erased id.
+        /// The number of events dropped because they name an erased id.
         package var droppedEvents: UInt64 = 0
 
         package init() {}
@@ -43,9 +43,10 @@ package final class CustomerRouter {
     package private(set) var erased: ErasedList
     package var counts = Counts()
     private var changes = Changes()
-    /// The number of the latest merge. Numbers increase, and are at least 1,000 times the merge's start time in ms.
+    /// The latest merge number. Merge numbers always increase, and are at least 1,000 times the merge's start time in
+    /// ms.
     private var lastMerge: Int64
-    /// When the erasures of the last hour were carried out, in ms.
+    /// The times of the erasures in the last hour, in ms.
     private var recentErasures: ArraySlice<Int64> = []
 
     package init(
@@ -59,7 +60,7 @@ package final class CustomerRouter {
 
     package func takeChanges() -> Changes { exchange(&changes, with: Changes()) }
 
-    /// Returns when a merge with this number began, in ms.
+    /// Returns the start time of the merge with this number, in ms.
     package static func start(ofMerge number: Int64) -> Int64 { number / 1_000 }
 
     /// Routes the events of one record. `receivedAt` is the record's Kafka timestamp. If an event is rejected, the
@@ -91,9 +92,9 @@ package final class CustomerRouter {
         if aliases.isEmpty && event.also.isEmpty && event.formerOwner == nil && !event.isOnlyLink {
             return emit(.event(event, survivor: nil))
         }
-        let named = Array(event.customer)
-        for id in event.weakerIDs { link(id, to: named, event, at: time, now: now, emit) }
-        let survivor = aliases.survivor(of: named)
+        let namedID = Array(event.customer)
+        for id in event.weakerIDs { link(id, to: namedID, event, at: time, now: now, emit) }
+        let survivor = aliases.survivor(of: namedID)
         if let (owner, removal) = event.formerOwner, erased[owner]?.drops(at: time, isOrder: false) != true {
             let former = aliases.survivor(of: owner)
             if former != survivor {
@@ -103,7 +104,7 @@ package final class CustomerRouter {
         }
         // If no attribute is declared, a profile update is read only to link its ids, and is not passed on.
         if event.isOnlyLink { return }
-        emit(.event(event, survivor: survivor == named ? nil : survivor))
+        emit(.event(event, survivor: survivor == namedID ? nil : survivor))
     }
 
     /// Returns false if an event must be dropped because its id was erased. An order after the erasure is admitted, and
@@ -120,14 +121,14 @@ package final class CustomerRouter {
 
     // MARK: Links and merges
 
-    /// Links `id` to the event's customer `named`, if that is safe. An id that is already someone else's alias is not
-    /// linked, so that a shared device or address never joins two accounts. For the same reason, the survivor of an
-    /// explicit merge is not linked, because an account may have been merged into it.
+    /// Links `id` to the event's customer, `namedID`, if it is safe to do so. An id that is already someone else's
+    /// alias is not linked, so that a shared device or address never joins two accounts. For the same reason, the
+    /// survivor of an explicit merge is not linked, because an account may have been merged into it.
     private func link(
-        _ id: [UInt8], to named: [UInt8], _ event: RecordMapper.Event, at time: Int64, now: Int64,
+        _ id: [UInt8], to namedID: [UInt8], _ event: RecordMapper.Event, at time: Int64, now: Int64,
         _ emit: (Output) -> Void
     ) {
-        let survivor = aliases.survivor(of: named)
+        let survivor = aliases.survivor(of: namedID)
         guard identity != nil, aliases.survivor(of: id) != survivor else { return }
         guard aliases[id] == nil, !aliases.aliases(of: id).contains(where: { aliases[$0]?.isExplicit == true }),
             hasRoom(id, survivor)
@@ -143,9 +144,9 @@ package final class CustomerRouter {
     private func merge(_ event: RecordMapper.Event, receivedAt: Int64, now: Int64, _ emit: (Output) -> Void)
         throws(Rejection)
     {
-        let (named, time) = (Array(event.customer), event.time ?? receivedAt)
-        let (old, survivor) = (aliases.survivor(of: named), aliases.survivor(of: event.into))
-        if erased[named]?.drops(at: time, isOrder: false) == true {
+        let (namedID, time) = (Array(event.customer), event.time ?? receivedAt)
+        let (old, survivor) = (aliases.survivor(of: namedID), aliases.survivor(of: event.into))
+        if erased[namedID]?.drops(at: time, isOrder: false) == true {
             counts.droppedEvents += 1
             return
         }
@@ -156,7 +157,7 @@ package final class CustomerRouter {
             }
             // The merge predates the erasure of its target, so the two ids were one person and this id is erased too.
             // An alias is rejected instead, because it may be a shared device whose survivor is someone else.
-            if aliases[named] != nil { throw Rejection(.erasesAlias) }
+            if aliases[namedID] != nil { throw Rejection(.erasesAlias) }
             try countErasure(at: now)
             return erase([old], cutoff: earlier.cutoff, time: event.time, now: now, emit)
         }
@@ -174,7 +175,8 @@ package final class CustomerRouter {
     private func beginMerge(
         of id: [UInt8], into survivor: [UInt8], _ event: RecordMapper.Event, now: Int64, _ emit: (Output) -> Void
     ) {
-        // The number is based on the clock, so that a process that takes over the routing does not reuse one.
+        // The number is based on the clock, so that a process that takes over the routing does not reuse a merge
+        // number.
         lastMerge = max(lastMerge + 1, now * 1_000)
         let alias = AliasTable.Alias(id: id, into: survivor, isExplicit: event.kind == .merge, openMerge: lastMerge)
         aliases.add(alias)
@@ -185,8 +187,8 @@ package final class CustomerRouter {
         emit(.control(ControlRecord(.suspend, time: event.time), customer: survivor, isBackfill: event.isBackfill))
     }
 
-    /// Forwards the state of a merged id from the relay topic to its current survivor, and closes the merge. The state
-    /// is dropped if the merge is no longer open, for example because the person has been erased.
+    /// Takes a merged id's state from the relay topic, forwards it to the id's current survivor, and closes the merge.
+    /// The state is dropped if the merge is no longer open, for example because the person has been erased.
     package func receive(_ state: ControlRecord, of id: [UInt8], _ emit: (Output) -> Void) {
         guard state.kind == .state, aliases.openMerges[id] == state.merge else { return }
         aliases.closeMerge(of: id)
@@ -214,10 +216,10 @@ package final class CustomerRouter {
         throws(Rejection)
     {
         if erasure == nil { throw Rejection(.erasureOff) }
-        let named = Array(event.customer)
-        if aliases[named] != nil && !event.isWholePerson { throw Rejection(.erasesAlias) }
-        let survivor = aliases.survivor(of: named)
-        // Of the request's further ids, erase those that are not aliases. The person's own aliases are erased with the
+        let namedID = Array(event.customer)
+        if aliases[namedID] != nil && !event.isWholePerson { throw Rejection(.erasesAlias) }
+        let survivor = aliases.survivor(of: namedID)
+        // Also erase the request's additional ids, except for aliases. The person's own aliases are erased with the
         // survivor anyway, and someone else's aliases must stay.
         let survivors = [survivor] + event.also.filter { aliases[$0] == nil && $0 != survivor }
         let cutoff = max(event.time ?? .min, receivedAt)

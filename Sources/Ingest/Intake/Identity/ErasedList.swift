@@ -1,27 +1,28 @@
-// The customer ids that have been erased, stored as salted digests (docs/development/formats/intake.md). The list keeps
-// old records from bringing a person back. The cockpit (the web UI) and the sender (`rfmd deliver`) also read it to
-// find out what they must delete.
+// The customer ids that have been erased, stored as salted digests (docs/development/formats/intake.md). The list
+// prevents old records from re-creating an erased customer. The cockpit (the web UI) and the sender (`rfmd deliver`)
+// also read it to find out what they must delete.
 internal import CSodium
 import Model
 
 package struct ErasedList: Sendable {
     /// The erasure of one id. All times are in ms.
     package struct Erasure: Equatable, Sendable {
-        /// Records that are dated up to this time belong to the erased person.
+        /// Records dated at or before this time belong to the erased person.
         package var cutoff: Int64
         /// The wall-clock time at which rfmd carried out the erasure.
         package var erasedAt: Int64
-        /// When the first order after the cutoff was placed. It began a new customer with the same id.
+        /// The time of the first order after the cutoff, if any. That order starts a new customer with the same id.
         package var returnedAt: Int64?
 
-        /// Returns true if an event of this time is dropped. `isOrder` means a purchase or an order that counts.
+        /// Returns true if an event dated `time` must be dropped. `isOrder` is true for a purchase or an order that
+        /// counts.
         package func drops(at time: Int64, isOrder: Bool) -> Bool {
             time <= cutoff || !isOrder && time < returnedAt ?? .max
         }
 
-        /// The time up to which all stored data and output events about the id must be deleted. It is unlimited unless
-        /// the customer has returned. It can be later than `cutoff`, because the erasure may have been carried out long
-        /// after that.
+        /// All stored data and output events for the id must be deleted up to this time. There is no limit unless the
+        /// customer has returned. This time can be later than `cutoff`, because the erasure may have been carried out
+        /// long after the cutoff.
         package var coveredUntil: Int64 { returnedAt.map { max(cutoff, min($0, erasedAt) - 1) } ?? .max }
 
         package func covers(_ time: Int64) -> Bool { time <= coveredUntil }
@@ -44,7 +45,7 @@ package struct ErasedList: Sendable {
     package subscript(id: UnsafeRawBufferPointer) -> Erasure? { isEmpty ? nil : erasures[digest(id)] }
     package subscript(id: [UInt8]) -> Erasure? { id.withUnsafeBytes { self[$0] } }
 
-    /// Loads one record of the topic `rfm.erased`. Records in any other format are ignored, such as the placeholder
+    /// Loads one record from the `rfm.erased` topic. Records in any other format are ignored, such as the placeholder
     /// that an aborted transaction writes.
     package mutating func load(key: UnsafeRawBufferPointer?, value: UnsafeRawBufferPointer?) {
         guard let key, let value else { return }
@@ -71,7 +72,7 @@ package struct ErasedList: Sendable {
         return records + [(Array(digest.description.utf8), Array(times.joined(separator: " ").utf8))]
     }
 
-    /// Returns the BLAKE2b digest of 16 bytes, with the salt as its key.
+    /// Returns the id's 16-byte BLAKE2b digest, keyed with the salt.
     private func digest(_ id: UnsafeRawBufferPointer) -> Digest {
         var words: (UInt64, UInt64) = (0, 0)
         withUnsafeMutableBytes(of: &words) { out in

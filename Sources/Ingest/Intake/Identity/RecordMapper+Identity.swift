@@ -1,5 +1,5 @@
-// Maps requests to erase or merge customers. It also handles moved orders: with `identity`, an order moves to another
-// customer if a newer update of the order names them, and must then be removed from its former owner.
+// Maps requests to erase or merge customers. It also handles moved orders: with `identity`, an order moves when a newer
+// update names a different customer. The order must then be removed from its former owner.
 import Codec
 import Model
 
@@ -33,34 +33,36 @@ extension RecordMapper {
         return nil
     }
 
-    /// For an event about an order that can move, returns the customer whom the event belongs to. `former` is the
+    /// Returns the customer that an order event belongs to, taking into account that orders can move. `former` is the
     /// previous owner if this event moves the order. Returns nil if `customer(_:_:)` must find the customer instead.
     func latestOwner(_ rule: MappingRule, _ order: Range<Int>?, _ status: String?) throws(Rejection) -> (
         customer: Range<Int>, former: Range<Int>?
     )? {
         guard mapping.movesOrders, let order, rule.kind != .purchase else { return nil }
         guard let owner = owner(of: order, isProvisional: false), !fields.bytes(owner).isPlaceholderCustomer else {
-            // If the order's cancellation was read first, an older update must go to the customer who has it.
+            // If the order's cancellation was read first, an older update must go to the customer who received the
+            // cancellation.
             guard rule.kind == .order, let cancelledAt = lastUpdateTime(of: order, isProvisional: true),
                 try fields.time(rule, .updatedAt) ?? .max < cancelledAt,
                 let owner = owner(of: order, isProvisional: true), !fields.bytes(owner).isPlaceholderCustomer
             else { return nil }
             return (owner, nil)
         }
-        let known = lastUpdateTime(of: order, isProvisional: false)
-        if rule.kind == .refund { return known == nil ? nil : (owner, nil) }
+        let lastUpdatedAt = lastUpdateTime(of: order, isProvisional: false)
+        if rule.kind == .refund { return lastUpdatedAt == nil ? nil : (owner, nil) }
         // An unpaid order changes nothing, and an older update must not take the order back.
-        guard status != "pending", let named = try fields.identifier(rule, .customerID),
-            named.count <= Limits.customerIDBytes, !fields.bytes(named).hasSameBytes(as: fields.bytes(owner)),
-            try fields.time(rule, .updatedAt) ?? .max >= known ?? .min
+        guard status != "pending", let namedID = try fields.identifier(rule, .customerID),
+            namedID.count <= Limits.customerIDBytes, !fields.bytes(namedID).hasSameBytes(as: fields.bytes(owner)),
+            try fields.time(rule, .updatedAt) ?? .max >= lastUpdatedAt ?? .min
         else { return (owner, nil) }
-        return (named, owner)
+        return (namedID, owner)
     }
 
-    /// Returns the `updated_at` to write for an event. `stated` is the one in the record.
+    /// Returns the `updated_at` to write for an event. `stated` is the value in the record.
     ///
-    /// If orders can move, an update without a time gets one here that is later than all earlier updates of the order.
-    /// Otherwise each shard would date it by its own clock, and a merge could not tell which of two updates is the newer.
+    /// If orders can move, an undated update is given a time here, later than all previous updates of the order.
+    /// Otherwise each shard would date the update by its own clock, and a merge could not tell which of two updates is
+    /// newer.
     func updateTime(_ rule: MappingRule, _ order: Range<Int>?, _ status: String?, stated: Int64?, occurredAt: Int64)
         throws(Rejection) -> Int64?
     {
@@ -77,7 +79,7 @@ extension RecordMapper {
     }
 
     /// Returns the JSON of the event that removes a moved order from its former owner. The event keeps the order's
-    /// currency, because converting the order's refunds to the base currency and back would round them.
+    /// currency, because converting the order's refunds to the base currency and back would introduce rounding errors.
     func removal(
         of order: Range<Int>, from customer: Range<Int>, currency: String?, occurredAt: Int64, updatedAt: Int64?
     ) -> [UInt8] {

@@ -41,17 +41,17 @@ extension FieldReader {
         return currency
     }
 
-    /// The amounts of one event. Each range refers to text in `buffer`, which is an unsigned number in the format of
-    /// rfmd's own (native) events.
+    /// The amounts of one event. Each range refers to an unsigned number in `buffer`, written as it is in rfmd's own
+    /// (native) events.
     struct Amounts {
         var currency: Currency
-        /// The amount without the part that the mapping excludes, such as gift cards.
+        /// The amount minus whatever the mapping excludes, such as gift cards.
         var amount: Range<Int>?
         /// The amount that has been refunded so far.
         var returned: Range<Int>?
         /// True if the record's own amount is zero.
         var isFree = false
-        /// True if the excluded part is the whole amount.
+        /// True if the whole amount is excluded.
         var isWhollyExcluded = false
     }
 
@@ -88,7 +88,7 @@ extension FieldReader {
         }
     }
 
-    /// Returns the amount of the first source that has one. If the amount's string names a currency, this sets
+    /// Returns the first amount found in `sources`. If the amount is a string that names a currency, this also sets
     /// `currency`.
     private func decimal(
         _ sources: [Source], _ rule: MappingRule, _ field: Field, _ currency: inout Currency
@@ -165,8 +165,8 @@ extension FieldReader {
             let excerpt = String(decoding: bytes.prefix(32), as: UTF8.self)
             switch error {
             case .noAmount:
-                // Connectors encode decimals as base64. Without a schema we cannot tell whether this is one, so we only
-                // add a hint.
+                // Connectors encode decimals as base64. Without a schema we cannot tell whether this value is such a
+                // decimal, so we only add a hint.
                 let hint =
                     EmbeddedDocument.bytes(ofBase64: bytes) == nil
                     ? "" : "; if this is a base64-encoded decimal, set its scale: { at: …, scale: 2 }"
@@ -181,7 +181,7 @@ extension FieldReader {
         if currency.code == nil {
             let base = text.currencies.first { $0 == money.currency }
             guard let code = base ?? (text.currencies.count == 1 ? text.currencies[0] : nil) else {
-                throw invalid(rule, field, "an amount whose currency is clear")
+                throw invalid(rule, field, "an amount with an unambiguous currency")
             }
             currency = try knownCurrency(code)
         } else if let code = currency.code, !text.currencies.contains(code) {
@@ -211,8 +211,8 @@ extension FieldReader {
         return ((try? Decimal(UnsafeRawBufferPointer(digits.bytes)))?.withoutTrailingZeros, ())
     }
 
-    /// Returns the sum over `paths` minus the configured deductions. If deductions are configured, the result is never
-    /// negative, and it is nil if `paths` select no value.
+    /// Returns the sum over `paths` minus the configured deductions. If deductions are configured, the result is
+    /// clamped at zero, and is nil if `paths` select no value.
     private func netSum(
         _ paths: [RecordPath], _ quantityMembers: [MemberName], _ options: SourceMapping.ReadOptions,
         _ rule: MappingRule, _ field: Field, _ currency: inout Currency
@@ -227,7 +227,7 @@ extension FieldReader {
         return Decimal(coefficient: max(net.coefficient, 0), scale: net.scale)
     }
 
-    /// Returns the sum over all paths, or nil if none of them has anything to add.
+    /// Returns the sum over all paths, or nil if no path yields a value.
     private func sum(
         _ paths: [RecordPath], _ quantityMembers: [MemberName], _ options: SourceMapping.ReadOptions,
         _ rule: MappingRule,

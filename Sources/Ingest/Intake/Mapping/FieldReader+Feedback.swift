@@ -1,5 +1,5 @@
 // Reads a feedback event from a record. Feedback reports what happened to a marketing message. It has a kind (such as
-// opened or unsubscribed), a campaign and an arm (the variant of the campaign that the customer received).
+// `opened` or `unsubscribed`), a campaign and an arm. The arm is the campaign variant that the customer received.
 import Codec
 import Model
 
@@ -20,7 +20,7 @@ extension FieldReader {
     }
 
     /// Reads the feedback of the current event. An unsubscribe is never rejected: if its campaign or arm is unusable,
-    /// it is returned without that field.
+    /// that field is simply omitted.
     func feedback(_ rule: MappingRule) throws(Rejection) -> Feedback {
         let name = try text(.feedback, rule)
         guard let kind = Array((name ?? "").utf8).withUnsafeBytes({ FeedbackKind(named: $0) }) else {
@@ -36,7 +36,7 @@ extension FieldReader {
         return feedback
     }
 
-    /// Returns the text of the first source that has one.
+    /// Returns the first non-empty text found in `sources`, along with its source.
     func text(of sources: [Source]) -> (text: String, source: Source)? {
         for source in sources {
             let text: String? =
@@ -72,8 +72,8 @@ extension FieldReader {
 }
 
 extension SourceMapping.ReadOptions {
-    /// Translates a source value through `words`, and returns nil if no pattern there matches it. The pattern `*`
-    /// applies only if no other pattern matches.
+    /// Translates a source value through `words`, or returns nil if no pattern matches. The pattern `*` applies only if
+    /// no other pattern matches.
     func word(for value: UnsafeRawBufferPointer) -> String? {
         let value = value.withoutZeroFraction
         let word =

@@ -16,7 +16,7 @@ final class MappingRule: Sendable {
     let isOptional: Bool
     private let sources: [[SourceMapping.Source]]
 
-    /// Prepares a rule. `links` is true if the further ids of a customer are to be linked (merged). A rule for profiles
+    /// Prepares a rule. `links` is true if a customer's additional ids should be linked (merged). A profile rule
     /// becomes `skip` unless there are attributes to set or ids to link.
     init(_ event: SourceMapping.Event, schema: PortraitSchema = PortraitSchema(), links: Bool = false) {
         kind =
@@ -34,8 +34,8 @@ final class MappingRule: Sendable {
 
     func sources(_ field: Field) -> [SourceMapping.Source] { sources[field.rawValue] }
 
-    /// The rule for the same row once it is marked as deleted. It removes the row's order, and is nil if the row is not
-    /// a whole order.
+    /// The rule to use instead when the row is marked as deleted. That rule removes the row's order. The value is nil
+    /// if the row is not a whole order.
     var removingOrder: MappingRule? {
         guard kind == .order || kind == .purchase && !addsToOrder else { return nil }
         var event = SourceMapping.Event(kind: .order)
@@ -47,7 +47,7 @@ final class MappingRule: Sendable {
         return MappingRule(event)
     }
 
-    /// The record's own timestamp, for a deleted row whose times were erased.
+    /// The record's own timestamp, used as a fallback when a deleted row's times have been cleared.
     private static let recordTime: SourceMapping.Source = {
         var options = SourceMapping.ReadOptions()
         options.timeUnit = .milliseconds
@@ -121,8 +121,8 @@ final class FieldReader {
 
     private static let setFlags = ["true", "t", "yes", "y", "deleted", "是", "AQ=="].map { TextPattern($0) }
 
-    /// Returns true if the path holds a true flag or a past timestamp. Tables mark their live rows with
-    /// false, 0, or a time far in the past or in the future.
+    /// Returns true if the path holds a true flag or a past timestamp. Tables mark their live rows with `false`, `0`,
+    /// or a time far in the past or in the future.
     func isFlagSet(at path: RecordPath) -> Bool {
         guard let text = scalar(path)?.bytes.trimmed.withoutZeroFraction else { return false }
         if text.count == 1 && (0x31...0x39).contains(text[0]) { return true }
@@ -142,7 +142,7 @@ final class FieldReader {
         var defaultStatus: String?
         // The status value that no list has matched so far, and its path.
         var unmatched: (text: UnsafeRawBufferPointer, path: RecordPath)?
-        // The first value that a source with `else: next` passed on. It is reported if no source yields a status.
+        // The first value that fell through a source with `else: next`. It is reported if no source yields a status.
         var firstFallThroughValue: (text: UnsafeRawBufferPointer, path: RecordPath)?
         for source in sources {
             switch source {
@@ -166,8 +166,8 @@ final class FieldReader {
                 }
                 let text = scalar.bytes.withoutZeroFraction
                 // After an unmatched value, a later source is consulted only if it finds the same value. This lets an
-                // input's own mapping classify some statuses, while the built-in mapping that it extends (`format`)
-                // classifies the others.
+                // input's own mapping classify some statuses and leave the rest to the built-in mapping that it extends
+                // (`format`).
                 if let unmatched, !unmatched.text.elementsEqual(text) { continue }
                 if let name = options.statuses.name(of: text) { return (name, path) }
                 unmatched = (text, path)
@@ -187,8 +187,8 @@ final class FieldReader {
         return (defaultStatus, nil)
     }
 
-    /// Returns the status with the highest precedence among the values at a path: counts, then pending, then gone.
-    /// Returns nil if any value is unknown.
+    /// Returns the status with the highest precedence among the values at a path: `counts`, then `pending`, then
+    /// `gone`. Returns nil if any value is unknown.
     private func highestPrecedenceStatus(_ path: RecordPath, _ statuses: SourceMapping.Statuses) -> String? {
         let names = view.all(path, in: item).compactMap(nonBlankScalar).map {
             statuses.name(of: $0.bytes.withoutZeroFraction)
@@ -270,7 +270,7 @@ final class FieldReader {
         return ids
     }
 
-    /// Returns true if the record names a customer whose id `identity.ignore` lists.
+    /// Returns true if the record's customer id matches `identity.ignore`.
     func hasIgnoredCustomer(_ rule: MappingRule) -> Bool {
         rule.sources(.customerID).contains { source in
             guard case .at(let paths, let options) = source else { return false }
@@ -282,7 +282,7 @@ final class FieldReader {
 
     func isIgnored(_ id: UnsafeRawBufferPointer) -> Bool { ignoredIDs.contains { $0.matches(id) } }
 
-    /// Returns true if an id stands for a missing one.
+    /// Returns true if `id` is a placeholder for a missing id.
     func isPlaceholder(_ id: UnsafeRawBufferPointer, _ field: Field) -> Bool {
         field == .customerID ? id.isPlaceholderCustomer || isMasked(id) : id.isPlaceholderID
     }
@@ -340,7 +340,7 @@ final class FieldReader {
                 if let parsed { return try inRange(timestamp(parsed, .init(), rule, field), field) }
             case .at(let paths, let options):
                 for path in paths {
-                    // Some sources write false for a missing time.
+                    // Some sources write `false` for a missing time.
                     guard let scalar = scalar(path), scalar.kind != .boolean else { continue }
                     if let dateOnly {
                         let timeAtLaterPath = try? time(scalar, options, rule, field)
@@ -364,7 +364,8 @@ final class FieldReader {
         return dateOnly.map { $0.milliseconds - $0.subtractedMilliseconds }
     }
 
-    /// Returns the time at a path in whatever form it has, or nil if there is none. A time without a zone is in UTC.
+    /// Parses the time at a path in any supported format, or returns nil if there is none. A time without a zone is
+    /// read as UTC.
     func anyTime(at path: RecordPath) -> Int64? {
         var options = SourceMapping.ReadOptions()
         (options.infersTimeUnit, options.zone) = (true, .utc)
@@ -412,7 +413,7 @@ final class FieldReader {
                 throw invalid(
                     rule, field, "a time in '\(unit.rawValue)', but this would be in January 1970: check its unit")
             }
-            // A number of days is a date alone, which starts at local midnight.
+            // A day count is a date without a time, so it is read as local midnight.
             let zone = unit == .days ? options.zone ?? dateZone : isLocal ? options.zone : nil
             guard let zone, milliseconds.magnitude < UInt64(Limits.latestTime) else { return milliseconds }
             return zone.timestamp(ofLocal: milliseconds)

@@ -9,7 +9,7 @@ extension SourceMapping {
         package enum Target: Sendable, Equatable {
             case attribute(String)
             case dimension(String)
-            /// The source's paths lead to objects whose members have the declared names.
+            /// The source's paths lead to objects whose members are looked up by the declared names.
             case anyAttribute, anyDimension
             case action
         }
@@ -34,10 +34,12 @@ struct PortraitRule: Sendable {
 
     init(_ event: SourceMapping.Event, _ schema: PortraitSchema) {
         typealias Target = SourceMapping.PortraitSource.Target
-        func sources(_ name: String, _ named: Target, _ any: Target) -> [SourceMapping.Source] {
+        func sources(_ name: String, _ namedTarget: Target, _ wildcardTarget: Target) -> [SourceMapping.Source] {
             event.portrait.compactMap { offer in
-                if offer.target == named { return offer.source }
-                guard offer.target == any, case .at(let objects, let options) = offer.source else { return nil }
+                if offer.target == namedTarget { return offer.source }
+                guard offer.target == wildcardTarget, case .at(let objects, let options) = offer.source else {
+                    return nil
+                }
                 return .at(objects.compactMap { try? RecordPath("\($0.text == "/" ? "" : $0.text)/\(name)") }, options)
             }
         }

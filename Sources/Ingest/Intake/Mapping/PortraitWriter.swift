@@ -1,7 +1,7 @@
-// Writes portrait data into the JSON of an event in rfmd's own (native) format. Portrait data consists of attributes
-// (facts about a customer), dimensions (facts about an order) and the action of a click. The writer converts only what
-// depends on the source's format, and never rejects a record. The shard that applies the event validates each value
-// later.
+// Writes portrait data into the JSON of a native event, which is an event in rfmd's own format. Portrait data consists
+// of attributes (facts about a customer), dimensions (facts about an order) and the action of a click. The writer
+// converts only what depends on the source's format, and never rejects a record. The shard that applies the event
+// validates each value later.
 import Codec
 import Model
 
@@ -21,10 +21,10 @@ final class PortraitWriter {
     private let actions: [[UInt8]]
     /// The value that is being converted.
     private let text = ByteBuffer()
-    /// The paths of the event that was written last. They are collected only while this is not nil.
+    /// The paths that were read for the most recently written event. Set this to a non-nil value to collect them.
     var paths: PortraitPaths?
 
-    /// The size limit of one dimension in one event, in bytes. An event still fits into a Kafka record if all its
+    /// The maximum size of one dimension in an event, in bytes. An event still fits in a Kafka record even if all its
     /// dimensions reach this limit.
     private static let maxDimensionBytes = 64 << 10
     /// The placeholder for a value that is too long or is not a scalar. The shard drops the placeholder and counts it.
@@ -35,16 +35,15 @@ final class PortraitWriter {
         actions = schema.actions.map { Array($0.utf8) }
     }
 
-    /// Appends the portrait data of the event that `fields` is reading, as JSON members that are each preceded by a
-    /// comma.
+    /// Appends the portrait data of the event that `fields` is reading. Each JSON member is preceded by a comma.
     func write(_ rule: MappingRule, to json: ByteBuffer) {
         var isFirst = true
         for attribute in rule.portrait.attributes {
             let start = json.count
             json.append(text: isFirst ? ",\"attributes\":{" : ",")
             appendKey(attribute.name, to: json)
-            // In a profile, an empty value clears the attribute. Consent in a built-in format's customer record is
-            // exempt, because an empty value there must not undo an opt-out that was recorded elsewhere.
+            // In a profile, an empty value clears the attribute. The exception is consent in a built-in format's
+            // customer record, because an empty value there must not undo an opt-out that was recorded elsewhere.
             let clears = rule.kind == .profile && !(rule.isOptional && attribute.type == .consent)
             if appendAttribute(attribute, clears: clears, to: json) {
                 isFirst = false
@@ -69,7 +68,7 @@ final class PortraitWriter {
 
     // MARK: Attributes and actions
 
-    /// Appends the attribute's value. Returns false if the record says nothing about it.
+    /// Appends the attribute's value. Returns false if the record does not mention the attribute.
     private func appendAttribute(_ attribute: PortraitRule.Entry, clears: Bool, to json: ByteBuffer) -> Bool {
         for source in attribute.sources where read(source, isDate: attribute.type == .date) {
             if paths != nil { paths?.attributes[attribute.name] = describe(source) }
@@ -106,7 +105,7 @@ final class PortraitWriter {
 
     // MARK: Dimensions
 
-    /// Appends the values at the first path that has any.
+    /// Appends the dimension's values, taken from the first non-empty path.
     private func appendDimension(_ dimension: PortraitRule.Entry, to json: ByteBuffer) {
         let start = json.count
         json.append(UInt8(ascii: ","))
@@ -154,7 +153,7 @@ final class PortraitWriter {
 
     // MARK: Values
 
-    /// Puts the source's value into `text`. Returns false if it has none.
+    /// Stores the source's value in `text`. Returns false if the source has no value.
     private func read(_ source: SourceMapping.Source, isDate: Bool = false) -> Bool {
         text.removeAll()
         switch source {
@@ -172,7 +171,7 @@ final class PortraitWriter {
         return text.count > 0
     }
 
-    /// Puts the native form of a scalar into `text`. Returns false if the scalar is blank, or if `options.words` is in
+    /// Stores the native form of a scalar in `text`. Returns false if the scalar is blank, or if `options.words` is in
     /// use and has no translation for it.
     private func convert(_ scalar: Scalar, _ options: Options, isDate: Bool) -> Bool {
         text.removeAll()
@@ -194,8 +193,8 @@ final class PortraitWriter {
         return text.count > 0
     }
 
-    /// Parses a date that is a number or is text without a time of day, because the shard cannot read all such forms.
-    /// Returns a time on that date in ms since 1970, or nil for any other value.
+    /// Parses a date given as a number or as date-only text, because the shard cannot read all of these forms. Returns
+    /// a time on that date in ms since 1970, or nil for any other value.
     private static func date(_ scalar: Scalar, _ options: Options) -> Int64? {
         var time: Int64?
         if scalar.kind == .number {

@@ -4,23 +4,24 @@ import Codec
 import Model
 
 extension RecordMapper {
-    /// The prefix of `Rejection.expected` when a record is valid but its order is unknown.
+    /// The prefix that `Rejection.expected` has when a record is valid but its order is unknown.
     package static let unknownOrderPrefix = "the customer of the order"
 
-    /// Appends the placeholder that is stored as the owner of an anonymous order. It is not a valid customer id.
+    /// Appends the placeholder that is stored as the owner of an anonymous order. The placeholder is not a valid
+    /// customer id.
     func anonymousOwner() -> Range<Int> {
         let start = fields.buffer.count
         fields.buffer.append(UInt8(ascii: "-"))
         return start..<fields.buffer.count
     }
 
-    /// An order of the current record and its customer, as ranges in the buffer of `fields`.
+    /// An order in the current record and its customer, as ranges in `fields.buffer`.
     struct NewOwner {
         var order: Range<Int>
         var customer: Range<Int>
         /// True if the order is unpaid or cancelled. Nothing has been counted for it, so it can still go to another customer.
         var isProvisional: Bool
-        /// The time of the order update that names this owner, or 0 if the update has none. It is set only if orders
+        /// The time of the order update that names this owner, or 0 if the update is undated. It is set only if orders
         /// can move between customers (`SourceMapping.movesOrders`).
         var updatedAt: Int64?
     }
@@ -59,8 +60,8 @@ extension RecordMapper {
         }
     }
 
-    /// Returns the customer for whom an order was counted. With `isProvisional`, it returns the latest customer who was
-    /// named while the order did not count yet. Returns nil if there is none, or if the order has expired.
+    /// Returns the customer for whom an order was counted. With `isProvisional`, returns the last customer named before
+    /// the order counted. Returns nil if there is no such customer, or if the order has expired.
     func owner(of order: Range<Int>, isProvisional: Bool) -> Range<Int>? {
         let known = newOwners.last {
             $0.isProvisional == isProvisional && fields.bytes($0.order).hasSameBytes(as: fields.bytes(order))
@@ -87,8 +88,8 @@ extension RecordMapper {
             ?? owners.updateTime(of: fields.bytes(order), source: isProvisional ? pendingShop : mapping.shop)
     }
 
-    /// Returns true if the order may already count for a customer. Returns false only if it is certain that no earlier
-    /// record has made it count.
+    /// Returns true if the order may already count for a customer. The result is false only if the order has definitely
+    /// not been counted.
     func mayHaveCounted(_ order: Range<Int>?) -> Bool {
         guard tracksOwners else { return true }
         guard let order, let owner = owner(of: order, isProvisional: false) else { return false }
@@ -101,7 +102,7 @@ extension RecordMapper {
         newOwners.append(NewOwner(order: order, customer: anonymousOwner(), isProvisional: false))
     }
 
-    /// Returns true if an earlier record of the order named a different customer from the current record.
+    /// Returns true if an earlier record for the order named a different customer than the current record does.
     func isCustomerOverridden(by order: Range<Int>, _ rule: MappingRule, _ customer: Range<Int>) throws(Rejection)
         -> Bool
     {
@@ -111,16 +112,16 @@ extension RecordMapper {
         return !fields.bytes(recordCustomer).hasSameBytes(as: fields.bytes(customer))
     }
 
-    /// Returns the event's customer. The order's first known owner takes precedence, or a guest who registers later
-    /// would appear to have ordered twice. A provisional owner applies only to a refund, and to a record that names
-    /// nobody. Returns nil if the event is anonymous and the mapping allows that.
+    /// Returns the event's customer. The order's first known owner takes precedence, because otherwise a guest who
+    /// registers later would appear to have ordered twice. A provisional owner is used only for a refund or for a
+    /// record that names no customer. Returns nil if the event is anonymous and the mapping allows that.
     func customer(_ rule: MappingRule, _ order: Range<Int>?) throws(Rejection) -> Range<Int>? {
         var owner: Range<Int>?
         if tracksOwners, let order {
             owner = self.owner(of: order, isProvisional: false)
             if owner == nil, let provisional = self.owner(of: order, isProvisional: true) {
-                let named = rule.kind == .refund ? nil : try fields.identifier(rule, .customerID)
-                if named == nil { owner = provisional }
+                let namedID = rule.kind == .refund ? nil : try fields.identifier(rule, .customerID)
+                if namedID == nil { owner = provisional }
             }
         }
         if let owner, !fields.bytes(owner).isPlaceholderCustomer, !fields.isIgnored(fields.bytes(owner)) {

@@ -12,7 +12,7 @@ extension RecordMapper {
         package var isBackfill: Bool
         /// True if a purchase is an additional line of a known order, rather than a duplicate.
         package var addsToOrder = false
-        /// True for an order update whose `updated_at` comes from the mapper, because the record has none.
+        /// True if the record lacks an `updated_at`, so the mapper supplied one for this order update.
         package var isUndated = false
         /// The event time, in ms since 1970. It is nil for a request that has no time. It is also nil for an
         /// unsubscribe event, so that such an event is never rejected because of its time.
@@ -22,7 +22,8 @@ extension RecordMapper {
         /// The paths from which attributes, order dimensions and the click action were read. They are set only if
         /// `recordsExplanations` is true.
         package var portraitPaths: PortraitPaths?
-        /// True for a purchase, and for an order update with the status `counts`, which adds to the customer's totals.
+        /// True if the event adds to the customer's totals: it is a purchase, or an order update with the status
+        /// `counts`.
         package var isOrder = false
         /// Other ids of the same customer, from the strongest (such as an account) to the weakest (such as a cookie).
         package var also: [[UInt8]] = []
@@ -31,10 +32,11 @@ extension RecordMapper {
         package var isOnlyLink = false
         /// For a merge, the id that survives.
         package var into: [UInt8] = []
-        /// For an erase request, true if it applies to the whole person even if its id was merged into another one.
+        /// True if an erase request applies to the whole person, even when the id that it names was merged into another
+        /// id.
         package var isWholePerson = false
-        /// If this update moves an order to another customer, the previous customer and the JSON of the event that
-        /// removes the order from them.
+        /// Set if this update moves an order to another customer. It holds the previous customer and the JSON of the
+        /// event that removes the order from that customer.
         package var formerOwner: (customer: [UInt8], removal: [UInt8])?
 
         init(_ kind: SourceMapping.Kind, index: Int, isBackfill: Bool) {

@@ -5,23 +5,23 @@ extension RecordMapper {
     /// A path from the mapping and the value found there.
     package struct PathValue: Equatable {
         package var path: String
-        /// Nil for an object, an array or a missing value.
+        /// The scalar value, or nil for an object, an array or a missing value.
         package var value: String?
         package var isPresent = true
     }
 
     /// Explains how one event in a record was interpreted.
     package struct Explanation {
-        /// Nil if no event of the mapping matched.
+        /// The kind of event, or nil if no rule matched.
         package var kind: SourceMapping.Kind?
-        /// The values that determined the kind. If no event matched, these are all the values that were tested.
+        /// The values that determined the kind. If no rule matched, these are all the values that were tested.
         package var decidingValues: [PathValue]
         /// The path from which each field was read.
         package var paths: [Field: String]
         package var feedbackPaths: [FeedbackField: String] = [:]
         /// The value that determined the order's status.
         package var status: PathValue?
-        /// A value that looks like a status but that the mapping does not read. It is set only if `status` is nil.
+        /// An unmapped value that looks like a status. It is set only if `status` is nil.
         package var ignoredStatus: PathValue?
         /// The names of the top-level scalars that the mapping does not use.
         package var unusedMembers: [String] = []
@@ -29,8 +29,8 @@ extension RecordMapper {
 
     private static let fromOrderLabel = "an earlier record of the order"
 
-    /// The explanations for the most recently read record, whose bytes must still be valid. Empty if the record was not
-    /// a JSON document.
+    /// The explanations for the most recently read record. The record's bytes must still be valid. The array is empty
+    /// if the record was not a JSON document.
     package var explanations: [Explanation] {
         guard let root = view.root else { return [] }
         return items(of: root).enumerated().map { index, item in
@@ -70,7 +70,7 @@ extension RecordMapper {
     /// Returns a possible status value that the mapping ignores, for an order that counts only by default.
     private func ignoredStatus(_ rule: MappingRule) -> PathValue? {
         guard (try? fields.status(rule)) == "counts" else { return nil }
-        // Paths with `else: next` are not treated as read, because they ignore every value that they do not list.
+        // Paths with `else: next` are treated as unread, because they ignore unlisted values.
         let statusPaths = rule.sources(.status).flatMap { source -> [RecordPath] in
             if case .at(let paths, let options) = source, !options.statuses.fallsThrough { paths } else { [] }
         }
@@ -98,7 +98,7 @@ extension RecordMapper {
         return view.names(in: item).filter { name in !names.contains { $0.matchesLoosely(MemberName(name.utf8)) } }
     }
 
-    /// Returns the first of the condition's paths that has a value, or else its first path.
+    /// Returns the condition's first non-empty path and its value. If all paths are empty, returns the first path.
     private func pathValue(_ condition: SourceMapping.Condition) -> PathValue {
         condition.paths.lazy.compactMap(pathValue).first
             ?? PathValue(path: condition.paths.first?.text ?? "", isPresent: false)
@@ -176,7 +176,8 @@ extension RecordMapper {
     }
 }
 
-/// Finds which of several JSON pointers has a value, in a record that is decoded directly, without a `RecordMapper`.
+/// Finds which of several JSON pointers has a value. It is used for records that are decoded directly, without a
+/// `RecordMapper`.
 package final class PointerFinder {
     private let view = RecordView(matchesNamesLoosely: false)
 
@@ -198,7 +199,7 @@ package final class PointerFinder {
     }
 
     /// Returns the JSON pointer from which each attribute, each order dimension and the click action is read. If none
-    /// of a field's pointers has a value, the result is one that points to an explicit null.
+    /// of a field's pointers has a value, a pointer to an explicit `null` is returned instead.
     package func paths(of mapping: PortraitMapping, in value: UnsafeRawBufferPointer) -> PortraitPaths {
         var paths = PortraitPaths()
         let record = SourceRecord(topic: "", partition: 0, offset: 0, timestamp: 0, key: nil, value: value)

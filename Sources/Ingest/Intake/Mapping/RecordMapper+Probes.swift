@@ -27,6 +27,6 @@ extension RecordMapper {
         }
     }
 
-    /// One probe for each item of the most recently read record, whose bytes must still be valid.
+    /// One probe for each item of the most recently read record. The record's bytes must still be valid.
     package var probes: [Probe] { (view.root.map { items(of: $0) } ?? []).map { Probe(fields: fields, item: $0) } }
 }

@@ -9,7 +9,7 @@ package final class RecordMapper {
     package enum SkipReason: Sendable {
         /// The record has no value.
         case tombstone
-        /// The record matches no event of the mapping.
+        /// The record matches none of the mapping's rules.
         case noMatchingRule
         /// The record matches a `skip` rule.
         case skipRule
@@ -19,7 +19,7 @@ package final class RecordMapper {
         case pending
         /// The customer is anonymous.
         case anonymousCustomer
-        /// The row is marked as deleted, and is not an order that could be removed.
+        /// The row is marked as deleted, and there is no order to remove.
         case deleted
         /// The amount is zero, and the mapping skips free orders.
         case free
@@ -50,7 +50,8 @@ package final class RecordMapper {
         var customer: Range<Int>
         var json: Range<Int>
         var item: TypedNode
-        /// The rule whose portrait data belongs to the event. It is nil for feedback and unpaid orders, which carry none.
+        /// The rule used to read the event's portrait data. It is nil for feedback and unpaid orders, which have no
+        /// portrait data.
         var portraitRule: MappingRule?
     }
 
@@ -62,26 +63,26 @@ package final class RecordMapper {
     private let keyDecoder: WireFormatDecoder?
     let view: RecordView
     let fields: FieldReader
-    /// The writer of portrait data, or nil if the configuration declares none.
+    /// The portrait writer, or nil if the configuration declares no portrait data.
     private let portraits: PortraitWriter?
     /// True if the customer of each order is stored, so that it can be looked up by order id.
     let tracksOwners: Bool
-    /// The name under which `owners` keeps the customers of this shop's orders that have not counted yet.
+    /// The shop name under which `owners` stores provisional owners, for orders that have not counted yet.
     let pendingShop: String
     /// Whether `read` keeps the details that `explanations` needs. It must be set before the call to `read`.
     package var recordsExplanations = false
-    /// The indexes of the events whose customer came from the order and differs from the one in the record.
+    /// The indexes of the events in which the order's owner overrode the customer in the record.
     var overriddenCustomers: Set<Int> = []
-    /// The router, which knows the erased customers. Their records are skipped, so that their ids are stored neither as
-    /// the owner of an order nor in a dead letter.
+    /// The router, which knows the erased customers. Their records are skipped, so that their ids never end up in
+    /// `owners` or in a dead letter.
     package var router: CustomerRouter?
     let json = ByteBuffer(capacity: 1_024)
-    /// The events of `json` with their portrait data.
+    /// The events in `json`, with their portrait data added.
     private let jsonWithPortraits = ByteBuffer()
-    /// The current record's events, as ranges in `json` and, for customer ids, in the buffer of `fields`.
+    /// The current record's events, as ranges in `json`. Their customer ids are ranges in `fields.buffer`.
     var pendingEvents: [PendingEvent] = []
-    /// The current record's orders and their customers, as ranges in the buffer of `fields`. They are stored in
-    /// `owners` only if the record is not rejected.
+    /// The current record's orders and their customers, as ranges in `fields.buffer`. They are stored in `owners` only
+    /// if the record is accepted.
     var newOwners: [NewOwner] = []
 
     package init(_ mapping: SourceMapping, owners: any OrderOwners, schemas: (any SchemaSource)? = nil) {
@@ -166,8 +167,8 @@ package final class RecordMapper {
         return .events
     }
 
-    /// Adds the portrait data once the record is accepted, so that reading it cannot use up the record's limit on
-    /// embedded documents.
+    /// Adds the portrait data once the record is accepted, so that reading that data cannot use up the record's limit
+    /// on embedded documents.
     private func addPortraits(_ writer: PortraitWriter) {
         jsonWithPortraits.removeAll()
         for (index, event) in pendingEvents.enumerated() {
@@ -248,8 +249,8 @@ package final class RecordMapper {
         }
     }
 
-    /// Returns true for an unpaid order that no earlier record has counted. The status matters because an imported
-    /// order has counted without any record.
+    /// Returns true for an unpaid order that no earlier record has counted. The status must be checked too, because an
+    /// imported order may count even though the mapper has seen no record for it.
     private func wasNeverPaid(_ rule: MappingRule) throws(Rejection) -> Bool {
         guard rule.kind == .order, (try? fields.status(rule)) == "pending" else { return false }
         let order = try fields.identifier(rule, .orderID)
@@ -324,16 +325,16 @@ package final class RecordMapper {
         json.append(UInt8(ascii: "}"))
         var event = Event(rule.kind, index: index, isBackfill: isBackfill)
         (event.time, event.isOrder) = (occurredAt, isOrder)
-        // A replayed dead letter may have been dated here before.
+        // A replayed dead letter may carry an `updated_at` that the mapper supplied on an earlier attempt.
         event.isUndated = updatedAt != statedUpdateTime || updatedAt != nil && hasHeader("rfm-undated")
         event.isOnlyLink = rule.kind == .profile && mapping.schema.attributes.isEmpty
         event.addsToOrder = rule.addsToOrder || rule.kind == .purchase && hasHeader("rfm-adds-to-order")
-        // If the order's stored owner is used instead of the customer in the record, the record's further ids and
+        // If the order's stored owner is used instead of the customer in the record, the record's additional ids and
         // attributes are ignored, because they may be someone else's.
-        let named = mapping.identity == nil ? nil : try? fields.identifier(rule, .customerID)
-        let isOverruled = named.map { !fields.bytes($0).hasSameBytes(as: fields.bytes(customer)) } ?? false
+        let namedID = mapping.identity == nil ? nil : try? fields.identifier(rule, .customerID)
+        let isOverruled = namedID.map { !fields.bytes($0).hasSameBytes(as: fields.bytes(customer)) } ?? false
         // An unpaid order links no ids, because its customer may still be corrected.
-        if named != nil && !isOverruled && status != "pending" { event.also = fields.customerIDs(rule.also, rule) }
+        if namedID != nil && !isOverruled && status != "pending" { event.also = fields.customerIDs(rule.also, rule) }
         if let order, let former = latest?.former {
             let removal = removal(
                 of: order, from: former, currency: amounts?.currency.code, occurredAt: occurredAt, updatedAt: updatedAt)
@@ -347,7 +348,7 @@ package final class RecordMapper {
         return nil
     }
 
-    /// Writes a feedback event, such as a reaction to a message. An unsubscribe needs only its customer: an unusable
+    /// Writes a feedback event, such as a reaction to a message. An unsubscribe requires only a customer: an unusable
     /// event id is replaced by a derived one, and an unusable time is left out for the shard to fill in.
     private func writeFeedback(_ rule: MappingRule, _ index: Int, of count: Int) throws(Rejection) -> SkipReason? {
         guard let customer = try customer(rule, nil) else { return .anonymousCustomer }

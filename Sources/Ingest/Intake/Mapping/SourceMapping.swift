@@ -11,14 +11,15 @@ package struct SourceMapping: Sendable {
 
     /// A condition that a record must meet for a rule to match.
     package struct Condition: Sendable {
-        /// The paths to test. Only the first one with a value is used. If it has several values, any of them may match.
+        /// The paths to test. Only the first non-empty path is used. If that path has several values, any of them may
+        /// match.
         package var paths: [RecordPath]
         /// The value must match one of these patterns.
         package var patterns: [TextPattern]
         /// An alternative to `patterns`, configured with `unlike`. The condition is met if `paths` and these paths
         /// both have a value and the values differ.
         package var differentFrom: [RecordPath]
-        /// True for `not`. The condition is met if none of `patterns` matches.
+        /// True if the condition is configured with `not`, which inverts the result of matching `patterns`.
         package var isNegated: Bool
 
         package init(
@@ -38,12 +39,12 @@ package struct SourceMapping: Sendable {
         package var timeUnit: TimeScale?
         /// True if the unit is inferred from the number of digits.
         package var infersTimeUnit = false
-        /// The time zone for times that have none.
+        /// The default time zone for times without one.
         package var zone: ZoneTable?
         /// True if numeric times are also local times in `zone`.
         package var isLocal = false
-        /// Like `isLocal`, but only if no schema gives the value's type. Times in seconds are exempt, because programs
-        /// that write those mean Unix time.
+        /// Like `isLocal`, but only if no schema gives the value's type. Times in seconds are exempt, because they are
+        /// assumed to be Unix time.
         package var isLocalIfSchemaless = false
         /// The number of milliseconds to subtract from a time.
         package var subtractedMilliseconds: Int64 = 0
@@ -53,7 +54,7 @@ package struct SourceMapping: Sendable {
         package var decimalSeparator: UInt8?
         /// True if the amount is in the currency's minor unit.
         package var isInMinorUnits = false
-        /// The number of decimal places of each currency for which the source deviates from ISO 4217.
+        /// The number of decimal places by currency, for currencies where the source deviates from ISO 4217.
         package var currencyExponents: [String: Int] = [:]
         /// The paths of the amounts that are subtracted from a sum.
         package var deductions: [RecordPath] = []
@@ -72,10 +73,11 @@ package struct SourceMapping: Sendable {
 
     /// The origin of a field's value.
     package enum Source: Sendable {
-        /// The value at the first path that has one.
+        /// The first non-empty value at these paths.
         case at([RecordPath], ReadOptions)
         case constant(String)
-        /// The sum of all amounts at these paths, each multiplied by the first of `quantityMembers` beside it.
+        /// The sum of all amounts at these paths. Each amount is multiplied by its quantity, which is the first of
+        /// `quantityMembers` found in the same object.
         case sum([RecordPath], quantityMembers: [MemberName], ReadOptions)
         case join([RecordPath])
         /// The customer who placed the order in `order_id`.
@@ -108,7 +110,7 @@ package struct SourceMapping: Sendable {
         package var counts: [TextPattern]
         package var gone: [TextPattern]
         package var pending: [TextPattern]
-        /// True for `else: next`. Every path is checked, and a value that no list matches is left to the next source.
+        /// True for `else: next`. Every path is checked, and an unmatched value falls through to the next source.
         package var fallsThrough = false
 
         package init(counts: [TextPattern], gone: [TextPattern], pending: [TextPattern]) {
@@ -144,11 +146,11 @@ package struct SourceMapping: Sendable {
         package var when: [[Condition]]
         /// The sources of each field. The first source that has a value is used.
         package var fields: [Field: [Source]]
-        /// The sources of the part of the amount that does not count as a sale, such as the gift cards in an order.
+        /// The sources of amounts to exclude from the sale, such as the gift cards in an order.
         package var excluded: [Source] = []
         /// The sources of attributes, dimensions and the action, in order of precedence.
         package var portrait: [PortraitSource] = []
-        /// The sources of the fields that only feedback has.
+        /// The sources of the feedback-specific fields.
         package var feedback: [FeedbackField: [Source]] = [:]
         /// The sources of the customer's other ids, from the strongest id to the weakest. Every value of every source
         /// is used, not only the first.
@@ -156,11 +158,11 @@ package struct SourceMapping: Sendable {
         /// The sources of the id that survives a merge.
         package var into: [Source] = []
         /// The sources of an erase request's `person` flag. If the flag is true, the whole person is erased even if the
-        /// request names only an alias (an id that was merged into another).
+        /// request names only an alias. An alias is an id that was merged into another.
         package var person: [Source] = []
-        /// True for the rule with which a built-in format reads customer records. The rule is used only if an attribute
-        /// is declared or ids are linked. It skips any record that it cannot read, so that declaring an attribute
-        /// causes no dead letters.
+        /// True for a built-in format's rule for customer records. The rule is used only if an attribute is declared or
+        /// ids are linked. It skips any record that it cannot read, so that declaring an attribute causes no dead
+        /// letters.
         package var isOptional = false
 
         package init(kind: Kind, when: [[Condition]] = [], fields: [Field: [Source]] = [:]) {
@@ -169,7 +171,7 @@ package struct SourceMapping: Sendable {
     }
 
     package var topic: String
-    /// The shop that the orders belong to. Topics of the same shop share the lookup of customers by order id.
+    /// The shop that the orders belong to. All topics of a shop share one index of customers by order id.
     package var shop: String
     /// The paths to the events within a record (`each`). If there are none, the record is a single event.
     package var eventPaths: [RecordPath] = []
@@ -204,7 +206,7 @@ package struct SourceMapping: Sendable {
         self.money = money
     }
 
-    /// The prefixes of this source's customer ids. The empty one stands for ids that have none.
+    /// The prefixes of this source's customer ids. The empty string stands for unprefixed ids.
     package var customerPrefixes: Set<String> {
         let sources = events.flatMap { $0.fields[.customerID] ?? [] }
         return Set(sources.compactMap { if case .at(_, let options) = $0 { options.prefix } else { nil } })
@@ -217,7 +219,7 @@ package struct SourceMapping: Sendable {
     /// while other connectors use it for instants.
     package var hasLocalConnectTimestamps = false
 
-    /// True if the source writes local times as numbers, which a field's mapping declares with `zone: input`.
+    /// True if the source writes local times as numbers. A field's mapping declares this with `zone: input`.
     package var hasLocalNumericTimes: Bool {
         events.flatMap { $0.fields.values.joined() }.contains { source in
             if case .at(_, let options) = source { options.isLocalIfSchemaless } else { false }
@@ -227,8 +229,8 @@ package struct SourceMapping: Sendable {
     /// True if another topic of the same shop looks up customers by order, and so may need the orders in this topic.
     package var providesOwners = false
 
-    /// True if refunds or additions to an order may lack a customer id. It then matters which topics contain the shop's
-    /// orders.
+    /// True if refunds or additions to an order may lack a customer id. The customer must then be looked up from the
+    /// order, so it matters which topics contain the shop's orders.
     package var findsCustomersByOrder: Bool {
         events.contains { event in
             (event.kind == .refund || event.addsToOrder)
