@@ -21,16 +21,16 @@ package struct RegistryOptions: Sendable {
         return !RegistryOptions.isLoopback(host)
     }
 
-    /// Returns true for `localhost` and for loopback addresses in the canonical form that libcurl gives them. A name
-    /// such as `127.example.com` may resolve to any machine.
+    /// Returns true for `localhost` and for loopback addresses in libcurl's canonical form. A name such as
+    /// `127.example.com` may resolve to any machine.
     private static func isLoopback(_ host: String) -> Bool {
         if host.lowercased() == "localhost" || host == "[::1]" { return true }
         let octets = host.split(separator: ".", omittingEmptySubsequences: false).map { String($0) }
         return octets.count == 4 && octets[0] == "127" && octets.allSatisfy { UInt8($0)?.description == $0 }
     }
 
-    /// Describes what is wrong with a URL as libcurl parses it, or returns nil if it is valid. The message omits the
-    /// URL, which may contain a password.
+    /// Validates a URL with libcurl's parser. Returns an error message, or nil if the URL is valid. The message omits
+    /// the URL, which may contain a password.
     package static func problem(_ url: String) -> String? {
         let found = parts(
             url, [CURLUPART_SCHEME, CURLUPART_USER, CURLUPART_PASSWORD, CURLUPART_QUERY, CURLUPART_FRAGMENT])

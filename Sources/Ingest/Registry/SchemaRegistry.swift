@@ -29,8 +29,8 @@ package final class SchemaRegistry: SchemaSource {
     private let client: WebClient
     /// The results of earlier lookups. A result expires only if the schema or one of its references was not found.
     private var cache: [CacheKey: (lookup: SchemaLookup, expiresAt: Int64)] = [:]
-    /// The responses by path. A schema with references takes several requests, whose responses are kept until it is
-    /// complete.
+    /// The responses by path. Fetching a schema with references takes several requests, so the responses are kept until
+    /// the whole schema has arrived.
     private var responses: [String: (status: Int, body: ByteBuffer)] = [:]
     private var requestedPath = ""
     private var failure: (message: String, until: Int64)?
@@ -66,7 +66,7 @@ package final class SchemaRegistry: SchemaSource {
         guard let found = try lookup(try path(id, subject)) else { return nil }
         var schema = found.schema
         var seen: Set<RegistryResponse.Reference> = []
-        // Only Avro needs its references in order to be decoded.
+        // Only Avro needs the referenced schemas for decoding.
         if schema.type == "AVRO" { try fetchReferences(found.references, &seen, into: &schema) }
         return schema
     }
@@ -76,7 +76,7 @@ package final class SchemaRegistry: SchemaSource {
         guard case .number = id else { return "/schemas/guids/\(id)" }
         // With a subject, the registry searches all contexts. Without one, it searches only the default context.
         let withSubject = "/schemas/ids/\(id)?subject=\(SchemaRegistry.escaped(subject))"
-        // A producer may use another subject, so the registry may not know this one or may deny access to it.
+        // The producer may use a different subject, in which case ours may be unknown or forbidden.
         return [400, 403, 404, 422].contains(try response(withSubject).status) ? "/schemas/ids/\(id)" : withSubject
     }
 
@@ -87,7 +87,7 @@ package final class SchemaRegistry: SchemaSource {
     ) throws(RequestFailure) {
         for reference in references
         where seen.count < SchemaRegistry.maxReferences && seen.insert(reference).inserted {
-            // Old records may refer to a version that has been soft-deleted since.
+            // Old records may refer to a version that has since been soft-deleted.
             let path =
                 "/subjects/\(SchemaRegistry.escaped(reference.subject))/versions/\(reference.version)?deleted=true"
             guard let lookup = try lookup(path) else {
@@ -121,8 +121,8 @@ package final class SchemaRegistry: SchemaSource {
             hasReturnedSchema = true
             return lookup
         case 404:
-            // A wrong URL also returns 404, and would cause every record to be rejected. A real registry says in the
-            // body what is missing.
+            // A wrong URL also returns 404, and would cause every record to be rejected. A real registry's error body
+            // says what is missing.
             if !hasReturnedSchema, !RegistryResponse.isNotFoundError(response.body.bytes), try !isRegistry() {
                 throw recordFailure("there is no registry at this URL (Apicurio's ends with /apis/ccompat/v7)")
             }
@@ -132,9 +132,10 @@ package final class SchemaRegistry: SchemaSource {
         }
     }
 
-    /// Returns true if the URL belongs to a registry, although a request got a 404 without a registry's error body. Two
-    /// kinds of server pass this check. A file server that stands in for a registry has the directory `/schemas/ids/`.
-    /// A real registry that only lacks the route for GUIDs returns its own error body for an unknown numeric id.
+    /// Checks whether the URL points to a registry. Called after a 404 response that lacked a registry error body. Two
+    /// kinds of server pass the check. One is a file server that stands in for a registry, and so has a `/schemas/ids/`
+    /// directory. The other is a real registry without the GUID route, which still returns a proper error body for an
+    /// unknown numeric id.
     private func isRegistry() throws(RequestFailure) -> Bool {
         if try response("/schemas/ids/").status != 404 { return true }
         let unknown = try response("/schemas/ids/\(Int32.max)")

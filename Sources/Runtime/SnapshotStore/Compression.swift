@@ -5,7 +5,7 @@ import Model
 /// Compresses chunks and frames them as they are stored in the file.
 final class Compressor {
     /// A fast level, because the state is mostly numbers and the writer must keep up with the worker. Compared with
-    /// level 1, compression takes half the time, decompression takes two thirds, and files are a tenth larger
+    /// level 1, compression takes half the time, decompression takes two thirds of the time, and files are 10% larger
     /// (docs/development/performance.md).
     private static let level: Int32 = -2
     /// The maximum size of a compressed chunk, in bytes.
@@ -25,8 +25,8 @@ final class Compressor {
         buffer.deallocate()
     }
 
-    /// Returns the compressed chunk with its header, and its digest, or nil if zstd fails. The bytes are valid until
-    /// the next call.
+    /// Returns the compressed chunk, including its header, along with the chunk's digest. Returns nil if zstd fails.
+    /// The bytes are valid until the next call.
     func chunk(_ content: UnsafeRawBufferPointer, index: UInt64) -> (bytes: UnsafeRawBufferPointer, digest: Digest)? {
         let headerBytes = SnapshotFormat.chunkHeaderBytes
         let bound = ZSTD_compressBound(content.count)

@@ -1,4 +1,4 @@
-// The system calls on which the durability of snapshots depends, and readable messages for their errors.
+// The system calls that snapshot durability depends on, and readable messages for their errors.
 import Glibc
 import Worker
 
@@ -16,8 +16,8 @@ package struct FileStatus: Sendable {
     }
 }
 
-/// The file system calls of this target. Tests replace them to inject failures, and the simulator replaces them with a
-/// simulated disk. Each behaves like the system call that it is named after, and sets errno in the same way.
+/// The file system calls that this module makes. Tests replace them to inject failures, and the simulator replaces them
+/// with a simulated disk. Each behaves like the system call that it is named after, and sets errno in the same way.
 package struct FileCalls: Sendable {
     package var open: @Sendable (String, Int32, mode_t) -> Int32 = { Glibc.open($0, $1, $2) }
     package var close: @Sendable (Int32) -> Void = { _ = Glibc.close($0) }
@@ -35,7 +35,8 @@ package struct FileCalls: Sendable {
     package var unlink: @Sendable (String) -> Int32 = { Glibc.unlink($0) }
     /// Creates a folder that only its owner can access.
     package var makeFolder: @Sendable (String) -> Int32 = { mkdir($0, 0o700) }
-    /// Returns 0 if the path is a readable and writable folder, or a link to one. Sets ENOTDIR if it is not a folder.
+    /// Returns 0 if the path is a readable and writable folder, or a link to one. Sets errno to `ENOTDIR` if the path
+    /// is not a folder.
     package var checkFolder: @Sendable (String) -> Int32 = { FileCalls.systemCheckFolder($0) }
     /// Returns the names of all entries in a folder. Returns nil and sets errno on failure.
     package var names: @Sendable (String) -> [String]? = { FileCalls.systemNames($0) }
@@ -72,7 +73,7 @@ package struct FileCalls: Sendable {
         return errno == 0 ? names : nil
     }
 
-    /// Writes all bytes, and continues after short writes and interruptions.
+    /// Writes all bytes, retrying after short writes and interrupted calls.
     func writeAll(_ descriptor: Int32, _ bytes: UnsafeRawBufferPointer, of file: String) throws(SnapshotFailure) {
         var rest = bytes[...]
         while let start = UnsafeRawBufferPointer(rebasing: rest).baseAddress, !rest.isEmpty {

@@ -1,6 +1,6 @@
 // The production `SnapshotStorage`, which keeps snapshots as files in one folder. A snapshot holds the state of one
-// shard (the customers of one partition) after a numbered batch. Recovery loads it and replays the later batches from
-// the journal topic.
+// shard, the customers of one partition, as of a given batch. Recovery loads the snapshot and replays the later batches
+// from the journal topic.
 import Glibc
 import Model
 import Worker
@@ -12,8 +12,8 @@ package final class FileSnapshotStorage: SnapshotStorage {
     private let diagnosticsFolder: String
 
     /// Creates the folder if it is missing. `instance` is unique among the running processes of a group, and `writer`
-    /// also changes with each restart. Replay mismatch reports go to the same folder, unless `diagnosticsFolder` names
-    /// another.
+    /// also changes with each restart. Replay mismatch reports go to the same folder, unless `diagnosticsFolder` is
+    /// set.
     package init(
         folder: String, diagnosticsFolder: String? = nil, instance: String,
         writer: String = FileSnapshotStorage.processToken,
@@ -38,9 +38,8 @@ package final class FileSnapshotStorage: SnapshotStorage {
         FileSnapshotSink(try SnapshotWriter(identity, in: folder))
     }
 
-    /// Waits until every snapshot has been published or its temporary file removed. It keeps waiting while a caller
-    /// holds a sink that is neither published nor dropped. Benchmarks and tests call this before they remove the
-    /// folder.
+    /// Waits until every snapshot has been published or its temporary file removed. It blocks until every open sink has
+    /// been published or dropped. Benchmarks and tests call this before they remove the folder.
     package func waitForWriters() { folder.waitForWriters() }
 
     package func list(group: String, shard: Int32) -> (usable: [SnapshotIdentity], damaged: [SnapshotFailure]) {
@@ -102,7 +101,7 @@ package final class FileSnapshotStorage: SnapshotStorage {
     package func prune(
         group: String, shard: Int32, keep: Int, isCurrent: (SnapshotIdentity) -> Bool
     ) -> UInt64? {
-        precondition(keep > 0, "one snapshot is always kept")
+        precondition(keep > 0, "at least one snapshot must be kept")
         let found: [(name: SnapshotName, verification: Result<SnapshotIdentity, SnapshotFailure>)]
         // If the folder cannot be listed, nothing is removed and the journal is not trimmed. The folder must also be
         // synced first. Otherwise a power failure could undo the rename of a new snapshot after the older snapshots and
@@ -133,8 +132,8 @@ package final class FileSnapshotStorage: SnapshotStorage {
         return oldestRemaining
     }
 
-    /// Removes all snapshots of a group, for every shard and including those from before a rebuild, and returns how
-    /// many there were.
+    /// Removes all of a group's snapshots and returns how many there were. This covers every shard, and includes
+    /// snapshots taken before a rebuild.
     package func removeAll(group: String) throws(SnapshotFailure) -> Int {
         let groupPrefix = SnapshotName.prefix(ofGroup: group)
         let names = try folder.names().filter { SnapshotName($0)?.group == groupPrefix }
@@ -160,7 +159,7 @@ package final class FileSnapshotStorage: SnapshotStorage {
     }
 }
 
-/// A snapshot that is being written. Only its owner may call it, from one thread at a time.
+/// A snapshot that is being written. Only its owner may use it, from one thread at a time.
 package final class FileSnapshotSink: SnapshotSink {
     private let writer: SnapshotWriter
 

@@ -5,8 +5,8 @@ import Worker
 package final class ScratchFolder {
     package let path: String
 
-    /// Creates an empty folder in TMPDIR, or in /tmp if that is not set. The folder is removed when this object is
-    /// released.
+    /// Creates an empty folder in `$TMPDIR`, or in `/tmp` if the variable is not set. The folder is removed when this
+    /// object is released.
     package init() throws(SnapshotFailure) {
         let base = getenv("TMPDIR").map { String(cString: $0) } ?? "/tmp"
         var template = Array("\(base)/rfmd-XXXXXX".utf8CString)

@@ -5,8 +5,8 @@ import Model
 import Worker
 
 package enum SnapshotArchive {
-    /// Writes the chunks that `next` returns, until it returns nil. The file is replaced atomically, and is unchanged
-    /// after a failure.
+    /// Writes the chunks that `next` returns, until it returns nil. The file is replaced atomically, so a failure
+    /// leaves it unchanged.
     package static func write(
         _ identity: SnapshotIdentity, to path: String, _ next: () -> ByteBuffer?
     ) throws(SnapshotFailure) {

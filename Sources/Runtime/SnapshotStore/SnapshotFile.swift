@@ -43,7 +43,7 @@ final class SnapshotFile {
         }
         let length = PositionalReader.length(buffer, at: SnapshotFormat.preludeBytes)
         guard length <= Limits.snapshotIdentityBytes else {
-            throw source.damaged("the length of the header is out of range", at: SnapshotFormat.preludeBytes)
+            throw source.damaged("the header length is out of range", at: SnapshotFormat.preludeBytes)
         }
         let headerBytes = SnapshotFormat.fixedHeaderBytes + length + SnapshotFormat.digestBytes
         try source.read(0, headerBytes, into: buffer)
@@ -111,7 +111,7 @@ struct ChunkIterator {
         let compressedBytes = PositionalReader.length(chunk, at: SnapshotFormat.digestBytes)
         // Never allocate more than the rest of the file, or more than the largest possible chunk.
         guard compressedBytes <= min(remaining - SnapshotFormat.chunkHeaderBytes, Compressor.maxCompressedBytes) else {
-            throw source.damaged("the length of a chunk is out of range", at: offset)
+            throw source.damaged("a chunk length is out of range", at: offset)
         }
         try source.read(offset, SnapshotFormat.chunkHeaderBytes + compressedBytes, into: chunk)
         let expected = Digest(high: PositionalReader.number(chunk, at: 0), low: PositionalReader.number(chunk, at: 8))
@@ -137,7 +137,8 @@ struct ChunkIterator {
     }
 }
 
-/// Reads a file at given offsets with pread(2). If the file is truncated meanwhile, a read past the new end fails.
+/// Reads a file at given offsets with pread(2). If the file is truncated while it is open, a read past the new end
+/// fails.
 final class PositionalReader {
     let path: String
     let size: Int

@@ -1,5 +1,5 @@
-// The snapshot folder that all processes of a group share. Creates, lists and syncs it, and removes abandoned temporary
-// files.
+// The snapshot folder that all processes of a group share. This class creates, lists and syncs the folder, and removes
+// abandoned temporary files.
 import Glibc
 import Model
 import Worker
@@ -112,9 +112,10 @@ final class SnapshotFolder: @unchecked Sendable {
 
     /// Removes the temporary files that crashed processes left behind.
     ///
-    /// An unlocked file of another process is removed in two cases: it belongs to this group and instance, which only
-    /// one process runs at a time, or it is much older than the newly created `file`. Only file system timestamps are
-    /// compared. If a live writer's file is removed by mistake, its rename fails and only that snapshot is lost.
+    /// Another process's unlocked file is removed if it belongs to this group and instance, because only one process
+    /// runs an instance at a time. It is also removed if it is much older than the newly created `file`. Only file
+    /// system timestamps are compared. If a live writer's file is removed by mistake, its rename fails and only that
+    /// snapshot is lost.
     func removeAbandoned(besides name: TemporaryName, _ file: Descriptor) throws(SnapshotFailure) {
         guard let now = file.status?.modified else { return }
         for text in try names() {

@@ -2,7 +2,7 @@
 import Model
 import Worker
 
-/// Describes invalid bytes in a file, and gives their offset.
+/// The reason why a file is corrupt, and the offset of the invalid bytes.
 struct Corruption: Error {
     var reason: String
     var offset: Int
@@ -16,7 +16,7 @@ enum SnapshotFormat {
     /// The size of the prelude: magic number, format version and their checksum. Its layout never changes, so that an
     /// older rfmd can recognise a newer format.
     static let preludeBytes = 16
-    /// The size of the prelude and the identity's length field.
+    /// The combined size of the prelude and the identity's length field.
     static let fixedHeaderBytes = preludeBytes + 4
     static let digestBytes = 16
     /// The size of a chunk header: digest, compressed length and uncompressed length.

@@ -24,7 +24,7 @@ final class SnapshotLoader: @unchecked Sendable {
     private var spare: [ByteBuffer] = []
     /// Whether a task is running or scheduled on the executor.
     private var isBusy = false
-    /// Set when all chunks are decompressed, or when one has failed.
+    /// Set when all chunks have been decompressed, or when a chunk has failed to load.
     private var isAtEnd = false
     private var failure: SnapshotFailure?
     private var isCancelled = false
@@ -40,7 +40,7 @@ final class SnapshotLoader: @unchecked Sendable {
         executor = executors.makeExecutor("snapshot-reader", .normal)
     }
 
-    /// Calls `body` with each verified chunk in order. When this returns, the executor has stopped and the load has
+    /// Calls `body` with each verified chunk in order. When this returns, the executor has stopped and the loader has
     /// released the file. Call it only once.
     func run(_ body: (UnsafeRawBufferPointer) throws(SnapshotFailure) -> Void) throws(SnapshotFailure) {
         defer { end() }

@@ -2,7 +2,7 @@
 import Model
 import Worker
 
-/// A name of the form GROUP.GROUPDIGEST.TOPICSDIGEST.SHARD.BATCH.CHAIN.snapshot. Names with the same shard and topics
+/// A name of the form `GROUP.GROUPDIGEST.TOPICSDIGEST.SHARD.BATCH.CHAIN.snapshot`. Names with the same shard and topics
 /// sort by batch.
 struct SnapshotName: Equatable {
     static let suffix = "snapshot"
@@ -42,8 +42,8 @@ struct SnapshotName: Equatable {
         "\(group).\(topics).\(SnapshotName.padded(shard, 10)).\(SnapshotName.padded(batch, 20)).\(chain).\(SnapshotName.suffix)"
     }
 
-    /// Returns the GROUP.GROUPDIGEST prefix. The first part is the group's name, shortened and sanitised, for people to
-    /// read. The digest distinguishes groups.
+    /// Returns the `GROUP.GROUPDIGEST` prefix. The shortened, sanitised group name is there for readability, and the
+    /// digest makes the prefix unique.
     static func prefix(ofGroup group: String) -> String {
         let readable = group.unicodeScalars.prefix(40).map { scalar -> Character in
             let isPlain = scalar.isASCII && (scalar.properties.isAlphabetic || scalar.properties.numericType != nil)
@@ -58,7 +58,7 @@ struct SnapshotName: Equatable {
     }
 }
 
-/// A name of the form .rfmd-OWNER-PROCESS-NUMBER.tmp. The file is hidden and is never mistaken for a snapshot.
+/// A name of the form `.rfmd-OWNER-PROCESS-NUMBER.tmp`. The file is hidden and is never mistaken for a snapshot.
 struct TemporaryName: Equatable {
     /// A digest of the group and the instance.
     var owner: String

@@ -1,11 +1,11 @@
-// Reads every snapshot file in a folder, whether or not a recovery could use it, so that a caller can search its
-// contents.
+// Reads every snapshot file in a folder so that a caller can search the contents. This includes files that recovery
+// could not use.
 import Model
 import Worker
 
 package enum SnapshotScan {
-    /// Returns the paths of the group's snapshots, and of all temporary files, because a temporary file's name does not
-    /// reveal its group.
+    /// Returns the paths of the group's snapshots. All temporary files are included too, because their names do not
+    /// reveal the group.
     package static func files(in folder: String, group: String) throws(SnapshotFailure) -> [String] {
         guard let names = FileCalls.system.names(folder) else { throw .failed("cannot be listed", folder) }
         let prefix = SnapshotName.prefix(ofGroup: group)
@@ -22,7 +22,9 @@ package enum SnapshotScan {
         guard let source = try PositionalReader(path, .system), source.size > 0 else { return }
         let (identity, digest, start) = try SnapshotFile.readHeader(source)
         guard identity.group == group else { return }
-        guard let decompressor = Decompressor() else { throw .io(file: path, reason: "there is not enough memory") }
+        guard let decompressor = Decompressor() else {
+            throw .io(file: path, reason: "not enough memory to decompress it")
+        }
         let (chunk, content) = (ByteBuffer(), ByteBuffer())
         var footer: SnapshotFooter?
         if source.size - start >= SnapshotFormat.footerBytes {

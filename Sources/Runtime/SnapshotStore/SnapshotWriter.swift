@@ -3,9 +3,9 @@ import Glibc
 import Model
 import Worker
 
-/// The writer is shared by the `FileSnapshotSink`, which requests work, and the executor, which does it. The executor
-/// stops when the snapshot is published, is dropped or fails, and the temporary file is gone by then. `lock` guards all
-/// mutable state except `output`, which only the executor uses.
+/// The writer is shared by the `FileSnapshotSink`, which requests work, and the executor, which performs it. The
+/// executor stops once the snapshot has been published or dropped, or has failed. By then the temporary file is gone.
+/// `lock` guards all mutable state except `output`, which only the executor uses.
 final class SnapshotWriter: @unchecked Sendable {
     /// The stages that a file goes through, in order.
     enum Stage: Int, Comparable {
@@ -215,7 +215,7 @@ private final class SnapshotOutput: @unchecked Sendable {
             throw .io(
                 file: folder.path,
                 reason:
-                    "the identity of a snapshot is longer than \(Limits.snapshotIdentityBytes) bytes (journal record and topics)"
+                    "the snapshot's identity (journal record and topics) is longer than \(Limits.snapshotIdentityBytes) bytes"
             )
         }
         guard let compressor = Compressor() else {
@@ -257,8 +257,8 @@ private final class SnapshotOutput: @unchecked Sendable {
         self.digest = SnapshotFormat.chain(self.digest, digest)
     }
 
-    /// Writes the footer, syncs the file and verifies it by reading it back, because older snapshots may be deleted
-    /// once this one is published.
+    /// Writes the footer, syncs the file and reads it back to verify it. The check matters because older snapshots may
+    /// be deleted once this one is published.
     func complete() throws(SnapshotFailure) {
         let total = UInt64(fileBytes + SnapshotFormat.footerBytes)
         let footer = SnapshotFooter(chunks: chunks, fileBytes: total, contentBytes: contentBytes, digest: digest)

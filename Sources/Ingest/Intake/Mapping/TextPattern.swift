@@ -6,7 +6,7 @@ package struct TextPattern: Sendable, Equatable {
     /// The lower-case literals between the wildcards.
     private let parts: [[UInt8]]
     private let isASCII: Bool
-    /// The digit that also matches `true` or `false`, because many databases store booleans as 1 and 0.
+    /// The digit that the pattern `true` or `false` also matches. Many databases store booleans as 1 and 0.
     private let booleanDigit: UInt8?
     /// True if the pattern matches only an absent value.
     let matchesAbsent: Bool
@@ -25,7 +25,7 @@ package struct TextPattern: Sendable, Equatable {
     /// Matches an absent value: a missing path, null or a blank string.
     package static let absent = TextPattern()
 
-    /// True if the pattern is `*` alone, which matches any value.
+    /// True if the pattern is just `*`, which matches any value.
     var matchesAny: Bool { parts.count == 2 && parts[0].isEmpty && parts[1].isEmpty }
 
     func matches(_ text: UnsafeRawBufferPointer) -> Bool {

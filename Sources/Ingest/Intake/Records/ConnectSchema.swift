@@ -3,16 +3,17 @@ import CSimdJSON
 import Codec
 import Model
 
-/// The logical type of a value, which its JSON type does not show.
+/// The logical type of a value, which cannot be inferred from its JSON type.
 enum LogicalType: BitwiseCopyable, Equatable {
     case plain
     /// A base64-encoded integer with `scale` decimal places.
     case decimal(scale: Int)
     /// A time since 1970. With `isLocal`, it is a wall-clock time without a time zone.
     case timestamp(TimeScale, isLocal: Bool)
-    /// Kafka Connect's `Timestamp`, in ms since 1970. Whether it is an instant or a local time depends on the connector.
+    /// Kafka Connect's `Timestamp`, in ms since 1970. Whether it is an instant or a local time depends on the
+    /// connector.
     case connectTimestamp
-    /// A string with a local time, which Debezium ends with a `Z` although it is not in UTC.
+    /// A local time as a string. Debezium appends a `Z` even though the time is not in UTC.
     case localTimeText
 }
 
@@ -24,7 +25,7 @@ package enum TimeScale: String, Sendable, CaseIterable, BitwiseCopyable {
     case nanoseconds = "ns"
     case days = "d"
 
-    /// Converts a number in this unit to ms since 1970, dropping any finer precision. Returns nil if it is not a
+    /// Converts a number in this unit to ms since 1970, dropping any finer precision. Returns nil if `text` is not a
     /// number.
     func timestamp(_ text: UnsafeRawBufferPointer) -> Int64? {
         switch self {
@@ -41,7 +42,7 @@ package enum TimeScale: String, Sendable, CaseIterable, BitwiseCopyable {
         }
     }
 
-    /// Infers the unit from the number of digits, which is distinct for each unit from 1997 onwards. Numbers with 8, 14
+    /// Infers the unit from the number of digits, which is unambiguous for times from 1997 onwards. Numbers with 8, 14
     /// or 17 digits are compact dates, such as 20250914161231.
     static func inferred(fromDigitsOf text: UnsafeRawBufferPointer) -> TimeScale? {
         switch text.prefix(while: { $0 &- 0x30 < 10 }).count {

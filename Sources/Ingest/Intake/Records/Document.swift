@@ -91,7 +91,7 @@ package struct Node: BitwiseCopyable {
 /// A member name from a mapping, prepared for comparison with the keys in records.
 package struct MemberName: Sendable, Equatable {
     private let bytes: [UInt8]
-    /// The form for loose matching, in which ORDER_ID, orderId and order-id are equal.
+    /// The form for loose matching, in which `ORDER_ID`, `orderId` and `order-id` are equal.
     private let normalised: [UInt8]
     /// The name as an array index, or nil if it is not a number.
     let index: Int?
@@ -105,8 +105,8 @@ package struct MemberName: Sendable, Equatable {
     var text: String { String(decoding: bytes, as: UTF8.self) }
     func matchesLoosely(_ other: MemberName) -> Bool { normalised == other.normalised }
 
-    /// Debezium adds this member to a row that was removed from its table. It must not be taken for the table's own
-    /// column `deleted`, or the other way round.
+    /// Debezium adds this member to deleted rows. Loose matching must not confuse it with a table column named
+    /// `deleted`.
     private static let removalMarker = MemberName("__deleted".utf8)
 
     func isConfusedWithMarker(_ key: UnsafeRawBufferPointer) -> Bool {

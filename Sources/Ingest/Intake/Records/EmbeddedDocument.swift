@@ -44,8 +44,9 @@ enum EmbeddedDocument {
 
     // MARK: URLs
 
-    /// Returns true if `text` looks form-encoded. Form encoding writes a space as `+` and escapes every character other
-    /// than those below as `%XX`. Other encoders leave `:` and `,` unescaped, and their `+` is a literal plus.
+    /// Returns true if `text` looks form-encoded. Form encoding writes a space as `+` and escapes everything except the
+    /// characters listed below as `%XX`. Other encoders leave `:` and `,` unescaped, and treat `+` as a literal plus
+    /// sign.
     private static func isForm(_ text: UnsafeRawBufferPointer) -> Bool {
         for (index, byte) in text.enumerated() {
             switch byte {
@@ -87,7 +88,8 @@ enum EmbeddedDocument {
 
     // MARK: Forms
 
-    /// Converts `a=b&c=d` to a JSON object of strings. A string that contains whitespace is prose and not a form.
+    /// Converts `a=b&c=d` to a JSON object of strings. Text that contains whitespace is treated as prose, not as a
+    /// form.
     private static func form(_ text: UnsafeRawBufferPointer) -> [UInt8]? {
         guard let equalsIndex = text.firstIndex(of: UInt8(ascii: "=")), equalsIndex > 0,
             !text.contains(where: { $0 <= 0x20 })

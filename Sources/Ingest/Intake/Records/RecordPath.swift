@@ -3,7 +3,7 @@
 
 package struct RecordPath: Sendable, Equatable {
     enum Root: Sendable, Equatable {
-        /// The event's part of the record. This is the whole record unless the mapping has `each`.
+        /// The part of the record that describes one event. This is the whole record unless the mapping has `each`.
         case item
         case record
         case header([UInt8])
@@ -22,7 +22,8 @@ package struct RecordPath: Sendable, Equatable {
     struct Filter: Sendable, Equatable {
         var name: MemberName
         var pattern: TextPattern
-        /// The path from the element to the values that hold the member, or nil if the element itself holds it.
+        /// The path from the element to the nested objects in which to look up `name`. If nil, `name` is looked up in
+        /// the element itself.
         var container: RecordPath?
     }
 
@@ -47,7 +48,7 @@ package struct RecordPath: Sendable, Equatable {
         isSingleValued = steps.allSatisfy { if case .name = $0 { true } else { false } }
     }
 
-    /// The path of the containing value and the final member name, or nil if the path does not end in a name.
+    /// The path split into its parent path and its last member name, or nil if it does not end in a name.
     var parent: (path: RecordPath, name: MemberName)? {
         guard case .name(let name)? = steps.last else { return nil }
         return (RecordPath(text, root, Array(steps.dropLast())), name)
@@ -57,12 +58,13 @@ package struct RecordPath: Sendable, Equatable {
 
     package var endsInName: Bool { parent != nil }
 
+    /// True if the path starts by iterating over the item's elements, with `*` or a filter.
     var beginsWithElements: Bool {
         if case .name? = steps.first { return false }
         return root == .item && !steps.isEmpty
     }
 
-    /// The steps before the first one that can select several values.
+    /// The longest prefix of the path that selects at most one value.
     var singleValuedPrefix: RecordPath {
         RecordPath(text, root, Array(steps.prefix { if case .name = $0 { true } else { false } }))
     }
@@ -117,7 +119,8 @@ extension RecordPath {
                     let bracket = name.firstIndex(of: UInt8(ascii: "["))
                 {
                     throw Problem(
-                        offset: start + bracket, message: "a condition is a step of its own: write '/' before its '['")
+                        offset: start + bracket,
+                        message: "a condition must be a separate path segment: add '/' before the '['")
                 } else {
                     steps.append(.name(MemberName(name)))
                 }
@@ -132,7 +135,7 @@ extension RecordPath {
                 if bytes[cursor] == UInt8(ascii: "~") {
                     guard cursor + 1 < bytes.count, bytes[cursor + 1] == 0x30 || bytes[cursor + 1] == 0x31 else {
                         throw Problem(
-                            offset: cursor, message: "'~' is written '~0', and a '/' in a name '~1' (RFC 6901)")
+                            offset: cursor, message: "in a name, write '~' as '~0' and '/' as '~1' (RFC 6901)")
                     }
                     name.append(bytes[cursor + 1] == 0x30 ? 0x7E : 0x2F)
                     cursor += 2

@@ -22,11 +22,12 @@ final class RecordView {
     private(set) var root: TypedNode?
     /// The payload, if the value is a Kafka Connect envelope.
     private var payload: TypedNode?
-    /// True if a schema gives the types of the record's values. A JSON Schema does not, because it is never parsed.
+    /// True if a schema gives the types of the record's values. JSON Schemas do not count, because they are never
+    /// parsed.
     var hasTypedValues: Bool { encoding == .avro || payload?.schema != nil }
     private var documents: [Document] = []
     private var documentsUsed = 0
-    /// The strings that have already been parsed, identified by address, with the document that each contains.
+    /// Caches the document embedded in each string that has been parsed. Strings are identified by address.
     private var parsedStrings: [(text: UnsafeRawBufferPointer, embedded: Node?)] = []
     /// The buffers of embedded documents that had to be decoded before parsing.
     private var decodedBuffers: [UnsafeMutableRawBufferPointer] = []
@@ -38,7 +39,7 @@ final class RecordView {
     /// True if some strings were not parsed because the record exceeded `Limits.documentsPerRecord`.
     private(set) var exceededDocumentLimit = false
     private static let payloadName = MemberName("payload".utf8)
-    /// The limit on strings nested in strings. No real source nests them more deeply.
+    /// The maximum nesting depth of quoted strings. No real source exceeds it.
     private static let maxStringDepth = 4
 
     init(matchesNamesLoosely: Bool) {
@@ -66,7 +67,8 @@ final class RecordView {
     /// Closes the current record. No value is available until the next record is opened.
     func close() { (root, payload) = (nil, nil) }
 
-    /// Opens a record whose value, converted to JSON, is `value`. Returns false if that is not a JSON object or array.
+    /// Opens a record. `value` is the record's value converted to JSON. Returns false unless it is an object or an
+    /// array.
     func open(_ record: SourceRecord, _ value: UnsafeRawBufferPointer, encoding: WireFormatDecoder.Encoding) -> Bool {
         reset()
         self.encoding = encoding
@@ -109,7 +111,7 @@ final class RecordView {
         return found.filter { !$0.node.isNull }
     }
 
-    /// Returns true if the record has the path's last member, even if that is null.
+    /// Returns true if the member at `path` exists, even if its value is null.
     func hasMember(at path: RecordPath, in item: TypedNode) -> Bool {
         guard let (parent, name) = path.parent else { return false }
         return all(parent, in: item).contains { member(name, of: $0) != nil }
@@ -193,8 +195,8 @@ final class RecordView {
         return found.node.children.map { TypedNode(node: $0, schema: found.schemaOfElements) }
     }
 
-    /// Returns true if the first array or object that the path iterates over is not empty, regardless of the filters
-    /// and steps that follow.
+    /// Returns true if the first array or object that the path iterates over has elements. Filters and later steps are
+    /// ignored.
     func hasElements(_ path: RecordPath, in item: TypedNode) -> Bool {
         all(path.singleValuedPrefix, in: item).contains { !resolvingEmbedded($0).node.children.isEmpty }
     }
@@ -268,7 +270,8 @@ final class RecordView {
 
     // MARK: Values
 
-    /// Returns the value as a scalar if it is one, or if it is an object that wraps one.
+    /// Returns the value as a scalar, unwrapping it first if it is a wrapper object. Returns nil for null and for other
+    /// containers.
     func scalar(_ found: TypedNode) -> Scalar? {
         let node = found.node
         if node.isString { return Scalar(bytes: node.bytes, kind: .text, logicalType: found.logicalType) }

@@ -1,4 +1,4 @@
-// The inputs of the mapper: a source record, and the lookup of customers by order.
+// The mapper's inputs: a source record, and an index from orders to customers.
 
 /// A record from a source topic. Its bytes are borrowed.
 package struct SourceRecord {
@@ -13,11 +13,11 @@ package struct SourceRecord {
     /// Nil for a tombstone.
     package var value: UnsafeRawBufferPointer?
     package var headers: [Header]
-    /// The latest acceptable event time, in ms. The caller must reject the record if it has a later event.
+    /// The latest acceptable event time, in ms. The caller must reject the record if any of its events is later.
     package var latestEventTime = Int64.max
     /// The latest acceptable `updated_at` of an order update, in ms.
     package var latestUpdateTime = Int64.max
-    /// The time for an order update that has no `updated_at`, in ms. If it is nil, the engine dates such an update.
+    /// The time to use for an order update without `updated_at`, in ms. If nil, the engine assigns the time.
     package var defaultUpdateTime: Int64?
 
     package init(
@@ -33,11 +33,11 @@ package struct SourceRecord {
         self.headers = headers
     }
 
-    /// The header in which a replayed dead letter carries the offset of the record that was rejected first.
+    /// The header of a replayed dead letter that holds the offset of the original rejected record.
     package static let originalOffsetHeader = "rfmd-original-offset"
 
-    /// The offset from which event ids are derived. A replayed dead letter uses the offset of its original record, so
-    /// that `rfmd recount`, which reads both records again, recognises the duplicate.
+    /// The offset from which event ids are derived. A replayed dead letter uses the offset of its original record.
+    /// `rfmd recount` reads both records again, and can then recognise the duplicate.
     var originalOffset: Int64 {
         let header = headers.last { $0.name.elementsEqual(SourceRecord.originalOffsetHeader.utf8) }
         return header?.value.flatMap { Int64(String(decoding: $0, as: UTF8.self)) } ?? offset
@@ -50,9 +50,9 @@ package protocol OrderOwners: AnyObject {
     func remember(owner: UnsafeRawBufferPointer, of order: UnsafeRawBufferPointer, source: String)
     /// Stores an owner even if the order already has one, or forgets the order if `owner` is nil.
     func replace(owner: UnsafeRawBufferPointer?, of order: UnsafeRawBufferPointer, source: String)
-    /// Stores the owner that an update of the order names, with the time of that update in ms.
+    /// Stores the owner named in an order update, along with the update's time in ms.
     func update(owner: UnsafeRawBufferPointer, of order: UnsafeRawBufferPointer, source: String, at time: Int64)
-    /// Returns the time that `update` stored, or nil if it was not called for this order.
+    /// Returns the time that `update` stored, or nil if `update` was never called for this order.
     func updateTime(of order: UnsafeRawBufferPointer, source: String) -> Int64?
 }
 

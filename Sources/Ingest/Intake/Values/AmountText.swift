@@ -9,13 +9,13 @@ package struct AmountText: Equatable {
 
     package enum Problem: Error, Equatable {
         case noAmount
-        /// The separator may mark thousands or decimals, as in `1,234` and `1.234 €`.
+        /// The separator could be either a thousands separator or a decimal point, as in `1,234` and `1.234 €`.
         case ambiguous
         case tooLarge
     }
 
-    /// Parses an amount. `decimalSeparator` is the configured separator, if there is one. `digits` receives the
-    /// currencies that the text may refer to, and returns the number of decimal places that applies.
+    /// Parses an amount. `decimalSeparator` is the configured separator, if there is one. `digits` is called with the
+    /// candidate currencies, and returns the expected number of decimal places.
     package init(
         _ text: UnsafeRawBufferPointer, decimalSeparator: UInt8?,
         digits: (_ currencies: [String]) -> Int? = { _ in nil }
@@ -79,7 +79,7 @@ package struct AmountText: Equatable {
     private static func isDigit(_ scalar: Unicode.Scalar) -> Bool { scalar >= "0" && scalar <= "9" }
 
     /// Removes the grouping separators and returns digits with at most one decimal point. `isHumanFormatted` is true if
-    /// the number came with a currency, which is not how programs serialise numbers.
+    /// the number came with a currency symbol or code, which suggests that it was formatted for people to read.
     private static func removingGroupSeparators(
         _ text: [Unicode.Scalar], _ decimalSeparator: UInt8?, _ decimalPlaces: Int?, isHumanFormatted: Bool
     ) throws(Problem) -> String {
@@ -146,7 +146,7 @@ package enum CurrencySymbols {
         "hk$": ["HKD"], "nt$": ["TWD"], "mx$": ["MXN"],
         "$": ["USD", "AUD", "CAD", "NZD", "SGD", "HKD", "TWD", "MXN", "ARS", "CLP", "COP"],
         "¥": ["CNY", "JPY"], "￥": ["CNY", "JPY"], "元": ["CNY", "TWD", "HKD"], "円": ["JPY"], "cn¥": ["CNY"],
-        // Windows-31J and the Korean code pages have the yen and the won sign where ASCII has the backslash.
+        // Windows-31J and the Korean code pages put the yen or won sign at the code point of the ASCII backslash.
         "\\": ["JPY", "KRW"], "rmb": ["CNY"],
         "人民币": ["CNY"], "jp¥": ["JPY"], "원": ["KRW"], "￦": ["KRW"], "tl": ["TRY"], "руб": ["RUB"], "руб.": ["RUB"],
         "грн": ["UAH"], "лв": ["BGN"], "лв.": ["BGN"], "euro": ["EUR"], "euros": ["EUR"], "fr": ["CHF"],

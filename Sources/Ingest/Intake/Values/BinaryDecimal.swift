@@ -3,10 +3,10 @@
 import Model
 
 enum BinaryDecimal {
-    /// The size limit of a number. 64 bytes hold 153 digits, so anything longer is not money.
+    /// The maximum size of a number. 64 bytes hold 153 digits, so anything longer cannot be an amount of money.
     private static let maxBytes = 64
     private static let maxScale = 200
-    /// The largest scale for which trailing zeros are kept. Columns that declare a scale do not have a larger one.
+    /// The largest scale for which trailing zeros are kept. Explicitly declared column scales do not exceed it.
     private static let maxPaddedScale = 18
 
     /// Appends a number such as `-129.90`, with `scale` decimal places. Returns false and appends nothing if the number

@@ -1,11 +1,11 @@
-// Parses times from strings: with a time zone, without one, or as a date alone.
+// Parses times from strings: timestamps with a time zone, local times and plain dates.
 import Model
 
 package enum TimeText {
     case timestamp(Int64)
     /// A wall-clock time, in ms since 1970 as if it were UTC.
     case local(Int64)
-    /// A date without a time of day, represented by its midnight.
+    /// A date without a time of day, represented as midnight at the start of that day.
     case date(Int64)
 
     /// Returns nil if `text` is not a time.
@@ -35,7 +35,7 @@ package enum TimeText {
     private init?(_ text: UnsafeRawBufferPointer, _ date: (inout Reader) -> Int64?) {
         var reader = Reader(bytes: text.trimmed)
         guard let day = date(&reader) else { return nil }
-        // Debezium and XML Schema write a date alone as `2025-09-14Z`.
+        // Debezium and XML Schema write a plain date as `2025-09-14Z`.
         if reader.isAtEnd || reader.bytes[reader.cursor...].elementsEqual("Z".utf8) {
             self = .date(day)
             return
@@ -76,7 +76,7 @@ package enum TimeText {
             return false
         }
 
-        /// Reads a date that starts with the year, and returns its midnight in ms since 1970.
+        /// Reads a date that starts with the year, and returns the start of that day in ms since 1970.
         mutating func date() -> Int64? {
             guard let year = number(4...4) else { return nil }
             let separator = cursor < bytes.count ? bytes[cursor] : 0
@@ -89,8 +89,8 @@ package enum TimeText {
             return number(isCompact ? 2...2 : 1...2).flatMap { Reader.startOfDay(year, month, $0) }
         }
 
-        /// Reads a date such as `Sun, 14 Sep 2025`, as used in email and HTTP (RFC 5322). It restarts at the beginning
-        /// of the text.
+        /// Reads a date such as `Sun, 14 Sep 2025`, as used in email and HTTP (RFC 5322). Rewinds to the start of the
+        /// text first.
         mutating func rfc5322DatePart() -> Int64? {
             cursor = 0
             if let comma = bytes.firstIndex(of: UInt8(ascii: ",")), comma <= 9 { cursor = comma + 1 }
@@ -149,8 +149,8 @@ package enum TimeText {
             return ((hour * 60 + minute) * 60 + second) * 1_000 + milliseconds
         }
 
-        /// Reads the UTC offset, in ms. Returns `.some(nil)` if the text has no offset, and nil if something else
-        /// follows.
+        /// Reads the UTC offset, in ms. Returns `.some(nil)` if the text has no offset, and nil if the remaining text
+        /// is not a valid offset.
         mutating func offset() -> Int64?? {
             while take(" ") {}
             if isAtEnd { return .some(nil) }

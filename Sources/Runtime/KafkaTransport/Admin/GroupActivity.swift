@@ -5,7 +5,7 @@ import Worker
 package enum GroupActivity {
     private static let timeout: Int32 = 15_000
 
-    /// Returns true if the group of `options` has a member. A stopped daemon remains one until its session times out.
+    /// Returns true if `options.group` has any members. A stopped daemon remains a member until its session times out.
     package static func hasMembers(_ options: ClientOptions) throws(TransportFailure) -> Bool {
         let description = "describe group \(options.group)"
         let client = try Client(options, .admin, clientID: "rfmd-\(options.instance)-admin")

@@ -1,6 +1,6 @@
 // Cleans up after a snapshot on a background thread: prunes old snapshots, then deletes the records that recovery no
-// longer needs. The journal is the topic with one record per committed batch, from which recovery replays a shard (the
-// customer state of one partition).
+// longer needs. The journal topic has one record per committed batch. Recovery replays it to restore a shard, the
+// customer state of one partition.
 import Model
 import Synchronization
 import Worker
@@ -30,9 +30,11 @@ package final class JournalTrimmer: Housekeeper {
     private let wakeup = Wakeup()
 
     /// `isCurrent` returns whether a snapshot belongs to the genesis with the given id. A genesis is the first journal
-    /// record of a shard's state, and each rebuild starts a new one. `onFailure` is called when the journal cannot be
-    /// trimmed. The trim is retried after the next snapshot. `inputOffsets` returns a snapshot's position in each input
-    /// that is trimmed too.
+    /// record of a shard's state, and each rebuild starts a new one.
+    ///
+    /// `inputOffsets` returns a snapshot's offsets in the input partitions that are trimmed along with the journal.
+    ///
+    /// `onFailure` is called when the journal cannot be trimmed. The trim is retried after the next snapshot.
     package init(
         _ options: ClientOptions, storage: any SnapshotStorage,
         isCurrent: @escaping @Sendable (SnapshotIdentity, Digest) -> Bool,

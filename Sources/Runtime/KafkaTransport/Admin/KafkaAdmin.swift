@@ -22,8 +22,8 @@ package final class KafkaAdmin: @unchecked Sendable {
     private let client: Client
     private static let timeout: Int32 = 10_000
 
-    /// `poll` calls `onNoBroker` when all brokers are down, and passes the last error that librdkafka reported before
-    /// that.
+    /// `poll` calls `onNoBroker` when all brokers are down, passing the last error that librdkafka reported before the
+    /// outage.
     package init(_ options: ClientOptions, onNoBroker: ((String) -> Void)? = nil) throws(TransportFailure) {
         client = try Client(options, .admin, clientID: "rfmd-\(options.instance)-admin")
         var lastError: String?
@@ -156,7 +156,7 @@ package final class KafkaAdmin: @unchecked Sendable {
     package enum GroupDeletion {
         /// The group was deleted, or did not exist.
         case done
-        /// The group has a member, or had one whose session has not timed out yet.
+        /// The group still has a member, possibly a stopped one whose session has not timed out yet.
         case isInUse
     }
 

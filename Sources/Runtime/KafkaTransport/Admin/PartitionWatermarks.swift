@@ -1,7 +1,7 @@
 // Queries the start and end offsets of partitions, with a timeout.
 //
 // `rd_kafka_query_watermark_offsets` cannot be used for this. In librdkafka 2.0.2 it blocks for as long as the cached
-// leader is unreachable, and so blocks anything that waits for the calling thread.
+// leader is unreachable, which also stalls anything that is waiting for the calling thread.
 import CRDKafka
 import Worker
 
@@ -61,6 +61,7 @@ struct KafkaError: Error {
 
     init(_ code: rd_kafka_resp_err_t) { self.code = code }
 
-    /// Whether a broker returned this error, which shows that it is reachable. False for local errors and timeouts.
+    /// Whether the error came from a broker, which proves that the broker is reachable. False for local errors and
+    /// timeouts.
     var isFromBroker: Bool { code.rawValue > 0 && code != RD_KAFKA_RESP_ERR_REQUEST_TIMED_OUT }
 }

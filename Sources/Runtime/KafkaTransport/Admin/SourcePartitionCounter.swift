@@ -1,15 +1,15 @@
-// Fetches the partition counts of the source topics that the intake (rfmd's mapping and repartitioning stage) reads.
-// The metadata request covers only those topics, so it is cheap enough to send twice a second in a cluster of any size.
+// Fetches the partition counts of the source topics for the intake, rfmd's mapping and repartitioning stage. The
+// metadata request covers only those topics, so it is cheap enough to send twice a second in a cluster of any size.
 import CRDKafka
 import Synchronization
 import Worker
 
 /// The counter creates its client on the first request, and again after a failed request.
 package final class SourcePartitionCounter: Sendable {
-    /// A client and its topic handles. It is accessed only while the mutex `metadataClient` is held.
+    /// A client and its topic handles. The `metadataClient` mutex guards all access.
     private final class MetadataClient: @unchecked Sendable {
         let client: Client
-        /// Topic handles. librdkafka requests metadata for the topics that have one.
+        /// The topic handles. librdkafka requests metadata for every topic that has a handle.
         private let topics: [OpaquePointer]
 
         init(_ options: ClientOptions, _ names: [String]) throws(TransportFailure) {

@@ -108,20 +108,20 @@ final class Client {
                     ("queued.max.messages.kbytes", String(prefetch.kilobytes)), ("fetch.wait.max.ms", "50"),
                 ]
             } else {
-                // This client reads one partition after another to its end. A broker holds a fetch at the end of a
-                // partition for `fetch.wait.max.ms`, so that is kept short.
+                // This client reads partitions to the end, one at a time. At the end of a partition, the broker holds a
+                // fetch for `fetch.wait.max.ms`, so keep that wait short.
                 settings += [("queued.min.messages", "20000"), ("fetch.wait.max.ms", "5")]
             }
         case .producer:
-            // A transaction lasts from the sealing of a batch to its commit. If its producer dies, the next owner of
-            // the shard waits for the transaction to time out.
+            // A transaction stays open from the time a batch is sealed until it is committed. If its producer dies, the
+            // next owner of the shard waits for the transaction to time out.
             //
             // Messages linger until there are enough for a request. This never delays the last messages of a
             // transaction, because the commit flushes them at once.
             //
-            // Until the previous transaction's markers are written, which takes a few milliseconds, a broker rejects
-            // produce requests for the partition. The retry backoff is therefore much shorter than the default of 100
-            // ms (docs/development/decisions/0018).
+            // A broker rejects produce requests for a partition until the previous transaction's markers are written,
+            // which takes a few milliseconds. The retry backoff is therefore much shorter than the default of 100 ms
+            // (docs/development/decisions/0018).
             settings += [
                 ("linger.ms", "50"), ("retry.backoff.ms", "10"), ("compression.codec", "lz4"),
                 ("queue.buffering.max.messages", "1000000"),
@@ -134,8 +134,8 @@ final class Client {
         settings.append(("statistics.interval.ms", "0"))
         switch kind {
         case .consumer, .reader:
-            // Clients that never join the group also use its id. librdkafka looks up the group coordinator regardless,
-            // and the principal may not be authorised for any other group.
+            // Even clients that never join the group use the group id. librdkafka looks up the group coordinator
+            // regardless, and the principal may not be authorised for any other group.
             settings += [
                 ("group.id", options.group),
                 ("enable.auto.commit", "false"), ("enable.auto.offset.store", "false"),
@@ -174,7 +174,7 @@ final class Client {
     func destroy() {
         if isDestroyed { return }
         isDestroyed = true
-        // Destroying a producer serves its callbacks on the other thread, possibly after their owner is gone.
+        // Destroying a producer runs its callbacks on the background thread, possibly after their owner is gone.
         (callbacks.onDelivery, callbacks.onError) = (nil, nil)
         let destruction = Destruction(pointer, callbacks)
         SystemThread.detached("client-end") { destruction.run() }
@@ -185,7 +185,7 @@ final class Client {
 
     private static let destroyTimeoutMilliseconds: Int64 = 3_000
 
-    /// Destroys a client handle, and keeps the callback state alive until that has finished.
+    /// Destroys a client handle, and keeps the callback state alive until the handle is gone.
     private final class Destruction: Sendable {
         private nonisolated(unsafe) let pointer: OpaquePointer
         private nonisolated(unsafe) let callbacks: ClientCallbacks
@@ -231,8 +231,8 @@ final class Client {
         return metadata.pointee.topic_cnt == 1 && metadata.pointee.topics[0].err == RD_KAFKA_RESP_ERR_NO_ERROR
     }
 
-    /// Refreshes a topic's metadata. For a topic that it does not consume, librdkafka keeps the cached leaders even
-    /// when they are stale.
+    /// Refreshes a topic's metadata. librdkafka keeps stale leaders in its cache for topics that the client does not
+    /// consume.
     func refreshMetadata(_ name: String) {
         guard let topic = rd_kafka_topic_new(pointer, name, nil) else { return }
         defer { rd_kafka_topic_destroy(topic) }
@@ -261,13 +261,15 @@ final class Client {
             client, level, facility, text in
             guard let opaque = rd_kafka_opaque(client), let facility, let text else { return }
             let line = String(cString: text)
-            // The user's properties go to both consumers and producers, so each warns about those meant for the other.
+            // The user's properties go to both consumers and producers, so each client type warns about the properties
+            // meant for the other.
             if line.contains("property and will be ignored by this") { return }
             ClientCallbacks.of(opaque).onLog?(Client.level(level, of: line), String(cString: facility), line)
         }
 
-    /// Suffixes of the warnings that librdkafka logs during a normal start, while the coordinator is still finishing
-    /// the previous producer's transaction or has only just started. librdkafka retries these errors itself.
+    /// Suffixes of the warnings that librdkafka logs during a normal startup. They occur when the coordinator has only
+    /// just started, or is still completing the previous producer's transaction. librdkafka retries these errors
+    /// itself.
     private static let expectedWarnings = [
         RD_KAFKA_RESP_ERR_CONCURRENT_TRANSACTIONS, RD_KAFKA_RESP_ERR_COORDINATOR_LOAD_IN_PROGRESS,
         RD_KAFKA_RESP_ERR_COORDINATOR_NOT_AVAILABLE, RD_KAFKA_RESP_ERR_NOT_COORDINATOR,

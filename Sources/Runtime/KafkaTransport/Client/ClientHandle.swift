@@ -10,17 +10,18 @@ package enum ClientHandle {
         rd_kafka_destroy_flags(handle, RD_KAFKA_DESTROY_F_NO_CONSUMER_CLOSE)
     }
 
-    /// Returns once the producer holds no message, and so has no Produce request left that could fail.
+    /// Purges the producer until it holds no messages, so that no Produce request is left to fail.
     ///
     /// librdkafka frees the text of the last transaction error (`rd_kafka_txns_term`) before it stops its broker
-    /// threads, and keeps the pointer. If a Produce request fails fatally in between, as those of a fenced producer do,
-    /// `rd_kafka_txn_set_fatal_error` frees the text again and corrupts the heap (docs/development/decisions/0002).
+    /// threads, but keeps the dangling pointer. If a Produce request fails fatally in between, for example because the
+    /// producer was fenced, `rd_kafka_txn_set_fatal_error` frees the text again and corrupts the heap
+    /// (docs/development/decisions/0002).
     private static func discardMessages(of producer: OpaquePointer) {
         // The purge fails the open transaction, which librdkafka would log as an error.
         rd_kafka_set_log_level(producer, -1)
         rd_kafka_poll(producer, 0)
-        // One purge can miss messages that are moving to another broker's thread. A message counts until its delivery
-        // report has been served.
+        // One purge can miss messages that are moving to another broker's thread. The queue length includes each
+        // message until its delivery report has been served.
         while rd_kafka_outq_len(producer) > 0 {
             rd_kafka_purge(producer, RD_KAFKA_PURGE_F_QUEUE | RD_KAFKA_PURGE_F_INFLIGHT)
             rd_kafka_poll(producer, 10)

@@ -1,5 +1,4 @@
-// The librdkafka settings that the user controls, and checks that protect the settings on which rfmd's guarantees
-// depend.
+// The librdkafka settings that the user controls, and the checks that keep them from breaking rfmd's guarantees.
 import CRDKafka
 import Model
 import Worker
@@ -50,7 +49,7 @@ package struct ClientOptions: Sendable {
         "log.queue": "rfmd polls the log queue itself", "enable.gapless.guarantee": "transactions need it off",
         "delivery.report.only.error": "every delivery is checked",
         "max.poll.records": "librdkafka has no such property",
-        "allow.auto.create.topics": "topics are created by rfmd with the right partitions",
+        "allow.auto.create.topics": "rfmd creates its topics itself, with the right partition count",
         "test.mock.num.brokers": "it would replace the brokers", "plugin.library.paths": "plugins could change records",
     ]
 
@@ -87,8 +86,8 @@ package struct ClientOptions: Sendable {
         return nil
     }
 
-    /// The consumer's `receive.message.max.bytes`. On a larger response, librdkafka disconnects and retries the fetch
-    /// forever. Its default is too small for topics that allow records of 100 MB.
+    /// The consumer's `receive.message.max.bytes`. If a response exceeds it, librdkafka disconnects and retries the
+    /// fetch forever. The default is too small for topics that allow 100 MB records.
     var maxResponseBytes: Int {
         let configured =
             properties.last { $0.name == "receive.message.max.bytes" }.flatMap { Int($0.value) } ?? 100_000_000
@@ -122,8 +121,8 @@ package struct ClientOptions: Sendable {
         properties.last { $0.name == "heartbeat.interval.ms" }.flatMap { Int64($0.value) } ?? 3_000
     }
 
-    /// rfmd's default for `transaction.timeout.ms`. It equals the default `session.timeout.ms`, for which the group
-    /// waits for a dead member anyway. Most broker restarts take less time (docs/development/decisions/0010).
+    /// rfmd's default for `transaction.timeout.ms`. It matches the default `session.timeout.ms`, because the group
+    /// waits that long for a dead member anyway. Most broker restarts take less time (docs/development/decisions/0010).
     package static let defaultTransactionTimeout: Int64 = 45_000
 
     /// Returns a warning for each property that is allowed, but weakens a guarantee or cannot work.

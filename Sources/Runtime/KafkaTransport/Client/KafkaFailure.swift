@@ -54,8 +54,8 @@ extension TransportFailure {
         }
     }
 
-    /// Classifies the error object of a transactional call, and destroys it. An error that is neither retriable nor
-    /// abortable counts as fatal, as librdkafka's documentation requires.
+    /// Classifies and then destroys the error object returned by a transactional call. An error that is neither
+    /// retriable nor abortable counts as fatal, as librdkafka's documentation requires.
     init(taking error: OpaquePointer, _ operation: String) {
         defer { rd_kafka_error_destroy(error) }
         let code = rd_kafka_error_code(error)

@@ -1,4 +1,4 @@
-// A pipe that a thread can wait on, and that both librdkafka and other threads write to in order to wake it.
+// A pipe that a thread can wait on. librdkafka and other threads wake that thread by writing to the pipe.
 import Glibc
 
 final class Wakeup: Sendable {
@@ -27,7 +27,7 @@ final class Wakeup: Sendable {
         _ = write(writeDescriptor, &wakeupByte, 1)
     }
 
-    /// Waits at most `timeout` ms for a signal. Returns at once if one has arrived since the last wait.
+    /// Waits at most `timeout` ms for a signal. Returns immediately if a signal has arrived since the last wait.
     func wait(timeout: Int32) {
         var descriptor = pollfd(fd: readDescriptor, events: Int16(POLLIN), revents: 0)
         guard poll(&descriptor, 1, timeout) > 0 else { return }

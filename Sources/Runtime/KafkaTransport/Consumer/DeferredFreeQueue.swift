@@ -4,10 +4,10 @@ import Model
 import Synchronization
 import Worker
 
-/// A librdkafka broker thread allocates an object for each record that it fetches. If the worker freed them, the two
-/// threads would contend for the same malloc arena, and the freed memory would be cold in the broker thread's cache.
-/// Messages are therefore queued here by broker. An interceptor frees them on the broker thread when the next fetch
-/// response arrives, just before that thread allocates new ones (docs/development/decisions/0024).
+/// A librdkafka broker thread allocates an object for each record that it fetches. If the worker freed these objects,
+/// the two threads would contend for the same malloc arena, and the freed memory would be cold in the broker thread's
+/// cache. Messages are therefore queued here, grouped by broker. An interceptor frees them on the broker thread when
+/// the next fetch response arrives, just before that thread allocates new ones (docs/development/decisions/0024).
 ///
 /// The queue is bounded. The worker frees any excess itself, and frees everything when the assignment ends.
 final class DeferredFreeQueue: Sendable {
@@ -56,8 +56,8 @@ final class DeferredFreeQueue: Sendable {
 
     private static let interceptorName = "returned-records"
 
-    /// Queues the records of one partition. They normally come from one broker. If the leader changed in between, the
-    /// first record's broker thread frees them all.
+    /// Queues the records of one partition. They normally come from one broker. If the leader changed partway through,
+    /// the first record's broker thread frees them all.
     func add(_ records: ArraySlice<RawRecord>) {
         guard let first = records.first(where: { $0.message != nil })?.message else { return }
         add(records, fetchedFrom: rd_kafka_message_broker_id(UnsafePointer<rd_kafka_message_t>(first)))
@@ -87,7 +87,7 @@ final class DeferredFreeQueue: Sendable {
         }
     }
 
-    /// Returns whether `recordCount` and `bytes` fit within the limits in addition to `buckets`.
+    /// Returns whether `recordCount` and `bytes` can be added to `buckets` without exceeding the limits.
     private func fits(_ recordCount: Int, _ bytes: Int, _ buckets: [Bucket]) -> Bool {
         buckets.reduce(recordCount) { $0 + $1.messages.count } <= maxRecords
             && buckets.reduce(bytes) { $0 + $1.bytes } <= maxBytes
@@ -124,8 +124,8 @@ final class DeferredFreeQueue: Sendable {
             return rd_kafka_interceptor_add_on_response_received(client, interceptorName, onResponseReceived, opaque)
         }
 
-    /// The `on_response_received` interceptor. It runs on the thread of the broker that responded or whose request
-    /// failed, with no lock held.
+    /// The `on_response_received` interceptor. It runs on the broker thread when a response arrives or a request fails.
+    /// No lock is held.
     private static let onResponseReceived:
         @convention(c) (
             OpaquePointer?, Int32, UnsafePointer<CChar>?, Int32, Int16, Int16, Int32, Int, Int64, rd_kafka_resp_err_t,

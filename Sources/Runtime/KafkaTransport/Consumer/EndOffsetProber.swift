@@ -1,13 +1,12 @@
-// Queries the end offset of every assigned partition a few times a second. A shard (the customer state of one
-// partition) needs these offsets to know that it has caught up, so that its clock can advance while its inputs are
-// idle.
+// Queries the end offset of every assigned partition a few times a second. These offsets tell a shard, the customer
+// state of one partition, that it has caught up. Its clock can then advance while its inputs are idle.
 import CRDKafka
 import Glibc
 import Synchronization
 import Worker
 
-/// The topic to which the intake (rfmd's mapping and repartitioning stage) writes events, and the reader that tracks
-/// the intake's progress.
+/// The intake's events topic, and the reader that tracks the intake's progress. The intake is rfmd's mapping and
+/// repartitioning stage.
 package struct IntakeInput: Sendable {
     var topic: String
     var progressReader: IntakeProgressReader
@@ -28,7 +27,7 @@ final class EndOffsetProber: Sendable {
         var assignmentEpoch = 0
         var endOffsets: [TopicPartition: EndOffsetSample] = [:]
         var successCount = 0
-        /// When a metadata request first failed since any broker last responded, in monotonic ms.
+        /// The time of the first failed metadata request, in monotonic ms. Reset to nil when any broker responds.
         var unansweredSince: Int64?
         var isStopping = false
     }
@@ -77,7 +76,7 @@ final class EndOffsetProber: Sendable {
     /// The number of successful queries so far, across all assignments.
     var successCount: Int { state.withLock { $0.successCount } }
 
-    /// How long no broker has responded, in ms.
+    /// How long all brokers have been unresponsive, in ms.
     var silenceMilliseconds: Int64 { state.withLock { $0.unansweredSince }.map { TrustedClock.monotonic() - $0 } ?? 0 }
 
     /// Stops and joins the threads. This waits for any query that is in progress.
@@ -113,8 +112,8 @@ final class EndOffsetProber: Sendable {
 
     private func isIntakeOutput(_ partition: TopicPartition) -> Bool { partition.topic == intake?.topic }
 
-    /// Sends one query to each leader. If a broker returns an error, for example because one topic was deleted, its
-    /// partitions are queried one by one so that the healthy ones still get an end offset.
+    /// Sends one query to each leader. If a broker returns an error, for example because one topic was deleted, that
+    /// broker's partitions are queried one by one so that the healthy ones still get an end offset.
     private func queryByLeader(_ partitions: [TopicPartition], _ assignmentEpoch: Int) {
         if partitions.isEmpty { return }
         let groups = PartitionWatermarks.byLeader(client, partitions, timeout: EndOffsetProber.timeoutMilliseconds)
@@ -129,15 +128,15 @@ final class EndOffsetProber: Sendable {
     }
 
     /// Queries the partitions together, and returns the error if that fails. The query succeeds or fails as a whole.
-    /// Either all of the partitions belong to the intake's events topic, or none does.
+    /// Partitions of the intake's events topic must not be mixed with other partitions.
     private func query(_ partitions: [TopicPartition], _ assignmentEpoch: Int) -> KafkaError? {
         if partitions.isEmpty || state.withLock({ $0.isStopping || $0.assignmentEpoch != assignmentEpoch }) {
             return nil
         }
         let requestedAt = now()
         let progressReader = isIntakeOutput(partitions[0]) ? intake?.progressReader : nil
-        // Read the intake's progress before the query, so that all events that the intake had committed by then lie
-        // below the returned end offset.
+        // Read the intake's progress first, so that the returned end offset covers every event committed up to that
+        // point.
         let readUntil = progressReader?.readUntil
         let result =
             progressReader?.highWatermarks(of: partitions, timeout: EndOffsetProber.timeoutMilliseconds)

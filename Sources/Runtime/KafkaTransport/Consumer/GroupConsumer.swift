@@ -4,7 +4,7 @@ import Glibc
 import Model
 import Worker
 
-/// The consumer group metadata of one generation, as `rd_kafka_send_offsets_to_transaction` needs it.
+/// The consumer group metadata of one generation, as required by `rd_kafka_send_offsets_to_transaction`.
 final class ConsumerMembership: Membership, @unchecked Sendable {
     /// Only librdkafka reads it, on the thread that commits.
     let pointer: OpaquePointer
@@ -26,11 +26,11 @@ package final class GroupConsumer: RecordSource {
     private var events: [GroupEvent] = []
     private var queues: [TopicPartition: Queue] = [:]
     private var isClosed = false
-    /// The prober's success count at the time when all brokers went down, or nil while brokers are reachable. A higher
-    /// count shows that they are back. A record does not show that, because it may have been prefetched.
+    /// The prober's success count when all brokers went down, or nil while they are reachable. Once the count rises,
+    /// the brokers are back. Receiving a record is no proof, because the record may have been prefetched.
     private var successCountWhenDown: Int?
-    /// How long the brokers may leave all requests unanswered before they count as down, in ms. Frozen brokers keep
-    /// their connections open, so librdkafka reports nothing until `socket.timeout.ms` has passed.
+    /// How long the brokers can be unresponsive before they are considered down, in ms. Frozen brokers keep their
+    /// connections open, so librdkafka reports nothing until `socket.timeout.ms` has passed.
     private static let silenceLimitMilliseconds: Int64 = 10_000
     /// The last connection error for an individual broker. librdkafka's "all brokers down" error gives no cause.
     private var lastConnectionError: (code: rd_kafka_resp_err_t, text: String)?
@@ -38,7 +38,7 @@ package final class GroupConsumer: RecordSource {
 
     private struct Queue {
         var pointer: OpaquePointer
-        /// The next offset to return. A record below it is a duplicate and is dropped.
+        /// The next offset to return. Records with a lower offset are dropped as duplicates.
         var next: Int64
     }
 
@@ -227,7 +227,7 @@ package final class GroupConsumer: RecordSource {
         return end
     }
 
-    /// Returns the failure for a fetch error, or nil if librdkafka retries by itself. A retried error is logged,
+    /// Returns the failure for a fetch error, or nil if librdkafka retries the fetch itself. A retried error is logged,
     /// because the retries may never succeed, as with a corrupt record batch.
     static func failure(
         _ message: UnsafeMutablePointer<rd_kafka_message_t>, _ partition: TopicPartition, _ client: Client

@@ -1,14 +1,14 @@
 // Tracks the progress of the intake, the stage that maps source records and repartitions them into an events topic. The
-// reader tails the intake's state topic for the read-until time, up to which the intake has read all its sources. It
-// also queries the high watermarks of the events topic.
+// reader tails the intake's state topic to get the read-until time, the time up to which the intake has read all its
+// sources. The reader also queries the high watermarks of the events topic.
 import CRDKafka
 import Glibc
 import Model
 import Synchronization
 import Worker
 
-/// Each process has one reader, which has its own thread. The read-until time expires while the brokers are unreachable
-/// or no process runs the intake.
+/// Each process has one reader, which has its own thread. The read-until time expires if the brokers are unreachable or
+/// no process is running the intake.
 package final class IntakeProgressReader: Sendable {
     /// A client that any thread may use, as librdkafka allows. It is destroyed when the last user releases it.
     private final class SharedClient: @unchecked Sendable {
@@ -44,8 +44,8 @@ package final class IntakeProgressReader: Sendable {
         }
     }
 
-    /// The time up to which the intake has read its sources: every record that they held then has been mapped to the
-    /// events topic. It is nil if no such time was received recently.
+    /// The time up to which the intake has read its sources, or nil if there is no recent value. Every source record
+    /// that existed at that time has been mapped to the events topic.
     var readUntil: Int64? {
         let now = TrustedClock.monotonic()
         return state.withLock { state in
@@ -61,11 +61,11 @@ package final class IntakeProgressReader: Sendable {
         }
     }
 
-    /// Returns the high watermarks of partitions of the events topic. A consumer that has reached them has seen every
-    /// event written so far.
+    /// Returns the high watermarks of the given partitions of the events topic. A consumer that has reached these
+    /// offsets has seen every event written so far.
     ///
-    /// The last stable offset would not do. Any open transaction holds it back, including one that is not the intake's,
-    /// such as that of a dead-letter replay that was killed.
+    /// The last stable offset is not enough, because any producer's open transaction holds it back. For example, a
+    /// dead-letter replay that was killed can leave a transaction open.
     func highWatermarks(
         of partitions: [TopicPartition], timeout: Int32
     ) -> Result<[TopicPartition: Int64], KafkaError> {
@@ -94,8 +94,8 @@ package final class IntakeProgressReader: Sendable {
             return
         }
         defer { client.destroy() }
-        // A follower (a read-only replica of the daemon's state) may start before the daemon has its first source, in
-        // which case the topic does not exist yet.
+        // The topic does not exist until the daemon has its first source. A follower, which is a read-only replica of
+        // the daemon's state, may start before then.
         while !client.hasTopic(partition.topic) {
             if state.withLock(\.isStopping) { return }
             client.drainErrors()

@@ -7,10 +7,11 @@ package final class PartitionReader: LogReader {
     private let client: Client
     private let uncommittedClient: Client
     private let endsAtLastStableOffset: Bool
-    /// The timeout of one request, in ms. `range` makes two requests, and both must finish before the service manager's
-    /// watchdog expects to hear from the worker (20 s).
+    /// The timeout of one request, in ms. `range` makes two requests, and both must finish within the service manager's
+    /// 20 s watchdog timeout.
     private static let requestTimeout: Int32 = 4_000
-    /// How many one-second polls to wait for the next record. This bounds the wait for an open transaction.
+    /// The maximum number of consecutive one-second polls without a record. This bounds the wait for an open
+    /// transaction.
     private static let maxIdlePolls = 180
 
     /// With `endsAtLastStableOffset`, a range ends before any open transaction, so that reading it never waits for one.
@@ -126,8 +127,8 @@ package final class PartitionReader: LogReader {
     ) throws(TransportFailure) -> Int64 {
         switch message.pointee.err {
         case RD_KAFKA_RESP_ERR_NO_ERROR:
-            // A message from the previous assignment may still arrive. It has another topic or partition, or an offset
-            // below the current position.
+            // A message from the previous assignment may still arrive. It has a different topic or partition, or an
+            // offset below the current position.
             guard let topic = message.pointee.rkt, String(cString: rd_kafka_topic_name(topic)) == partition.topic,
                 message.pointee.partition == partition.partition, message.pointee.offset >= position
             else { return position }

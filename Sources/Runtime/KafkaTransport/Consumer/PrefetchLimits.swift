@@ -11,29 +11,30 @@ package struct PrefetchLimits: Sendable {
     private static let minRecords = 20_000
     private static let minKilobytes = 8_192
 
-    /// Divides the totals in `Limits` among `partitions`, the most that a worker can be assigned (at least 1).
+    /// Divides the totals in `Limits` among the partitions. `partitions` is the maximum number that a worker can be
+    /// assigned, and must be at least 1.
     package init(partitions: Int) {
         records = max(Limits.waitingRecords / partitions, PrefetchLimits.minRecords)
         kilobytes = min(
             max(Limits.waitingKilobytes / partitions, PrefetchLimits.minKilobytes), Limits.waitingKilobytes / 2)
     }
 
-    /// The limits for a follower, a thread that keeps a read-only copy of the daemon's state. It has lower priority
-    /// than the daemon, so it gets a quarter of a worker's memory budget.
+    /// The limits for a follower, a thread that keeps a read-only copy of the daemon's state. A follower has lower
+    /// priority than the daemon, so it gets a quarter of a worker's memory budget.
     package init(followedPartitions partitions: Int) {
         records = PrefetchLimits.minRecords
         kilobytes = max(Limits.waitingKilobytes / 4 / max(1, partitions), 1_024)
     }
 
-    /// The limits for a destination of `rfmd deliver`. A destination's backlog should wait on disk and not in memory,
-    /// so its consumer fetches only 16 MiB ahead.
+    /// The limits for a destination of `rfmd deliver`. A destination's backlog should stay on disk rather than in
+    /// memory, so its consumer fetches only 16 MiB ahead.
     package init(deliveredPartitions partitions: Int) {
         records = PrefetchLimits.minRecords
         kilobytes = max(16_384 / max(1, partitions), 256)
     }
 
-    /// Sets `fetch.queue.backoff.ms`, so that a consumer checks again 5 ms after its queue was full. From version 2.2
-    /// on, librdkafka waits a second by default. Older versions lack the property, and check whenever the broker thread
+    /// Sets `fetch.queue.backoff.ms`, so that a consumer checks again 5 ms after its queue was full. Since version 2.2,
+    /// librdkafka waits a second by default. Older versions lack the property, and check whenever the broker thread
     /// wakes up.
     package static let queueBackoffProperties: [(String, String)] = {
         let name = "fetch.queue.backoff.ms"

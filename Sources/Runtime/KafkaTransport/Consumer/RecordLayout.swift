@@ -7,12 +7,12 @@ enum RecordLayout {
     /// The maximum length of a 32-bit varint.
     private static let maxVarintBytes = 5
 
-    /// Returns true only if the record certainly has no headers.
+    /// Returns true only if the record is known to have no headers.
     ///
-    /// librdkafka's key and value pointers point into the fetch response, or into the decompressed batch. It does not
-    /// guarantee this, so we rely on it only if the bytes between key and value are exactly the varint of the value's
-    /// length. The byte after the value is then the header count. Older message formats have a four-byte length there,
-    /// which never matches.
+    /// librdkafka's key and value pointers point into the fetch response, or into the decompressed batch. This layout
+    /// is not guaranteed, so we rely on it only if the bytes between key and value are exactly the varint of the
+    /// value's length. The byte after the value is then the header count. Older message formats have a four-byte length
+    /// before the value, which never matches.
     @inline(__always)
     static func hasNoHeaders(key: UnsafeRawBufferPointer?, value: UnsafeRawBufferPointer?) -> Bool {
         guard let key, let value, let keyStart = key.baseAddress, let start = value.baseAddress else { return false }

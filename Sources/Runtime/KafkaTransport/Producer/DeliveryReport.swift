@@ -8,8 +8,8 @@ struct DeliveryReport {
     init(_ message: UnsafePointer<rd_kafka_message_t>) { self.message = message }
 
     /// True if a broker has stored the message. A report without an error does not prove that. librdkafka treats a
-    /// rejected batch as delivered once a later batch succeeds, and a broker does accept a later batch from a producer
-    /// for which it has no state in that partition. Only an offset shows that the broker acknowledged this message
+    /// rejected batch as delivered once a later batch succeeds, and a broker does accept that later batch if it has no
+    /// state for the producer in that partition. Only an offset shows that the broker acknowledged this message
     /// (docs/development/decisions/0038).
     var isStored: Bool { message.pointee.err == RD_KAFKA_RESP_ERR_NO_ERROR && message.pointee.offset >= 0 }
 

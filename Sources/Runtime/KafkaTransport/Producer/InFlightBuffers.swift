@@ -3,11 +3,11 @@ import Model
 
 /// Each `MessageChunk`, a group of consecutive messages, is copied once into a block, and librdkafka reads the messages
 /// from there. This avoids a malloc and a free for every payload. A block is reused once all its messages have delivery
-/// reports. While one partition is unavailable, every block with a message for it therefore stays in use, up to the
-/// size of one transaction.
+/// reports. So while a partition is unavailable, every block that holds one of its messages stays in use. At worst,
+/// this pins the memory of one whole transaction.
 ///
-/// Only the producing thread uses this object, and that thread also serves the delivery reports. It must outlive its
-/// client.
+/// Only the producing thread uses this object, and that thread also serves the delivery reports. The object must
+/// outlive its client.
 final class InFlightBuffers {
     /// A chunk ends with the message that takes it past 128 KiB, so a block is somewhat larger than that.
     private static let defaultBlockBytes = 160 << 10
@@ -35,8 +35,7 @@ final class InFlightBuffers {
         let index = freeBlocks.popLast() ?? blocks.count
         if index == blocks.count { blocks.append(Block()) }
         freeBytes -= blocks[index].memory.count
-        // Allocate even for a chunk of empty messages, because librdkafka treats a value with a null pointer as a null
-        // value.
+        // Allocate even for a chunk of empty messages, because librdkafka would treat a null pointer as a null value.
         if blocks[index].memory.count < max(1, chunk.count) {
             blocks[index].memory.deallocate()
             blocks[index].memory = .allocate(
@@ -49,7 +48,7 @@ final class InFlightBuffers {
 
     /// Releases one message of a block, after its delivery report has arrived or librdkafka has rejected it.
     func release(_ index: Int) {
-        precondition(blocks[index].unreportedMessages > 0, "each message is reported once")
+        precondition(blocks[index].unreportedMessages > 0, "a message must not be released twice")
         blocks[index].unreportedMessages -= 1
         if blocks[index].unreportedMessages > 0 { return }
         if freeBytes + blocks[index].memory.count <= Limits.unconfirmedKilobytes << 10 {

@@ -66,7 +66,7 @@ package final class PlainProducer {
         return topic
     }
 
-    /// Waits until all messages are delivered, and throws if any was not.
+    /// Waits until all messages are delivered, and throws if any delivery failed.
     package func flush() throws(TransportFailure) {
         let error = rd_kafka_flush(client.pointer, PlainProducer.messageTimeoutMilliseconds + 10_000)
         if let deliveryFailure { throw deliveryFailure }

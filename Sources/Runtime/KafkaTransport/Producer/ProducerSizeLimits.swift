@@ -25,16 +25,16 @@ struct ProducerSizeLimits {
         self.batchBytes = max(1, min(batchBytes, self.messageBytes))
     }
 
-    /// Returns the indexes of the messages that are too large by themselves. If the broker might accept all of them
-    /// under other limits, this method raises `messageBytes` or lowers `batchBytes` and returns none, and the caller
-    /// resends everything.
+    /// Returns the indexes of the messages that are too large on their own. If different limits might let all rejected
+    /// messages through, this method raises `messageBytes` or lowers `batchBytes` and returns an empty array. The
+    /// caller then resends everything.
     mutating func adjust(after rejected: [RejectedMessage]) -> [Int] {
         let largest = rejected.filter(\.wasRejectedLocally).map { $0.bytes + ProducerSizeLimits.margin }.max() ?? 0
         if largest > messageBytes && largest <= ClientOptions.maxMessageBytes {
             messageBytes = largest
             return []
         }
-        // These messages were alone in their batch, or would be too large even then.
+        // A message is oversized if it was rejected on its own, or is too large even for a batch of one.
         let oversized =
             rejected.count == 1 ? rejected : rejected.filter { $0.wasRejectedLocally || max(1, $0.bytes) >= batchBytes }
         if oversized.isEmpty { batchBytes = max(1, min(batchBytes, rejected.map(\.bytes).reduce(0, +)) / 4) }

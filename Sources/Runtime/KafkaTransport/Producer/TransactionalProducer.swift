@@ -19,7 +19,7 @@ package final class TransactionalProducer: TransactionSink {
 
     /// The state of the open transaction.
     private struct OpenTransaction {
-        /// The names of the topics that it writes to.
+        /// The names of the topics that the transaction writes to.
         var topics: [String] = []
         var messages = 0
         /// The offsets of tracked messages, by message index. An offset is -1 until the message is delivered.
@@ -82,8 +82,8 @@ package final class TransactionalProducer: TransactionSink {
         }
     }
 
-    /// The per-message opaque that comes back in the delivery report. It packs the message's index in the transaction,
-    /// the memory block that holds the message, and whether its offset is tracked.
+    /// The per-message opaque pointer that comes back in the delivery report. It packs the message's index in the
+    /// transaction, the memory block that holds the message, and whether its offset is tracked.
     private struct MessageOpaque {
         var index: Int
         var block: Int
@@ -136,14 +136,15 @@ package final class TransactionalProducer: TransactionSink {
         }
     }
 
-    /// The advice for the cause of a fatal error, if there is any. A failed call may return only the generic fatal
-    /// code.
+    /// Advice for the underlying cause of a fatal error, if any. The failed call itself may return only the generic
+    /// fatal error code.
     private var fatalErrorAdvice: String? {
         var text = [CChar](repeating: 0, count: 512)
         return adviceByErrorCode[rd_kafka_fatal_error(client.pointer, &text, text.count).rawValue]
     }
 
-    /// Returns advice for the operator, keyed by the error codes with which brokers permanently reject a producer.
+    /// Returns advice for the operator, keyed by error code. Each of these errors means that the brokers have
+    /// permanently rejected the producer.
     private static func adviceByErrorCode(_ options: ClientOptions) -> [Int32: String] {
         [
             RD_KAFKA_RESP_ERR_INVALID_TRANSACTION_TIMEOUT.rawValue:
@@ -197,8 +198,8 @@ package final class TransactionalProducer: TransactionSink {
                 throw TransportFailure(taking: error, "commit").asAbort
             }
         } catch {
-            // A message that the broker rejects as too large can fail any of the calls above. Only its delivery report
-            // shows that cause.
+            // A message that the broker rejects as too large can fail any of the calls above. Only the message's
+            // delivery report reveals the cause.
             if !hasOversizedMessages { rd_kafka_poll(client.pointer, 100) }
             if case .fenced = error { throw error }
             guard hasOversizedMessages else { throw addingDetail(error) }
@@ -368,8 +369,7 @@ package final class TransactionalProducer: TransactionSink {
 }
 
 extension TransportFailure {
-    /// Turns a retriable failure into an abort. Once it is no longer retried, the outcome of the transaction is
-    /// unknown.
+    /// Turns a retriable failure into an abort, because the transaction's outcome is unknown once we stop retrying.
     fileprivate var asAbort: TransportFailure {
         if case .retriable(let text) = self { return .abort(text) }
         return self

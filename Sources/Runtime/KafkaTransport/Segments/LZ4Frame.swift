@@ -3,8 +3,8 @@ internal import CLZ4
 import Model
 
 package enum LZ4Frame {
-    /// The limit on the decompressed size, which keeps a corrupt frame from exhausting the memory. No Kafka record
-    /// batch is this large.
+    /// The limit on the decompressed size, which keeps a corrupt frame from exhausting memory. No Kafka record batch is
+    /// this large.
     private static let maxBytes = 1 << 30
     private static let stepBytes = 64 << 10
 

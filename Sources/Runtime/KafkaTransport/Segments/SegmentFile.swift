@@ -13,7 +13,7 @@ package enum SegmentFile {
     /// The size of a record batch's prefix, which holds its offset and its length. The byte positions below are
     /// relative to the end of this prefix.
     private static let prefixBytes = 12
-    private static let (formatAt, attributesAt, recordsAt) = (4, 10, 49)
+    private static let (magicPosition, attributesPosition, recordsPosition) = (4, 10, 49)
 
     /// Calls `body` with each record. A file that the broker has deleted in the meantime counts as empty.
     package static func read(_ path: String, _ body: Visitor) throws(Failure) {
@@ -23,7 +23,7 @@ package enum SegmentFile {
         }
         defer { fclose(file) }
         let (batch, records) = (ByteBuffer(), ByteBuffer())
-        // The last batch is incomplete while the broker writes it, and a preallocated file ends with zeros.
+        // The last batch may be incomplete if the broker is still writing it, and a preallocated file ends with zeros.
         while fill(batch, count: prefixBytes, from: file) {
             let length = Int(UInt32(bigEndian: batch.bytes.loadUnaligned(fromByteOffset: 8, as: UInt32.self)))
             guard length > 0, fill(batch, count: length, from: file) else { break }
@@ -32,8 +32,8 @@ package enum SegmentFile {
         if ferror(file) != 0 { throw Failure(reason: "the file cannot be read") }
     }
 
-    /// Replaces the contents of `buffer` with the next `count` bytes, and returns false if the file has fewer. It reads
-    /// in pieces, so that a corrupt length allocates no more than the file holds.
+    /// Replaces the contents of `buffer` with the next `count` bytes, and returns false if the file has fewer. Reading
+    /// in pieces keeps a corrupt length from allocating more memory than the file's size.
     private static func fill(_ buffer: ByteBuffer, count: Int, from file: UnsafeMutablePointer<FILE>) -> Bool {
         buffer.removeAll()
         while buffer.count < count {
@@ -46,13 +46,13 @@ package enum SegmentFile {
     }
 
     private static func read(batch: UnsafeRawBufferPointer, _ buffer: ByteBuffer, _ body: Visitor) throws(Failure) {
-        guard batch.count >= recordsAt, batch[formatAt] == 2 else {
-            throw Failure(reason: "a batch is corrupt, or is in a format from before Kafka 0.11")
+        guard batch.count >= recordsPosition, batch[magicPosition] == 2 else {
+            throw Failure(reason: "a batch is corrupt, or uses a format older than Kafka 0.11")
         }
-        let (codec, isTransactionMarker) = (batch[attributesAt] & 7, batch[attributesAt] & 0x20 != 0)
+        let (codec, isTransactionMarker) = (batch[attributesPosition] & 7, batch[attributesPosition] & 0x20 != 0)
         if isTransactionMarker { return }
         guard codec == 0 || codec == 3 else { throw Failure(reason: "a batch uses a codec other than LZ4") }
-        let stored = UnsafeRawBufferPointer(rebasing: batch[recordsAt...])
+        let stored = UnsafeRawBufferPointer(rebasing: batch[recordsPosition...])
         do throws(ByteReader.CorruptDataError) {
             // Compaction may leave a batch without records.
             if stored.isEmpty { return }

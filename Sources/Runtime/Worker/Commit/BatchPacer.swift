@@ -1,10 +1,10 @@
-// Decides when a worker submits its pending batch, the work that one Kafka transaction commits. Normally that is as
-// soon as the previous commit has finished, and a little later if the worker is lagging. A batch consists of slices,
-// which are groups of records that are applied in one step.
+// Decides when a worker submits its pending batch, the work that one Kafka transaction commits. Normally the batch is
+// submitted as soon as the previous commit has finished. A lagging worker waits a little longer. A batch consists of
+// slices, which are groups of records that are applied in one step.
 
-/// Lets a batch linger while the worker is lagging. A full loop iteration means that more records are waiting than one
-/// iteration can apply. A transaction costs the broker and librdkafka the same whatever its size, so the batch is then
-/// allowed to grow, within `BatchBounds`.
+/// Lets a batch linger while the worker is lagging. The worker is lagging if a loop iteration is full, which means that
+/// more records are waiting than one iteration can apply. Each transaction has a fixed cost for the broker and
+/// librdkafka, so it pays to let the batch grow, up to the limits in `BatchBounds`.
 struct BatchPacer {
     private let bounds: BatchBounds
     /// When the batch's first slice was created, in ms, or nil if it has no slice yet.

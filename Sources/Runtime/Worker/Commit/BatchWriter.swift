@@ -1,6 +1,6 @@
-// Writes a worker's batch as the messages of one Kafka transaction: events, dead letters, journal records (which let
-// recovery replay the batch) and rules versions. A batch has one part per shard. Each part holds effects, the engine's
-// compact records of changes, which are encoded as events here.
+// Writes a worker's batch as the messages of one Kafka transaction: events, dead letters, journal records and rules
+// versions. The journal records let recovery replay the batch. A batch has one part per shard. Each part holds effects,
+// the engine's compact change records, and the writer encodes them as events.
 import Codec
 import Model
 
@@ -97,8 +97,8 @@ final class BatchWriter: TransactionWriter {
         }
     }
 
-    /// The number of events per shard that are written first. It is large enough to reach most of a shard's topics, and
-    /// small enough that many shards take only a millisecond.
+    /// The number of events per shard that are written first. It is large enough to reach most of a shard's topics, yet
+    /// small enough that this pass takes only a millisecond even with many shards.
     private static let leadingEventCount = 16
 
     /// Tracks how many of a part's events have been written.

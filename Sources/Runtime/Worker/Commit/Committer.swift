@@ -27,8 +27,8 @@ final class Committer<Writer: TransactionWriter>: @unchecked Sendable {
 
     private struct State {
         var isBusy = false
-        /// The commit has succeeded, but the brokers are probably still writing its markers. They would reject the
-        /// first attempt to begin another transaction.
+        /// True just after a successful commit, while the brokers are probably still writing its markers. During that
+        /// time they would reject the first attempt to begin another transaction.
         var isWaitingForMarkers = false
         var result: CommitResult?
         var stopRequested = false
@@ -43,9 +43,9 @@ final class Committer<Writer: TransactionWriter>: @unchecked Sendable {
     private let clock: TrustedClock
     /// The time allowed for committing one batch, in ms.
     private let timeout: Int64
-    /// How long the owner has waited for the batch in flight, in ms, or nil if there is none. A pause of the process
-    /// does not count (each check adds at most a second), because after a pause the process must first find out whether
-    /// another one has taken over its instance name.
+    /// How long the owner has waited for the batch in flight, in ms, or nil if no batch is in flight. Each check adds
+    /// at most one second, so time during which the process was paused is not counted. After a pause, the process must
+    /// first find out whether another process has taken over its instance name.
     private var waitedMilliseconds: Int64?
     private var lastCheckedAt: Int64 = 0
 
@@ -76,7 +76,7 @@ final class Committer<Writer: TransactionWriter>: @unchecked Sendable {
         submit(.commit(batch))
     }
 
-    /// Submits a job that writes to these partitions and offsets in a transaction and then aborts it.
+    /// Submits a job that adds these partitions and offsets to a transaction, and then aborts the transaction.
     func abort(in partitions: [TopicPartition], _ inputs: InputOffsets) { submit(.abort(partitions, inputs)) }
 
     private func submit(_ job: Job) {
@@ -107,8 +107,8 @@ final class Committer<Writer: TransactionWriter>: @unchecked Sendable {
     /// True if a batch was submitted and its commit has not been confirmed.
     var hasBatchInFlight: Bool { waitedMilliseconds != nil }
 
-    /// Returns the report of the finished job exactly once, or nil if no job has finished. Throws if the job failed.
-    /// Also throws if a batch takes longer than `timeout`, because a Kafka client can block forever
+    /// Returns the finished job's report, or nil if no job has finished. Each report is returned only once. Throws if
+    /// the job failed. Also throws if a batch takes longer than `timeout`, because a Kafka client can block forever
     /// (docs/development/decisions/0002).
     func takeReport() throws(TransportFailure) -> CommitReport? {
         let result: CommitResult? = state.withLock { state in
@@ -135,8 +135,8 @@ final class Committer<Writer: TransactionWriter>: @unchecked Sendable {
         }
     }
 
-    /// Closes the producer and ends the executor, without waiting for either. `hasEnded` becomes true when that is
-    /// done. A transaction in flight is left to the broker: either it commits, or the next producer with the same
+    /// Closes the producer and ends the executor, without waiting for either. `hasEnded` becomes true once the producer
+    /// is closed. A transaction in flight is left to the broker: either it commits, or the next producer with the same
     /// transactional id aborts it.
     func stop() {
         state.withLock { $0.stopRequested = true }

@@ -5,7 +5,8 @@ import Model
 final class DeadLetterWriter {
     private let messageWriter: MessageWriter
     private let topic: String
-    /// The size of each dead letter's original record, by message index. It is 0 for one that is already truncated.
+    /// The size of each dead letter's original record, by message index. The size is 0 if the dead letter is already
+    /// truncated.
     private var sizes: [Int: Int] = [:]
     /// The message indexes of the dead letters that are too large and are sent as placeholders.
     private var truncatedMessages: Set<Int> = []
@@ -17,7 +18,7 @@ final class DeadLetterWriter {
         self.topic = topic
     }
 
-    /// Starts a new batch, in which no dead letter is known to be too large yet.
+    /// Starts a new batch, and forgets which dead letters were too large.
     func beginBatch() { truncatedMessages = [] }
 
     /// Starts an attempt to write the batch. Its dead letters have the same message indexes in every attempt.
@@ -44,8 +45,8 @@ final class DeadLetterWriter {
     private static let truncatedHeader = RecordHeader(
         name: "\(DeadLetter.headerPrefix)truncated", value: Array("true".utf8))
 
-    /// Returns the JSON that replaces the value of an oversized record. It is also used when the key or the headers
-    /// caused the excess.
+    /// Returns the JSON that replaces the value of an oversized record. The value is replaced even if the key or the
+    /// headers made the record too large.
     private static func placeholder(_ deadLetter: DeadLetter, _ value: [UInt8]) -> [UInt8] {
         let source = deadLetter.source
         return Array(
@@ -72,8 +73,8 @@ final class DeadLetterWriter {
     /// Marks the largest dead letters among the refused messages for truncation. Returns false if none of them can be
     /// truncated.
     ///
-    /// The broker rejects a whole record batch and does not say which message was too large. This therefore picks every
-    /// dead letter that is at least half the size of the largest.
+    /// The broker rejects a whole record batch and does not say which message was too large. This method therefore
+    /// picks every dead letter that is at least half the size of the largest.
     func truncateLargest(_ refused: [Int]) -> Bool {
         let sizes = refused.map { self.sizes[$0] ?? 0 }
         guard let largest = sizes.max(), largest > 0 else { return false }

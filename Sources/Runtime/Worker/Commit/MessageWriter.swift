@@ -3,8 +3,8 @@
 import Model
 
 package final class MessageWriter {
-    /// A chunk is flushed when it reaches this many bytes or messages. That is enough to amortise the call, and little
-    /// enough to still be in the CPU cache.
+    /// A chunk is flushed when it reaches this many bytes or messages. Such a chunk is large enough to amortise the
+    /// cost of the call, and small enough to stay in the CPU cache.
     private static let flushBytes = 128 << 10
     private static let flushMessages = 1_024
 
@@ -20,7 +20,7 @@ package final class MessageWriter {
 
     private static func makeBuffer() -> ByteBuffer { ByteBuffer(capacity: 2 * flushBytes) }
 
-    /// `sharedHeaders` has the header lists that messages of any chunk may refer to. Their indexes start at 1, because
+    /// `sharedHeaders` contains the header lists that are available in every chunk. Their indexes start at 1, because
     /// index 0 is the empty list.
     package init(_ sink: any TransactionSink, sharedHeaders: [[RecordHeader]] = []) {
         self.sink = sink

@@ -1,5 +1,5 @@
-// The values that a worker exchanges with the thread that commits its transactions: a sealed batch, to which nothing
-// more is added, and the result of committing it.
+// The values that a worker exchanges with the thread that commits its transactions: a sealed batch and the result of
+// committing it. Once a batch is sealed, nothing more is added to it.
 import Codec
 import Model
 
@@ -9,23 +9,24 @@ import Model
 struct SealedBatch: @unchecked Sendable {
     struct Part {
         var shard: Int32
-        /// The id of the shard's genesis, the journal record with which its current state began.
+        /// The id of the shard's genesis, the first journal record of its current state.
         var genesis: Digest
         var batch: UInt64
-        /// The engine's decisions, which the committer encodes as events. Each entry of `sections` gives the byte
-        /// offset from which a rules version applies to them.
+        /// The engine's decisions, which the committer encodes as events.
         var effects: ByteBuffer
+        /// The byte offset in `effects` at which each rules version starts to apply.
         var sections: [(from: Int, version: Digest)]
         var deadLetters: [DeadLetter]
         var journal: [UInt8]
         var offsets: [(TopicPartition, Int64)]
-        /// The states of customers who leave this shard in a merge. They are written to the relay topic.
+        /// The state of each customer who is leaving this shard because of a merge. These states are written to the
+        /// relay topic.
         var handovers: [(customer: [UInt8], value: [UInt8])] = []
     }
 
     var parts: [Part]
     var membership: any Membership
-    /// The rules versions to write to rfm.versions in the same transaction.
+    /// The rules versions to write to `rfm.versions` in the same transaction.
     var versions: [(digest: Digest, bytes: [UInt8])]
     /// The event encoder for each rules version that the batch uses.
     var encoders: [Digest: EventEncoder]
@@ -39,9 +40,11 @@ package enum CommitResult: Sendable, Equatable {
 }
 
 package struct CommitReport: Sendable, Equatable {
-    /// The number of events sent, dead letters sent, and dead letters truncated.
+    /// The number of events sent.
     package var events = 0
+    /// The number of dead letters sent.
     package var deadLetters = 0
+    /// The number of dead letters that were truncated.
     package var truncated = 0
     package var sent = SentCounts()
     /// The offset of each shard's journal record.

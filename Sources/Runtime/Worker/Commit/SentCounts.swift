@@ -8,13 +8,14 @@ package struct SentCounts: Sendable, Equatable {
         package var kind: EffectKind
         /// The CloudEvents `type` attribute.
         package var type: String
-        /// The name of the warning or of the ladder (a customer segmentation, such as tiers).
+        /// The name of the warning, ladder or playbook. Empty for campaign feedback. A ladder is a customer
+        /// segmentation, such as tiers, and a playbook is an automated campaign.
         package var name: String
-        /// The old and the new rung (segment) of the ladder. `from` is empty for a new customer. For a warning, `to` is
-        /// the severity. For a playbook (an automated campaign), `name` is its name, `from` is the reason and `to` is
-        /// the arm (the variant of the campaign). For campaign feedback, `from` is the kind of feedback, and `name` and
-        /// `to` are empty.
+        /// For a ladder, this is the old rung (segment), or empty for a new customer. For a playbook, it is the reason.
+        /// For campaign feedback, it is the kind of feedback.
         package var from: String
+        /// For a ladder, this is the new rung. For a warning, it is the severity. For a playbook, it is the arm
+        /// (campaign variant). Empty for campaign feedback.
         package var to: String
     }
 
@@ -31,8 +32,8 @@ package struct SentCounts: Sendable, Equatable {
     }
 }
 
-/// Counts the effects (events that are not encoded yet) of one rules version without creating strings for each of them.
-/// It points into the effects' buffer and is valid only as long as that buffer is.
+/// Counts the effects of one rules version without allocating strings for each effect. Effects are events that have not
+/// been encoded yet. The tally points into the effects buffer and must not outlive it.
 struct EffectTally {
     /// One entry per group of similar effects, represented by its first effect. A linear search is enough, because a
     /// batch has few groups.

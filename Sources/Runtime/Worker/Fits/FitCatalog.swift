@@ -1,4 +1,4 @@
-// A thread-safe cache of the fits that were published for this consumer group in the topic rfm.versions. A fit holds
+// A thread-safe cache of the fits that were published for this consumer group in the `rfm.versions` topic. A fit holds
 // the statistics and model parameters that `rfmd fit` estimates from the customers. Recovery and `FitWatcher` update
 // the cache.
 import Synchronization
@@ -8,7 +8,7 @@ package final class FitCatalog: Sendable {
 
     package init() {}
 
-    /// The published fits, or nil until rfm.versions has been read.
+    /// The published fits, or nil until `rfm.versions` has been read.
     package var current: PublishedFits? { fits.withLock { $0 } }
 
     /// Stores `candidate` unless another thread has already read further in the topic, so that a slow reader cannot

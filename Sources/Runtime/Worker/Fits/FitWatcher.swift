@@ -1,6 +1,6 @@
-// Polls the topic rfm.versions for newly published fits (statistics and model parameters that rules can use) and caches
-// them in a `FitCatalog`. It has its own thread and client, because a read waits for open transactions and for slow
-// brokers.
+// Polls the `rfm.versions` topic for newly published fits and caches them in a `FitCatalog`. A fit holds statistics and
+// model parameters that rules can use. The watcher has its own thread and client, because a read can block on open
+// transactions and slow brokers.
 import Synchronization
 
 package final class FitWatcher: Sendable {
@@ -28,7 +28,7 @@ package final class FitWatcher: Sendable {
 
     package func start() { SystemThread.detached("fit-watcher") { [self] in run() } }
 
-    /// Makes the watcher close its client and end. The caller does not have to wait for that.
+    /// Asks the watcher to close its client and exit. The caller does not need to wait for it.
     package func requestStop() { isStopping.store(true, ordering: .relaxed) }
 
     /// Runs the watcher on the calling thread until a stop is requested.
@@ -39,7 +39,7 @@ package final class FitWatcher: Sendable {
         }
     }
 
-    /// Reads with one client until it fails permanently or a stop is requested.
+    /// Reads with one client until the client fails permanently or a stop is requested.
     private func watch() throws(TransportFailure) {
         let reader = try makeReader()
         defer { reader.close() }

@@ -13,19 +13,19 @@ package struct PublishedFits: Sendable, Equatable {
     }
 
     private let group: String
-    /// The newest entry of each key, newest first. These are the entries that log compaction keeps.
+    /// The latest entry for each key, newest first. These are the entries that log compaction keeps.
     private var entries: [Entry] = []
-    /// The offset up to which rfm.versions has been read.
+    /// The offset up to which `rfm.versions` has been read.
     package internal(set) var end: Int64 = 0
 
     package init(group: String) { self.group = group }
 
     // MARK: Reading
 
-    /// Adds the next record of rfm.versions, unless it is of another kind or belongs to another group.
+    /// Adds the next record from `rfm.versions` if it is a fit record for this group.
     mutating func add(_ raw: RawRecord) {
         let prefix = FitRecord.keyPrefix(group: group).utf8
-        // Skip other groups whose name is this group's name followed by a colon and more text.
+        // Skip groups that merely share the prefix, such as `shop:eu` when this group is `shop`.
         guard let bytes = raw.key, bytes.starts(with: prefix),
             !bytes.dropFirst(prefix.count).contains(UInt8(ascii: ":"))
         else { return }
@@ -36,7 +36,7 @@ package struct PublishedFits: Sendable, Equatable {
         entries.insert(Entry(key: key, record: record?.key(group: group) == key ? record : nil), at: 0)
     }
 
-    /// Reads the records that `topic` has gained since the last call, up to its high watermark.
+    /// Reads the records appended to `topic` since the last call, up to the high watermark.
     package mutating func read(
         _ topic: String, _ reader: any LogReader, progress: () throws(TransportFailure) -> Void = {}
     ) throws(TransportFailure) {
@@ -63,15 +63,17 @@ package struct PublishedFits: Sendable, Equatable {
     /// The newest fit if it is held back, and nil otherwise.
     package var heldBack: FitRecord? { records.first.flatMap { $0.heldBackShare == nil ? nil : $0 } }
 
-    /// Returns the key of the newest fit and the reason why these rules cannot use it, or nil if they can.
+    /// Checks whether these rules can use the newest fit that is not held back. Returns the fit's key and the problem,
+    /// or nil if the fit is usable.
     package func ignored(by configured: VersionCompatibility.CompiledVersion) -> (key: String, reason: String)? {
         guard let newest = entries.first(where: { $0.record?.heldBackShare == nil }) else { return nil }
         guard let record = newest.record else { return (newest.key, "is damaged, or a later release wrote it") }
         return record.fit.shortfall(for: configured).map { (newest.key, $0) }
     }
 
-    /// Returns why the rules `next` cannot replace rules that use `fit`, and the remedy, or nil if they can. Without
-    /// this check the rules would lose their statistics, or go back to an older fit that happens to have them.
+    /// Checks whether `next` can replace the current rules, which use `fit`. Returns an error message with the remedy,
+    /// or nil if the change is safe. Without this check, the rules would lose their statistics or fall back to an older
+    /// fit that happens to have them.
     package func problem(of next: VersionCompatibility.CompiledVersion, after fit: Fit?) -> String? {
         guard let fit, next.rules.needsFit, let shortfall = fit.shortfall(for: next) else { return nil }
         let newer = records.filter { $0.heldBackShare == nil }.prefix { $0.fit != fit }
@@ -82,9 +84,9 @@ package struct PublishedFits: Sendable, Equatable {
 }
 
 extension Fit {
-    /// Returns why these rules cannot use this fit, as a phrase that follows the fit's name in a message, or nil if
-    /// they can. A fit without a model is acceptable even for rules that read the model, because they can test
-    /// `fitted`.
+    /// Checks whether these rules can use this fit. Returns nil if they can, and otherwise a phrase to put after the
+    /// fit's name in an error message. A fit without a model is acceptable even for rules that read the model, because
+    /// they can test `fitted`.
     package func shortfall(for configured: VersionCompatibility.CompiledVersion) -> String? {
         let base = configured.version.money.currency
         if currency != base { return "is in \(currency), but money.currency is \(base)" }

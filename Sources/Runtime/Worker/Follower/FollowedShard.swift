@@ -1,6 +1,6 @@
-// A read-only copy of one of the daemon's shards (the customer state of one partition). It is restored from a snapshot
-// or from the genesis, the first record of the shard's journal topic. It then stays current by replaying each batch
-// that the daemon commits to that journal. No error is fatal: the state is discarded and restored again later.
+// A read-only copy of one of the daemon's shards (the customer state of one partition). The copy is restored from a
+// snapshot or from the genesis, the first record in the shard's journal topic. It then stays current by replaying each
+// batch that the daemon commits to that journal. No error is fatal: the state is discarded and restored again later.
 import Codec
 import Engine
 import Model
@@ -20,12 +20,13 @@ final class FollowedShard {
     private(set) var shard: Shard?
     /// The journal records that have been read but not yet scheduled for replay.
     private var pendingRecords: [JournalRecord] = []
-    /// The last journal record that was read. `nextJournalOffset` is the next offset to read.
+    /// The last journal record that was read.
     private var last: JournalRecord?
+    /// The next offset to read in the journal.
     private var nextJournalOffset: Int64 = 0
-    /// The journal offsets of the batches that are not in the state yet.
+    /// The journal offsets of the batches that have not been applied yet.
     private var pendingOffsets: [(batch: UInt64, offset: Int64)] = []
-    /// The batch that had a replay mismatch. The state is never restored from a point before it, because the mismatch
+    /// The batch that had a replay mismatch. The state is never restored from before that batch, because the mismatch
     /// would be reported again each time.
     private var mismatch: (genesis: Digest, batch: UInt64)?
     private(set) var problem: String? = FollowerStatus.Shard.notLoadedYet
@@ -53,8 +54,8 @@ final class FollowedShard {
 
     /// Restores the state from the newest snapshot whose batch is in the journal, or else from the genesis.
     func load() throws(FollowError) -> RecoveryPoint {
-        // List the snapshots before reading the journal. The daemon keeps running, so a later listing could contain a
-        // snapshot of a batch that was not read.
+        // List the snapshots before reading the journal. The daemon keeps running, so a later listing could include a
+        // snapshot that is newer than the last journal record we read.
         let listing = context.storage.list(group: context.group, shard: index)
         let history: JournalHistory
         do throws(WorkerFailure) {
@@ -127,7 +128,7 @@ final class FollowedShard {
 
     // MARK: Reading
 
-    /// The next offset to read in the journal and in every input that is needed.
+    /// The next offset to read in the journal and in each required input.
     var fetchOffsets: [TopicPartition: Int64] {
         guard let shard, let last else { return [:] }
         let topics = context.versions[last.version]?.version.mappings.map(\.topic) ?? []
@@ -159,7 +160,7 @@ final class FollowedShard {
         guard let value = raw.value, let record = JournalRecord(value), record.shard == index, let last else {
             throw FollowError(reason: "\(journal), offset \(raw.offset): not a journal record that this rfmd can read")
         }
-        // Two groups that start at the same time both write a genesis. Skip that of the other group.
+        // Two groups that start at the same time both write a genesis. Skip the other group's genesis.
         if record.genesis.group != context.group && record.batch == 0 { return }
         guard record.genesis.id == last.genesis.id else {
             throw FollowError(reason: "the daemon reset the shard with a new genesis")
@@ -174,8 +175,8 @@ final class FollowedShard {
 
     // MARK: Replaying
 
-    /// Replays the next slice (a group of records that is applied in one step) or reads more records. Returns false if
-    /// there was nothing to do.
+    /// Replays the next slice or reads more records. A slice is a group of records that is applied in one step. Returns
+    /// false if there was nothing to do.
     func advance(_ source: any RecordSource) throws(FollowError) -> Bool {
         guard let shard else { return false }
         let didReadJournal = try readJournal(source)
@@ -217,8 +218,8 @@ final class FollowedShard {
         pendingRecords = []
     }
 
-    /// Diagnoses a batch that replayed differently. It counts as a mismatch, and so as a bug in the daemon or the
-    /// follower, only if all input records of the batch were still available.
+    /// Diagnoses a batch that replayed differently. The difference counts as a mismatch only if all of the batch's
+    /// input records were still available. A mismatch indicates a bug in the daemon or the follower.
     private func diagnoseMismatch(_ committed: JournalRecord, _ replayed: JournalRecord, _ shard: Shard)
         throws(FollowError) -> FollowError
     {
@@ -245,8 +246,8 @@ final class FollowedShard {
         return FollowError(reason: text, isMismatch: true)
     }
 
-    /// Returns the journal offset below which every batch is in the state. It also drops the entries of replayed
-    /// batches, so call it regularly.
+    /// Returns the journal offset below which every batch has been applied. It also removes replayed batches from
+    /// `pendingOffsets`, so call it regularly.
     func appliedJournalOffset() -> Int64 {
         guard let shard else { return 0 }
         pendingOffsets.removeFirst(pendingOffsets.prefix { $0.batch <= shard.sealed.batch }.count)
@@ -261,8 +262,8 @@ final class FollowedShard {
     /// Returns the latest time at which this state is known to equal the daemon's, or nil before the first accepted
     /// record.
     ///
-    /// This is normally the shard's clock. If the shard is idle and no timer is due, it is the time at which the inputs
-    /// were last known to have no records beyond those in the journal.
+    /// This is normally the shard's clock. If the shard is idle and no timer is due, it is the last time that the
+    /// journal was known to cover all input records.
     func asOf(_ source: any RecordSource) -> Int64? {
         guard let shard, let clock = shard.engine.clock else { return nil }
         guard shard.applier.version.clockMode == .wall, pendingRecords.isEmpty, !shard.isReplaying else { return clock }

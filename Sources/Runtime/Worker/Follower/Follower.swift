@@ -1,6 +1,6 @@
-// A follower is a thread that keeps an exact, slightly delayed copy of some of the daemon's shards (the customer state
-// of one partition each) and runs queries on them. It joins no consumer group and commits nothing, so it does not
-// affect the daemon.
+// A follower is a thread that keeps an exact, slightly delayed copy of some of the daemon's shards and runs queries on
+// them. Each shard is the customer state of one partition. A follower joins no consumer group and commits nothing, so
+// it does not affect the daemon.
 import Codec
 import Engine
 import Model
@@ -17,11 +17,12 @@ package struct ShardView {
     /// The hash over the shard's journal up to the last applied batch, which uniquely identifies this state. It is nil
     /// if the state does not come from a journal.
     package let chain: Digest?
-    /// The last applied batch. `emitFrom` is the time before which no events were emitted, in ms.
+    /// The last applied batch.
     package let batch: UInt64
+    /// The time from which events are emitted, in ms.
     package let emitFrom: Int64
-    /// The time at which queries are evaluated, when the state is known to equal the daemon's. It is nil if there is no
-    /// customer yet.
+    /// The time as of which queries are evaluated. The state is known to match the daemon's at that time. Nil if there
+    /// are no customers yet.
     package let asOf: Int64?
     /// How far the state lags behind the daemon's, in ms.
     package var lagMilliseconds: Int64
@@ -41,7 +42,7 @@ package final class Follower: Sendable {
     private struct PendingQuery: Sendable {
         var remaining: Set<Int32>
         let submittedAt: Int64
-        let each: @Sendable (ShardView) -> Void
+        let visit: @Sendable (ShardView) -> Void
         let finally: @Sendable ([Int32]) -> Void
     }
 
@@ -57,7 +58,8 @@ package final class Follower: Sendable {
     private let state = Mutex(State())
     private let isStopping = Atomic(false)
     private let thread = Mutex<SystemThread?>(nil)
-    /// How long a query waits for a shard that is in the middle of a batch and is waiting for records, in ms.
+    /// How long a query waits for a shard to reach a batch boundary, in ms. A shard can stall mid-batch while it waits
+    /// for records.
     private static let queryTimeoutMilliseconds: Int64 = 2_000
 
     package init(_ options: FollowerOptions, _ ports: FollowerPorts) { (self.options, self.ports) = (options, ports) }
@@ -90,13 +92,13 @@ package final class Follower: Sendable {
 
     // MARK: Queries
 
-    /// Calls `each` on the follower's thread, once for every available shard, and then calls `finally` with the indexes
-    /// of the unavailable shards. Any thread may call this, and it does not block.
+    /// Calls `visit` on the follower's thread, once for every available shard, and then calls `finally` with the
+    /// indexes of the unavailable shards. Any thread may call this, and it does not block.
     package func queryShards(
-        _ each: @escaping @Sendable (ShardView) -> Void, finally: @escaping @Sendable ([Int32]) -> Void
+        _ visit: @escaping @Sendable (ShardView) -> Void, finally: @escaping @Sendable ([Int32]) -> Void
     ) {
         let query = PendingQuery(
-            remaining: Set(options.shards), submittedAt: ports.clock.elapsed(), each: each, finally: finally)
+            remaining: Set(options.shards), submittedAt: ports.clock.elapsed(), visit: visit, finally: finally)
         let (hasEnded, wake) = state.withLock { state in
             if !state.hasEnded { state.queries.append(query) }
             return (state.hasEnded, state.wake)
@@ -115,7 +117,7 @@ package final class Follower: Sendable {
             for followed in shards where query.remaining.contains(followed.index) && followed.isBetweenBatches {
                 guard let shard = followed.shard else { continue }
                 query.remaining.remove(followed.index)
-                query.each(
+                query.visit(
                     ShardView(
                         index: followed.index, engine: shard.engine, version: shard.applier.version,
                         digest: shard.versionDigest, chain: shard.sealed.chain, batch: shard.sealed.batch,

@@ -23,7 +23,7 @@ package struct FollowerPorts: Sendable {
     package var source: @Sendable () throws(TransportFailure) -> any RecordSource
     package var reader: @Sendable () throws(TransportFailure) -> any LogReader
     package var executors: any ExecutorFactory
-    /// The daemon's snapshots, which are only read. Mismatch reports are written to a different folder.
+    /// The daemon's snapshots, which the follower only reads. Mismatch reports are written to a different folder.
     package var storage: any SnapshotStorage
     package var clock: TrustedClock
     package var observe: @Sendable (FollowerEvent) -> Void
@@ -43,7 +43,8 @@ package enum FollowerEvent: Sendable, Equatable {
     case following(shard: Int32, from: RecoveryPoint, batches: Int)
     /// The shard's state was discarded or cannot be restored yet. This does not indicate a bug in the daemon.
     case unavailable(shard: Int32, reason: String)
-    /// A replayed batch differs from the one that the daemon committed, although all its records were read.
+    /// A replayed batch differs from the one that the daemon committed, even though all of the batch's records were
+    /// read.
     case mismatch(shard: Int32, reason: String)
     case snapshotUnusable(shard: Int32, reason: String)
     /// The brokers are unreachable, or are reachable again if `problem` is nil.
@@ -67,7 +68,7 @@ package struct FollowerStatus: Sendable, Equatable {
         package var asOf: Int64?
         /// How far the state lags behind the daemon's, in ms, or nil if the shard is unavailable.
         package var lagMilliseconds: Int64?
-        /// The journal offset below which every batch is in the state.
+        /// The journal offset below which every batch has been applied.
         package var appliedJournalOffset: Int64 = 0
         /// The time since replay last caught up with the journal, in ms, or nil if the shard is unavailable.
         package var millisecondsSinceCaughtUp: Int64?

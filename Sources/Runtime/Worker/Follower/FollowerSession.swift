@@ -60,7 +60,7 @@ final class FollowerSession {
             var didWork = false
             for shard in shards where advance(shard) { didWork = true }
             serveQueriesAndStatus()
-            // Never call this during a read, because it would discard the reader's records.
+            // Never serve callbacks during a read, because that would discard the reader's records.
             reader.serveCallbacks()
             if !didWork { source.wait(timeout: 50) }
         }

@@ -1,5 +1,5 @@
-// Reads the topic that lists erased customer ids (`rfm.erased`), for every part of rfmd that must not store or send
-// such an id.
+// Reads `rfm.erased`, the topic that lists erased customer ids. Every part of rfmd that must avoid storing or sending
+// those ids uses this reader.
 import Intake
 
 package struct ErasedTopic: Sendable {
@@ -9,7 +9,7 @@ package struct ErasedTopic: Sendable {
 
     package init(_ topic: String) { partition = TopicPartition(topic: topic, partition: 0) }
 
-    /// Reads what has been committed since the last call. Returns true if there was anything.
+    /// Reads the records committed since the last call. Returns true if the topic has grown.
     @discardableResult
     package mutating func refresh(_ reader: any LogReader, progress: () throws(TransportFailure) -> Void = {})
         throws(TransportFailure) -> Bool

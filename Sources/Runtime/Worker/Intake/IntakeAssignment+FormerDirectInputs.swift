@@ -1,13 +1,13 @@
-// Finds the start offsets for a topic that the workers' shards used to consume directly, and that now goes through the
-// intake (the stage that maps and repartitions records). The intake resumes where the shards stopped, because they have
-// already counted the earlier records.
+// Finds the start offsets for a topic that has moved from direct input to the intake, the stage that maps and
+// repartitions records. The workers' shards used to consume such a topic themselves. The intake resumes where the
+// shards stopped, because they have already counted the earlier records.
 import Codec
 import Intake
 import Model
 
 extension IntakeAssignment {
-    /// Returns the source topics that shards used to read directly. The partitioner of those topics' producers has
-    /// already determined which shard holds each customer, so the intake must use the same one.
+    /// Returns the source topics that shards used to read directly. The producers of those topics have already
+    /// determined which shard holds each customer, so the intake must use the same partitioner as they do.
     static func formerDirectInputs(
         _ options: IntakeOptions, _ ports: IntakePorts, _ member: GroupMember, _ reader: any LogReader
     ) throws(WorkerFailure) -> [String] {

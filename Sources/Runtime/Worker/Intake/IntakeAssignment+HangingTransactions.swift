@@ -1,20 +1,21 @@
-// Aborts hanging transactions that earlier producers of the intake (the stage that maps and repartitions source
-// records) left behind, before it resumes (docs/development/decisions/0010).
+// Before the intake resumes, it aborts any hanging transactions that its earlier producers left behind
+// (docs/development/decisions/0010). The intake is the stage that maps and repartitions source records.
 import Model
 
 extension IntakeAssignment {
-    /// How long a transaction may stay open before it counts as hanging, and how often the abort is attempted. Workers
-    /// use the same limits (see `AssignmentRecovery`).
+    /// How long a transaction may stay open before it is considered hanging. Workers use the same timeout (see
+    /// `AssignmentRecovery`).
     private static let hangingTimeoutMilliseconds: Int64 = 5_000
+    /// The maximum number of abort attempts, which is also the same for workers.
     private static let maxAborts = 3
 
-    /// Aborts transactions that the coordinator completed without writing their markers. They would block
+    /// Aborts transactions that the coordinator completed without writing their markers. Such transactions would block
     /// `read_committed` consumers of the events topic and of the intake's state topic.
     ///
-    /// The producer is already initialised, so its predecessors cannot leave any more of them. A partition that is once
-    /// seen without an open transaction is therefore not checked again. This includes the dead-letter partitions, which
-    /// workers also write to. Aborting a new transaction in the remaining partitions ends what this `transactional.id`
-    /// left open there, and does not affect other producers.
+    /// The producer is already initialised, so its predecessors cannot leave any new hanging transactions. Once a
+    /// partition has been seen with no open transaction, it is therefore not checked again. This includes the
+    /// dead-letter partitions, which workers also write to. Aborting a new transaction in the remaining partitions
+    /// closes whatever this `transactional.id` left open there, without affecting other producers.
     static func abortHangingTransactions(
         _ options: IntakeOptions, _ ports: IntakePorts, _ member: GroupMember, _ reader: any LogReader,
         _ committer: Committer<IntakeWriter>

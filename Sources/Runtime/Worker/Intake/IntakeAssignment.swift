@@ -1,6 +1,7 @@
 // Runs the intake while the consumer group assigns it to this process. The intake maps records from source topics to
 // rfmd's events and repartitions them by customer, one transaction at a time. It stores its progress in a compacted
-// state topic. That includes the read-until time, a watermark up to which every source has been read completely.
+// state topic. The stored progress includes the read-until time, a watermark up to which every source has been read
+// completely.
 import Codec
 import Intake
 import Model
@@ -15,7 +16,7 @@ final class IntakeAssignment {
     private let committer: Committer<IntakeWriter>
     private let state: IntakeState
     private let partitioner: KeyPartitioner
-    /// The part that merges and erases customers. It is nil unless `identity` or `erasure` is configured.
+    /// Handles customer merges and erasures. Nil unless `identity` or `erasure` is configured.
     private let identity: IntakeIdentity?
     private var mapper: IntakeMapper
     private var records = SourceRecords([])
@@ -29,29 +30,30 @@ final class IntakeAssignment {
     private var needsPreamble: Bool
     /// Whether the partitioner has been written to the state topic. That happens with the first event.
     private var hasStoredPartitioner: Bool
-    /// When the last successful request for partition counts was made, in ms. The read-until time must not pass it,
-    /// because a partition may have been added since.
+    /// The time of the last successful partition count request, in ms. The read-until time must not advance beyond it,
+    /// because a partition may have been added since then.
     private var partitionsCountedAt = Int64.min
     private var isReadUntilDue = true
     private var nextRefreshAt: Int64 = 0
     private var nextStatusAt: Int64 = 0
     private var blockedReminder = Reminder()
     private var unresponsiveInputDetector = UnresponsiveInputDetector()
-    /// Why the next record cannot be mapped yet, such as a schema that is unavailable.
+    /// Why the next record cannot be mapped yet, for example because its schema is unavailable.
     private var blockedReason: String?
     /// The number of events committed during this assignment.
     private var events: UInt64 = 0
     /// The counts from before the current mapper was created, including this process's earlier assignments.
     private var previousCounts: IntakeStatus
 
-    /// How often partition counts are refreshed and the read-until time is written, in ms. Customers' timers fire only
-    /// when that time has passed them.
+    /// How often partition counts are refreshed and the read-until time is written, in ms. A customer's timer fires
+    /// only after the read-until time has passed its due time.
     private static let refreshMilliseconds: Int64 = 500
     /// The limits on one transaction.
     private static let maxRecords = 20_000
     private static let maxBytes = 8 << 20
 
-    /// Takes over the intake. Fences the previous owner's producer, and then loads the state that it committed.
+    /// Takes over the intake. Fences the previous owner's producer, and then loads the state that the previous owner
+    /// committed.
     init(
         _ options: IntakeOptions, _ ports: IntakePorts, _ member: GroupMember, _ control: WorkerControl,
         _ reader: any LogReader, _ membership: any Membership
@@ -192,14 +194,14 @@ final class IntakeAssignment {
             } else if let count = counts[name] {
                 offsets = try formerDirectOffsets(of: name, count)
             } else {
-                throw .transport(.retriable("the topic '\(name)' is not known to the brokers"))
+                throw .transport(.retriable("the brokers do not know the topic '\(name)'"))
             }
             // A recreated topic may have fewer partitions.
             if options.allowsRebuild && !control.hasRecovered, let count = counts[name], Int(count) < offsets.count {
                 offsets.removeSubrange(Int(count)...)
             }
-            // A broker that has just started may not know all partitions yet. Those with a stored offset exist
-            // nevertheless.
+            // A broker that has just started may not know all partitions yet. Any partition with a stored offset is
+            // known to exist.
             for partition in 0..<max(Int(counts[name] ?? 0), offsets.count) {
                 let topicPartition = TopicPartition(topic: name, partition: Int32(partition))
                 // A partition that was added to a known source starts at offset 0, so that records already deleted from
@@ -220,7 +222,7 @@ final class IntakeAssignment {
         } catch { throw .transport(error) }
     }
 
-    /// Returns the offsets at which the shards stopped, if the topic used to be a direct input. They have already
+    /// Returns the offsets at which the shards stopped, if the topic used to be a direct input. The shards have already
     /// counted the earlier records.
     private func formerDirectOffsets(of topic: String, _ partitions: Int32) throws(WorkerFailure) -> [Int64] {
         let all = (0..<partitions).map { TopicPartition(topic: topic, partition: $0) }
@@ -238,8 +240,8 @@ final class IntakeAssignment {
         return offsets
     }
 
-    /// Returns the offset at which to start reading. That is the log start offset if `position` is nil. Otherwise
-    /// `position` must still be within the partition's range.
+    /// Returns the offset at which to start reading. This is `position`, which must still be within the partition's
+    /// range, or the log start offset if `position` is nil.
     private func begin(_ partition: TopicPartition, at position: Int64?) throws(WorkerFailure) -> Int64 {
         let range: (first: Int64, end: Int64)
         do throws(TransportFailure) {
@@ -247,8 +249,8 @@ final class IntakeAssignment {
         } catch { throw .transport(error) }
         guard let position else { return range.first }
         if position >= range.first && position <= range.end { return position }
-        // `--rebuild` accepts data loss only the first time that this process takes over the intake, and not any later
-        // loss.
+        // `--rebuild` accepts data loss only the first time this process takes over the intake. Any later loss is an
+        // error.
         if options.allowsRebuild && !control.hasRecovered {
             ports.observer.observe(
                 .sourceLost(partition, from: position, to: range.first), worker: IntakeAssignment.workerNumber)
@@ -344,8 +346,8 @@ final class IntakeAssignment {
             updateSourceOffsets()
             unsavedSources.formUnion(changed.map { records.inputs[$0].partition.topic })
         }
-        // Commit the offsets of all partitions of a source together, to the consumer group as well. Otherwise a lag
-        // monitor would miss the partitions that were never read.
+        // Commit the offsets to the consumer group too, always for all of a source's partitions at once. Otherwise a
+        // lag monitor would miss the partitions that were never read.
         let inputsToCommit = records.inputs.filter { unsavedSources.contains($0.partition.topic) }
         if !inputsToCommit.isEmpty {
             batch.inputs = InputOffsets(
@@ -361,9 +363,9 @@ final class IntakeAssignment {
         return batch
     }
 
-    /// Adds the work for merges and erasures to the batch. That is the periodic cleanup for erasure, and the states of
-    /// merged customers, which shards write to the relay topic for the intake to forward to the surviving customer's
-    /// shard. Returns the indexes of the relay partitions from which it has processed records.
+    /// Adds merge and erasure work to the batch. This runs the periodic erasure cleanup, and forwards each merged
+    /// customer's state from the relay topic to the surviving customer's shard. Shards write these states to the relay
+    /// topic. Returns the indexes of the relay partitions that had records to process.
     private func addIdentityWork(_ identity: IntakeIdentity, at now: Int64, to batch: inout IntakeBatch)
         throws(TransportFailure) -> Set<Int>
     {
@@ -449,8 +451,8 @@ final class IntakeAssignment {
 
     // MARK: Shutdown
 
-    /// Waits briefly for the commit in progress. Otherwise the next owner would abort it and map the same records
-    /// again.
+    /// Waits briefly for the commit in progress. Otherwise the next owner would abort the transaction and map the same
+    /// records again.
     func finish() {
         let deadline = ports.clock.elapsed() + 5_000
         while committer.hasBatchInFlight && ports.clock.elapsed() < deadline {

@@ -1,5 +1,5 @@
-// The contents of one transaction of the intake, the stage that maps source records to events and repartitions them. It
-// has events, state records, dead letters and offsets. `IntakeWriter` produces them to Kafka.
+// The contents of one intake transaction: events, state records, dead letters and offsets. `IntakeWriter` produces them
+// to Kafka. The intake is the stage that maps source records to events and repartitions them.
 import Codec
 import Intake
 import Model
@@ -16,18 +16,18 @@ struct IntakeBatch: @unchecked Sendable {
         var timestamp: Int64
         var isBackfill: Bool
         var addsToOrder: Bool
-        /// True for backfill that an import may have sent before.
+        /// True for a backfill event that an earlier import may already have sent.
         var isReimported = false
-        /// True for an order update whose `updated_at` the intake has supplied.
+        /// True for an order update that had no `updated_at`, so the intake filled it in.
         var isUndated = false
     }
 
     let bytes = ByteBuffer(capacity: 1 << 16)
     var events: [Event] = []
     var stateRecords: [IntakeStateRecord] = []
-    /// The records for the topic that lists erased customer ids.
     /// The intake's clock, if this batch has advanced it. It is stored with the state records.
     var clock: Int64?
+    /// The records for the topic that lists erased customer ids.
     var erasedRecords: [ErasedList.Record] = []
     var deadLetters: [DeadLetter] = []
     var deadLetterBytes = 0

@@ -1,6 +1,6 @@
-// The part of the intake (the stage that maps source records and repartitions them by customer) that merges and erases
-// customers. It exists only if `identity` or `erasure` is configured. It connects the `CustomerRouter` to the topics,
-// and does the periodic work that removes erased ids from them.
+// Handles customer merges and erasures for the intake, the stage that maps source records and repartitions them by
+// customer. This class is used only if `identity` or `erasure` is configured. It connects the `CustomerRouter` to the
+// topics, and periodically removes erased ids from those topics.
 //
 // In a merge, the old id's shard writes that id's state to the relay topic, and the intake forwards it to the shard of
 // the surviving customer. Until then, the merge is open.
@@ -10,8 +10,8 @@ import Model
 
 final class IntakeIdentity {
     let router: CustomerRouter
-    /// The time that a shard would have reached if it had applied all records so far, in ms. Order updates without
-    /// `updated_at` are dated by it.
+    /// The time that a shard would have reached if it had applied all records so far, in ms. It is used to timestamp
+    /// order updates that have no `updated_at`.
     private(set) var clock: Int64
     private let topics: OutputTopics
     private let owners: OrderOwnerIndex
@@ -29,7 +29,8 @@ final class IntakeIdentity {
     /// How long a merge may stay open before it is logged as stalled, in ms.
     private static let stalledMilliseconds: Int64 = 60_000
 
-    /// Returns nil if neither feature is configured. `isRebuild` is true if records of the relay topic may have been lost.
+    /// Returns nil if neither feature is configured. `isRebuild` is true if records in the relay topic may have been
+    /// lost.
     init?(_ options: IntakeOptions, _ state: IntakeState, _ erased: ErasedList, isRebuild: Bool) throws(WorkerFailure) {
         if !state.aliases.isEmpty && options.identity == nil {
             throw .refused(
@@ -80,7 +81,7 @@ final class IntakeIdentity {
         return .mergesStalled(count: router.aliases.openMerges.count, milliseconds: now - since)
     }
 
-    /// Passes on the states of merged customers that shards have written to the relay topic.
+    /// Forwards the merged customers' states, which shards have written to the relay topic.
     func receive(_ records: ArraySlice<RawRecord>, _ add: (CustomerRouter.Output) -> Void) {
         for record in records {
             if let id = record.key, let state = ControlRecord(record.value) {
@@ -107,17 +108,17 @@ final class IntakeIdentity {
         }
     }
 
-    /// Does the cleanup for erasure, once per `ErasurePolicy.period`. It overwrites the state topic's records that name
-    /// an erased id as the owner of an order. It also writes a filler record to every shard, which makes an idle shard
-    /// write a snapshot and the broker close a log segment. No batch may be in flight during the call.
+    /// Runs the erasure cleanup, once per `ErasurePolicy.period`. It overwrites the state topic's records that name an
+    /// erased id as the owner of an order. It also writes a filler record to every shard, so that even an idle shard
+    /// writes a snapshot and the broker rolls a log segment. No batch may be in flight during the call.
     func doPeriodicWork(
         _ batch: inout IntakeBatch, partitions: Int32, _ clock: TrustedClock, _ reader: any LogReader,
         progress: () throws(TransportFailure) -> Void
     ) throws(TransportFailure) {
         guard let erasure = router.erasure, clock.elapsed() >= nextPeriodAt else { return }
         if hasErasedOwners {
-            // Read the state topic to find the order ids. The record keys need them, but the index has only their
-            // hashes.
+            // Read the state topic to find the order ids. They are needed for the record keys, but the index stores
+            // only their hashes.
             let partition = TopicPartition(topic: topics.intake, partition: 0)
             guard let range = try? reader.range(of: partition) else { return }
             try reader.read(partition, from: range.first, end: range.end, progress: progress) { record in

@@ -11,7 +11,8 @@ final class IntakeMapper {
         let wallTime: Int64
 
         init(_ clock: TrustedClock) {
-            // Read `isSteady` first, so that if a clock jump is accepted in between, the reading has the new time.
+            // Read `isSteady` first, so that the reading has the new time if a clock jump is accepted between the two
+            // reads.
             isSteady = clock.isSteady
             wallTime = clock.now()
         }
@@ -24,8 +25,9 @@ final class IntakeMapper {
     private let partitions: Int32
     private let maxFuture: Int64
     private let usesWallClock: Bool
-    /// The number of records that produced events. `unused` counts the skipped and rejected records by topic.
+    /// The number of records that produced events.
     private(set) var used: UInt64 = 0
+    /// The counts of skipped and rejected records, by topic.
     private(set) var unused: [String: TopicRecordCounts] = [:]
     var reporter = IntakeReporter()
 
@@ -41,13 +43,13 @@ final class IntakeMapper {
         for (_, mapper) in mappers { mapper.router = identity?.router }
     }
 
-    /// Maps records of one partition until one is blocked. Returns how many were processed, and why the next one is
-    /// blocked.
+    /// Maps records from one partition, stopping at the first blocked record. Returns the number of records processed
+    /// and, if a record is blocked, the reason.
     func map(
         _ records: ArraySlice<RawRecord>, of partition: TopicPartition, _ now: ClockReading,
         headers: (RawRecord) -> [RecordHeader], into batch: inout IntakeBatch
     ) -> (done: Int, blockedReason: String?) {
-        guard let mapper = mappers[partition.topic] else { preconditionFailure("every source has a mapping") }
+        guard let mapper = mappers[partition.topic] else { preconditionFailure("every source must have a mapping") }
         for (count, record) in records.enumerated() {
             let (headers, timestamp) = (headers(record), record.timestamp ?? now.wallTime)
             // Hold the record back until the clock is steady, as shards do. Either the producer's clock or the local
@@ -130,12 +132,12 @@ final class IntakeMapper {
         }
     }
 
-    /// Returns true for the header with which an import marks an order that rfmd may have received before.
+    /// Returns true if this is the reimport header. An import sets it on orders that rfmd may already have received.
     private static func marksReimport(_ header: RecordHeader) -> Bool {
         header.name == "rfm-backfill" && header.value?.elementsEqual("told".utf8) == true
     }
 
-    /// Adds a record's events to the batch. If merging or erasure is configured, they pass through the
+    /// Adds a record's events to the batch. If merging or erasure is configured, the events pass through the
     /// `CustomerRouter`, which may reject the record.
     private func route(
         _ events: [RecordMapper.Event], _ timestamp: Int64, _ wallTime: Int64, isReimported: Bool,

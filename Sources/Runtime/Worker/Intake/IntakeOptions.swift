@@ -12,15 +12,15 @@ package struct IntakeOptions: Sendable {
     package var directInputs: [String]
     /// How far an event's time may be ahead of its record's timestamp, in ms.
     package var maxFuture: Int64
-    /// Whether shards use the wall clock. If so, events that are far ahead of it are rejected as well.
+    /// Whether shards use the wall clock. If so, events that are far ahead of the wall clock are also rejected.
     package var usesWallClock = true
     package var topics: OutputTopics
     /// The partition count of the events topic.
     package var partitions: Int32
     /// Whether to continue when source records have been lost (`--rebuild`).
     package var allowsRebuild: Bool
-    /// The settings for merging and for erasing customers. If either is set, `sources` must include the topic to which
-    /// commands write their requests (`rfm.requests`), and there are no direct inputs.
+    /// The settings for merging and for erasing customers. If either is set, `sources` must include `rfm.requests`,
+    /// where commands write their requests, and `directInputs` is empty.
     package var identity: IdentityPolicy?
     package var erasure: ErasurePolicy?
     /// The time limit for committing a transaction, in ms.
@@ -37,8 +37,8 @@ package struct IntakeOptions: Sendable {
     }
 }
 
-/// The intake's external dependencies. Clients are created for each session, and the sink each time that this process
-/// is assigned the intake.
+/// The intake's external dependencies. The consumers are created once per session. The sink is created each time the
+/// intake is assigned to this process.
 package struct IntakePorts: Sendable {
     /// Creates a member of the intake's own consumer group. That group assigns only the single partition of
     /// `OutputTopics.intake`, and the member that gets it runs the intake.
@@ -81,19 +81,20 @@ package struct IntakeStatus: Sendable, Equatable {
     package var isLocal = false
     /// The number of unprocessed records in the sources, or nil while that is unknown.
     package var lag: Int64?
-    /// The timestamp of the oldest unprocessed record, in ms. It is nil if there is none or the timestamp is unknown.
+    /// The timestamp of the oldest unprocessed record, in ms. Nil if there is no such record or its timestamp is
+    /// unknown.
     package var oldestPendingTimestamp: Int64?
     /// A time, in ms, at which every source had been read to its end.
     package var readUntil: Int64?
     /// The lag of each partition whose end offset is known.
     package var sources: [PartitionLag] = []
-    /// The number of records that produced events since the process started. `unused` counts the skipped and rejected
-    /// records by topic.
+    /// The number of records that produced events since the process started.
     package var used: UInt64 = 0
+    /// The counts of skipped and rejected records, by topic.
     package var unused: [String: TopicRecordCounts] = [:]
     package var skipped: UInt64 { unused.total.skipped }
     package var rejected: UInt64 { unused.total.rejected }
-    /// The number of events that those records produced.
+    /// The number of events produced since the process started.
     package var events: UInt64 = 0
     /// The counts of merges and erasures since the process started, or nil if neither feature is configured.
     package var identity: CustomerRouter.Counts?

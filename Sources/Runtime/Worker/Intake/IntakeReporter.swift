@@ -1,12 +1,12 @@
-// Logs the records that are rejected or skipped by the intake, the stage that maps source records to events. It
-// collects them for a few seconds, so that one log line covers many records.
+// Logs the records that are rejected or skipped by the intake, the stage that maps source records to events. The
+// reporter aggregates counts for a few seconds, so that one log line covers many records.
 import Codec
 import Model
 
 struct IntakeReporter {
     /// The time between reports, in ms.
     private static let intervalMilliseconds: Int64 = 5_000
-    /// If a source has this many skipped records and no event, its mapping is probably wrong.
+    /// If a source has this many skipped records and no events, its mapping is probably wrong.
     private static let skippedThreshold: UInt64 = 100
 
     /// The record counts of one source since the mapper was created.

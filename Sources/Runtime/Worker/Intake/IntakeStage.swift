@@ -1,5 +1,6 @@
-// The thread of the intake, the stage that maps records from source topics to rfmd's events and repartitions them by
-// customer for the workers. Only one process of a group runs the intake at a time, and a consumer group decides which.
+// Runs the intake on its own thread. The intake is the stage that maps records from source topics to rfmd's events and
+// repartitions them by customer for the workers. Only one process of a group runs the intake at a time, and a consumer
+// group decides which one.
 import Model
 import Synchronization
 

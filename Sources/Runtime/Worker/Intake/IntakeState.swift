@@ -1,5 +1,5 @@
-// The persistent state of the intake, the stage that maps source records to events and repartitions them. It is stored
-// as human-readable records in a compacted topic, so that another process can take over
+// The persistent state of the intake, the stage that maps source records to events and repartitions them. The state is
+// stored as human-readable records in a compacted topic, so that another process can take over
 // (docs/development/formats/intake.md).
 import Intake
 import Model
@@ -14,7 +14,8 @@ enum IntakeStateRecord: Equatable {
     case placement(KeyPartitioner)
     /// A time, in ms, at which every source had been read to its end. The events for all those records are committed.
     case readUntil(Int64)
-    /// The time, in ms, that the intake gives to an order update without `updated_at`. It is stored only with `identity`.
+    /// The time, in ms, that the intake assigns to order updates without `updated_at`. It is stored only if `identity`
+    /// is configured.
     case clock(Int64)
     /// The next offset to read in each partition of a source, in partition order.
     case positions(source: String, [Int64])
@@ -28,7 +29,8 @@ enum IntakeStateRecord: Equatable {
     /// lost its records.
     case hasErased
 
-    /// The newest format that this build can read. It writes format 1 unless `identity` or `erasure` is configured.
+    /// The newest format that this build can read. The intake writes format 1 unless `identity` or `erasure` is
+    /// configured.
     static let formatVersion: Int64 = 2
     /// This byte separates the parts of a value. It is never part of an id, because it is not valid UTF-8.
     private static let separator: UInt8 = 0xFF
@@ -144,8 +146,8 @@ struct IntakeState {
     /// True if the topic has no state records.
     private(set) var isNew = true
 
-    /// Reads all committed records. `now`, in ms, determines which orders have expired. The orders of customers who are
-    /// in `erased` are made anonymous.
+    /// Reads all committed records. `now`, in ms, determines which orders have expired. Orders that belong to a
+    /// customer in `erased` are anonymised.
     static func read(
         _ partition: TopicPartition, _ reader: any LogReader, now: Int64, erased: ErasedList = ErasedList(),
         progress: () throws(TransportFailure) -> Void, pause: () throws(TransportFailure) -> Void
@@ -193,7 +195,7 @@ struct IntakeState {
     }
 }
 
-/// Encodes order-owner records for the import, which knows who placed older orders.
+/// Encodes order-owner records for the importer, which knows the customers of historical orders.
 package enum OrderOwnerEncoder {
     package static func record(shop: String, order: String, customer: String, updatedAt: Int64? = nil) -> (
         key: [UInt8], value: [UInt8]
