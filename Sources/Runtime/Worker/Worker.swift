@@ -1,6 +1,7 @@
-// A worker is a thread that consumes input partitions, keeps their customers' state (one shard per partition) and
-// produces events in transactions. It runs one session after another until it is stopped. The design is crash-only: any
-// failure ends the session, and the next session starts with new Kafka clients, the same way as a new process.
+// A worker is a thread that consumes input partitions, maintains customer state and produces events in transactions.
+// The state is split into one shard per partition. The worker runs one session after another until it is stopped. The
+// design is crash-only: any failure ends the session, and the next session starts with new Kafka clients, the same way
+// as a new process.
 import Codec
 import Model
 import Synchronization
@@ -67,14 +68,15 @@ package final class Worker: Sendable {
     }
 
     /// Switches to another rules version without interrupting processing. The effect is the same as restarting with
-    /// that version. It must read the same topics and be compatible with the previous one (see `VersionCompatibility`).
+    /// that version. The new version must read the same topics and be compatible with the previous one (see
+    /// `VersionCompatibility`).
     package func reload(_ version: Version) {
         options.withLock { $0.version = version }
         control.nextVersion.put(version)
     }
 
     package var status: WorkerStatus { control.statusStore.status }
-    /// The time since the worker's thread last showed progress, in ms. The watchdog checks it.
+    /// The time since the worker's thread last showed progress, in ms. The watchdog checks this value.
     package var millisecondsSinceProgress: Int64 { control.statusStore.millisecondsSinceProgress }
     /// The reason why the worker ended, or nil while it is running.
     package var ending: WorkerEnding? { control.ending.withLock { $0 } }
@@ -118,12 +120,12 @@ package final class Worker: Sendable {
         case .defect(let text)?: return .defect(text)
         case .transport(.fenced(let text))?: return .fenced(text)
         // A denial is final only at startup. If the worker has run before, someone changed the brokers' settings and
-        // may change them back, so it keeps retrying.
+        // may change them back, so the worker keeps retrying.
         case .transport(.denied(let text))? where !control.hasRecovered && !control.stopRequested: return .refused(text)
         case .transport(let reason)?:
             guard control.stopRequested else { return nil }
-            // A stop request during recovery surfaces as a failure. It still counts as a graceful shutdown if no
-            // applied work is uncommitted.
+            // A stop request during recovery surfaces as a failure. It still counts as a graceful shutdown if all
+            // applied work has been committed.
             return hadUncommittedWork ? .stoppedUncommitted(reason.text) : .stopped
         }
     }

@@ -1,5 +1,5 @@
-// Everything needed to create a worker: its share of the configuration, and its ports (the interfaces to Kafka,
-// snapshot storage, threads and the clock).
+// Everything needed to create a worker: its share of the configuration, and its ports, which are the interfaces to
+// Kafka, snapshot storage, threads and the clock.
 import Codec
 import Model
 
@@ -11,12 +11,12 @@ package struct WorkerOptions: Sendable {
     package var partitions: Int32
     package var topics: OutputTopics
     package var format: EventEncoder.Format
-    /// The CloudEvents `source` attribute: /rfmd/<cluster>/<group>.
+    /// The CloudEvents `source` attribute: `/rfmd/<cluster>/<group>`.
     package var source: String
-    /// The configured rules version. Every shard should be running it, with the current fit (the published statistics
-    /// that the rules use).
+    /// The configured rules version. Every shard should be running it with the current fit, which holds the published
+    /// statistics that the rules use.
     package var version: Version
-    /// The time from which events are emitted, in ms. It is `.min` for "earliest", and nil for the time at which the
+    /// The time from which events are emitted, in ms. `.min` means `earliest`, and nil means the time at which the
     /// shard's state is first created.
     package var emitFrom: Int64?
     /// The interval between snapshots, in ms.
@@ -28,7 +28,7 @@ package struct WorkerOptions: Sendable {
     /// How long a fenced producer waits to learn whether its whole instance was replaced, in ms. It is two heartbeat
     /// intervals plus one second.
     package var fencingTimeoutMilliseconds: Int64 = 7_000
-    /// The bootstrap servers to show in commands that error messages suggest to the operator.
+    /// The bootstrap servers to use when an error message suggests a command.
     package var bootstrap = "BROKER"
 
     package init(
@@ -51,7 +51,8 @@ package struct WorkerOptions: Sendable {
 }
 
 /// The limits on how much a worker buffers and batches. A slice is a group of records that is applied in one step, and
-/// a batch is the slices of one transaction. The defaults come from `Limits`, which documents them.
+/// a batch consists of the slices that are committed in one transaction. The defaults come from `Limits`, which
+/// documents them.
 package struct BatchBounds: Sendable {
     package var recordsPerSlice = Limits.recordsPerSlice
     package var maxBufferedRecords = Limits.recordsWaiting
@@ -83,7 +84,7 @@ package struct WorkerPorts: Sendable {
     /// Generates the id of a new genesis, the first journal record of a shard. It never returns the same id twice.
     package var randomID: @Sendable () -> Digest
     package var observer: any WorkerObserver
-    /// The published fits. The workers of a process share them with its `FitWatcher`.
+    /// The published fits. They are shared by all workers in the process and by the `FitWatcher`.
     package var fits: FitCatalog
 
     package init(

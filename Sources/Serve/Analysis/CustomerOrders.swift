@@ -1,11 +1,11 @@
-// One customer's orders by day, and the same customer as of an earlier day. Training, the backtest and the risk history
-// all use this type to reconstruct the past.
+// One customer's orders grouped by day, with a way to view them as of an earlier day. Training, the backtest and the
+// risk history all use this type to reconstruct the past.
 import Engine
 import Model
 import Rules
 
-/// The orders of a customer who has at least one. Days are local days since 1970, and amounts are in minor units after
-/// refunds. Fully refunded orders are left out.
+/// A customer's orders, of which there is always at least one. Days are local days since 1970, and amounts are in minor
+/// units after refunds. Fully refunded orders are left out.
 package struct CustomerOrders: Sendable {
     package struct Day: Sendable, Equatable {
         package var day: Int64
@@ -25,10 +25,11 @@ package struct CustomerOrders: Sendable {
     package let rolledUp: RolledUp?
     /// The days with a known order, oldest first.
     package private(set) var days: ArraySlice<Day>
-    /// The minor units in one major unit.
+    /// The number of minor units in one major unit.
     private let minorUnits: Double
 
-    /// Reads a customer in the time zone of the reader's rules. Returns nil if they have no order.
+    /// Reads a customer's orders, using the time zone from the reader's rules. Returns nil if the customer has no
+    /// orders.
     package init?(_ ordinal: Int, _ reader: CustomerReader) {
         let rules = reader.query.rules
         rolledUp = reader.rolledUp(of: ordinal).map {
@@ -54,7 +55,7 @@ package struct CustomerOrders: Sendable {
 
     package func recency(on day: Int64) -> Int64 { max(0, day - lastDay) }
 
-    /// The purchases as the churn model sees them. They are the same as in the engine.
+    /// The purchases as the churn model sees them. The values match the engine's.
     package var history: PurchaseHistory {
         let spend = days.reduce(rolledUp?.spend ?? 0) { $0 + $1.spend }
         let span = lastDay - firstDay
@@ -63,11 +64,12 @@ package struct CustomerOrders: Sendable {
             spend: Double(spend) / minorUnits)
     }
 
-    /// Returns true if `day` falls among the rolled-up orders, so that it is unknown which of them came before it.
+    /// Returns true if `day` falls among the rolled-up orders, so there is no way to tell which orders came before that
+    /// day.
     package func isUnknown(on day: Int64) -> Bool { rolledUp.map { firstDay <= day && day < $0.lastDay } ?? false }
 
-    /// Returns the customer as of the end of `day`, or nil if they had not ordered yet or are unknown on that day. A
-    /// refund counts from the day of its order, because the state does not keep the date of the refund.
+    /// Returns the customer as of the end of `day`, or nil if they had not ordered yet or that day cannot be
+    /// reconstructed. Refunds are backdated to the day of the order, because the state does not keep refund dates.
     package func asOf(_ day: Int64) -> CustomerOrders? {
         if day < firstDay || isUnknown(on: day) { return nil }
         var past = self
@@ -75,7 +77,7 @@ package struct CustomerOrders: Sendable {
         return past
     }
 
-    /// Returns the number and the net amount of the known orders in the `count` days after `day`.
+    /// Returns the count and net amount of the known orders in the `count` days after `day`.
     package func totals(after day: Int64, days count: Int64) -> (orders: Int64, spend: Int64) {
         days.drop { $0.day <= day }.prefix { $0.day <= day + count }
             .reduce((0, 0)) { ($0.0 + $1.orders, $0.1 + $1.spend) }

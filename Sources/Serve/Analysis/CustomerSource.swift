@@ -1,4 +1,4 @@
-// Gives analyses access to all of a shop's customers, who are spread over one engine per shard. Also defines the
+// Gives analyses access to all of a shop's customers, who are spread across engines, one per shard. Also defines the
 // deterministic sample that bounds the work on a large shop.
 import Engine
 import Model
@@ -19,11 +19,11 @@ extension [Engine]: CustomerSource {
     }
 }
 
-/// Selects customers by a hash of their id, so that the choice depends neither on the shards nor on the order of events.
+/// Selects customers by a hash of their id, so that the choice is independent of sharding and event order.
 struct Sample: Sendable {
     private let maxHash: UInt64
 
-    /// Selects about `size` of `total` customers, or all of them if there are no more than that.
+    /// Selects about `size` out of `total` customers, or all of them if `total` is at most `size`.
     init(_ size: Int, of total: Int) { maxHash = total <= size ? .max : .max / UInt64(total) * UInt64(size) }
 
     func contains(_ ordinal: Int, _ reader: CustomerReader) -> Bool {

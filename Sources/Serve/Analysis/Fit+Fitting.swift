@@ -1,16 +1,16 @@
-// Computes a fit, which is the churn model and the statistics (percentiles and means) that rules can refer to, from a
-// shop's customers.
+// Computes a fit from a shop's customers. A fit consists of the churn model and the statistics that rules can refer to,
+// such as percentiles and means.
 import Model
 import Rules
 
 extension Fit {
-    /// Fits the model and computes the statistics, in the time zone of `rules`. The result is the same however the
-    /// customers are spread over engines.
+    /// Fits the model and computes the statistics, in the time zone of `rules`. The result does not depend on how the
+    /// customers are spread across engines.
     ///
     /// - Parameters:
-    ///   - others: Further rulesets whose statistics the fit must cover.
+    ///   - others: Additional rulesets whose statistics the fit must cover.
     ///   - horizon: The horizon in days, or nil to derive it from the gaps between orders.
-    ///   - population: The customers that the model learns from, if they are not those of `source`.
+    ///   - population: The customers to train the model on, or nil to take them from `source`.
     package init<Source: CustomerSource>(
         _ source: Source, rules: Ruleset, covering others: [Ruleset] = [], currency: String, horizon: Int64? = nil,
         population: Population? = nil

@@ -1,5 +1,5 @@
-// The result that the query server sends to `rfmd fit`. It holds the fit (the churn model and statistics learnt from
-// the customers) and the number of customers who would change segment under it.
+// The result that the query server sends to `rfmd fit`. It holds the fit and the number of customers who would change
+// segment as a result. A fit is the churn model and statistics learnt from the customers.
 import Codec
 import Model
 import Rules
@@ -48,7 +48,7 @@ package struct FitReport: Sendable, Equatable {
 }
 
 extension Version {
-    /// Compiles the rules with another fit. The caller must already know that the rules are valid.
+    /// Compiles the rules with a different fit. The caller must already know that the rules are valid.
     package func ruleset(with fit: Fit?) -> Ruleset {
         do { return try with(fit).ruleset() } catch {
             preconditionFailure("rules that compile with one fit do not compile with another: \(error)")

@@ -1,9 +1,9 @@
 // Trains the logistic regression that corrects the predictions of the MBG/NBD purchase model. It learns from whether
-// customers ordered again after chosen past days.
+// customers ordered again after selected dates in the past.
 import Glibc
 import Rules
 
-/// A probability that is given by its log odds. It does not overflow for any odds.
+/// A probability computed from its log odds. The computation never overflows.
 struct Logistic {
     let probability: Double
     /// The log loss if the event does not happen: -ln(1 - probability).
@@ -18,8 +18,8 @@ struct Logistic {
 }
 
 struct LogisticLayer {
-    /// One training example: a customer's inputs on a past day, and whether no order followed within the prediction
-    /// horizon.
+    /// One training example: a customer's inputs on a past day, and whether the customer then went without ordering for
+    /// the prediction horizon.
     struct Row {
         var inputs: SIMD4<Double>
         var churned: Bool
@@ -27,12 +27,13 @@ struct LogisticLayer {
 
     var rows: [Row]
 
-    /// The intercept and the four weights that leave MBG/NBD's prediction unchanged. The penalty pulls towards them.
+    /// The intercept and the four weights that leave MBG/NBD's prediction unchanged. The penalty shrinks the
+    /// coefficients towards these values.
     private static let prior = [0.0, 1, 0, 0, 0]
     private static let penalty = 5.0
 
-    /// Returns the intercept and the weights with the lowest penalised log loss. The weights of the two inputs that
-    /// grow while a customer is inactive are never negative, so that the risk cannot fall without an order.
+    /// Returns the intercept and the weights with the lowest penalised log loss. Two of the inputs grow while a
+    /// customer is inactive. Their weights are never negative, so the risk cannot fall unless the customer orders.
     func fit() -> (intercept: Double, weights: SIMD4<Double>) {
         var free = Array(LogisticLayer.prior.indices)
         while true {
@@ -43,7 +44,7 @@ struct LogisticLayer {
         }
     }
 
-    /// Fits the coefficients that have the given indexes, and fixes the others at 0.
+    /// Fits the coefficients at the given indexes, and fixes the others at 0.
     private func fit(_ free: [Int]) -> [Double] {
         func all(_ point: [Double]) -> [Double] {
             LogisticLayer.prior.indices.map { free.firstIndex(of: $0).map { point[$0] } ?? 0 }

@@ -1,5 +1,5 @@
-// Counts the customers who would change rung (segment) on each ladder (segmentation) if a newly fitted churn model and
-// statistics took effect now.
+// Counts the customers who would change rung on each ladder if a newly fitted churn model and statistics took effect
+// now. A ladder is a segmentation, and its rungs are the segments.
 import Engine
 import Rules
 
@@ -11,22 +11,22 @@ package struct Moves: Sendable, Equatable {
         package var to: String
     }
 
-    /// The number of customers in the state, with or without an order.
+    /// The number of customers in the state, including those with no orders.
     package var customers = 0
     /// The number of customers who would move on at least one ladder.
     package var moved = 0
     package var counts: [Move: Int] = [:]
     /// The number of warnings that the shop's first fit would raise without emitting an event.
     package var warningsRaisedWithoutEvent = 0
-    /// The number of customers for whom a warning would be raised or resolved with an event.
+    /// The number of customers who would get an event because a warning is raised or resolved.
     package var customersWithWarningEvent = 0
     /// The number of customers without an order.
     package var customersWithoutOrder = 0
 
     package init() {}
 
-    /// Compares the stored rungs with those that `rules` would decide. A downgrade counts even if it would wait for a
-    /// grace period, unless it is already pending.
+    /// Compares the stored rungs with the rungs that `rules` would assign. A downgrade counts even if it would wait for
+    /// a grace period, unless it is already pending.
     package init<Source: CustomerSource>(_ source: Source, rules: Ruleset) throws(Source.Failure) {
         let query = Query(against: rules)
         for part in try source.scan({ Moves(CustomerReader($0, query, at: $1 ?? 0)) }) {
@@ -60,7 +60,7 @@ package struct Moves: Sendable, Equatable {
         }
     }
 
-    /// The moves by ladder, the most frequent first.
+    /// The moves, sorted by ladder and then by descending customer count.
     package var sorted: [(move: Move, customers: Int)] {
         counts.map { (move: $0.key, customers: $0.value) }.sorted {
             ($0.move.ladder, $1.customers, $0.move.from ?? "", $0.move.to)
@@ -68,16 +68,15 @@ package struct Moves: Sendable, Equatable {
         }
     }
 
-    /// For each ladder on which somebody would move, the number of customers who would move and their share of all
-    /// customers, from 0 to 1.
+    /// The number of customers who would move on each ladder, and their share of all customers, from 0 to 1. Ladders
+    /// with no moves are omitted.
     package var ladders: [(name: String, moved: Int, share: Double)] {
         Dictionary(counts.map { ($0.key.ladder, $0.value) }, uniquingKeysWith: +).sorted { $0.key < $1.key }
             .map { ($0.key, $0.value, Double($0.value) / Double(customers)) }
     }
 
-    /// The largest share of the customers with an order that would move on any one ladder or get a warning event, from
-    /// 0 to 1. Customers without an order are left out, because no fit affects them and they can outnumber buyers many
-    /// times.
+    /// The largest share of buyers affected by any one ladder or by warning events, from 0 to 1. Customers with no
+    /// orders are excluded, because a fit never affects them and they can far outnumber the buyers.
     package var largestShare: Double {
         min(
             1,

@@ -8,11 +8,11 @@ enum Newton {
         var hessian: [[Double]]
     }
 
-    /// The limit on steps, which bounds the time spent on a likelihood that rises for ever. Real shops need fewer than
-    /// 30.
+    /// The iteration limit, which bounds the running time if the likelihood keeps rising indefinitely. Real shops need
+    /// fewer than 30.
     private static let maxSteps = 100
 
-    /// Returns the point near `start` at which a function is smallest. No variable changes by more than `maxStep` at a
+    /// Returns a local minimum of a function, searching from `start`. No variable changes by more than `maxStep` at a
     /// time. `value` must agree with `expansion`, and may be infinite at points that are not allowed.
     static func minimise(
         from start: [Double], maxStep: Double, value: ([Double]) -> Double, expansion: ([Double]) -> Expansion
@@ -36,8 +36,8 @@ enum Newton {
         return point
     }
 
-    /// Returns the Newton step, which points uphill. Where the function is not convex, the Hessian's diagonal is raised
-    /// until it is positive definite. Returns nil if the derivatives are not finite.
+    /// Returns the Newton step, which points uphill. Where the function is not convex, the Hessian's diagonal is
+    /// increased until the matrix is positive definite. Returns nil if the derivatives are not finite.
     private static func direction(_ here: Expansion) -> [Double]? {
         for damping in [0] + sequence(first: 1e-3, next: { $0 < 1e15 ? $0 * 4 : nil }) {
             var matrix = here.hessian

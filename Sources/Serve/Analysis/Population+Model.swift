@@ -1,15 +1,15 @@
 // Fits the churn model to a shop's customers (docs/risk.md), and explains when there is too little data for one. The
-// model predicts whether a customer will order within a number of days, the horizon.
+// model predicts whether a customer will order within a given number of days, called the horizon.
 import Glibc
 import Model
 import Rules
 
 extension ChurnModel {
-    /// The least data from which a model is fitted.
+    /// The minimum amount of data needed to fit a model.
     package static let minCustomers: Int64 = 100
     package static let minHistoryDays: Int64 = 60
 
-    /// The intercept and the four weights, which a fit file calls w0 to w4.
+    /// The intercept and the four weights, which a fit file calls `w0` to `w4`.
     package var coefficients: [Double] { [intercept] + weights.indices.map { weights[$0] } }
 
     /// Parses a horizon such as `90d` or `13w` into days. Returns nil if it is malformed or out of range.
@@ -23,7 +23,7 @@ extension ChurnModel {
 }
 
 extension Fit {
-    /// The reason why the fit has no model, in plain words, or nil if it has one.
+    /// A human-readable reason why the fit has no model, or nil if it has one.
     package var missingModelReason: String? {
         if model != nil { return nil }
         return Population.shortfall(customers: customers, historyDays: historyDays) ?? "the fit was written without one"
@@ -37,7 +37,7 @@ extension Population {
     static let derivedHorizons: ClosedRange<Int64> = 14...182
     private static let daysBetweenCuts = 30
 
-    /// The reason why no model can be fitted, in plain words, or nil if one can.
+    /// A human-readable reason why a model cannot be fitted, or nil if there is enough data.
     package var missingModelReason: String? {
         Population.shortfall(customers: Int64(customerCount), historyDays: historyDays)
     }
@@ -70,8 +70,8 @@ extension Population {
         return model
     }
 
-    /// The 80th percentile of the gaps between purchase days that ended in the last 400 days, rounded up to whole weeks
-    /// and kept within 14 to 182 days. It is 182 days if nobody has ordered again.
+    /// The 80th percentile of the gaps between purchase days, rounded up to whole weeks and clamped to between 14 and
+    /// 182 days. Only gaps that ended in the last 400 days count. If nobody has ordered again, the result is 182 days.
     package var defaultHorizon: Int64 {
         var gaps: [Int64] = []
         for customer in customers {
@@ -109,7 +109,7 @@ extension Population {
         return rows
     }
 
-    /// Limits a value to `range` and rounds it to six significant digits, so that the fit file is easy to read.
+    /// Clamps a value to `range` and rounds it to six significant digits, so that the fit file is easy to read.
     private static func rounded(_ value: Double, within range: ClosedRange<Double>) -> Double {
         let value = min(max(value, range.lowerBound), range.upperBound)
         if value.magnitude < 1e-9 { return 0 }

@@ -1,4 +1,5 @@
-// The customers that a model learns from: everyone with an order or, in a large shop, a deterministic sample of them.
+// The customers that a model learns from: everyone who has ordered, or a deterministic sample of them if the shop is
+// large.
 import Engine
 import Model
 import Rules
@@ -10,15 +11,16 @@ package struct Population: Sendable {
 
     /// The sampled customers, in an order that does not depend on the shards.
     package private(set) var customers: [CustomerOrders]
-    /// The number of customers with an order, whether they are sampled or not.
+    /// The number of customers with an order, including those outside the sample.
     package private(set) var customerCount: Int
-    /// The day on which the shop's history begins, and the day that it has reached.
+    /// The first day of the shop's history.
     package let firstDay: Int64
+    /// The latest day that the history has reached.
     package private(set) var today: Int64
 
     package var historyDays: Int64 { max(0, today - firstDay) }
 
-    /// Collects the customers of `source`, in the time zone and the currency of `rules`.
+    /// Collects the customers from `source`, using the time zone and currency from `rules`.
     package init<Source: CustomerSource>(
         _ source: Source, rules: Ruleset, sampleSize: Int = Population.sampleSize
     ) throws(Source.Failure) {
@@ -44,7 +46,7 @@ package struct Population: Sendable {
 
     /// Returns true if the shop can be reconstructed as of `day`.
     ///
-    /// A customer has to be left out if that day falls among their old orders, of which only totals are kept. All such
+    /// A customer has to be left out if that day falls among their old orders, which are only kept as totals. All such
     /// customers ordered again later, so leaving out more than one in a hundred would make the others look too likely
     /// to churn.
     package func isKnown(on day: Int64) -> Bool {
@@ -64,11 +66,11 @@ package struct Population: Sendable {
 
 /// The counts that are needed before a sample can be taken. They cover every customer.
 struct PopulationCounts: Sendable {
-    /// The latest time that an engine has reached, in ms.
+    /// The latest time that any engine has reached, in ms.
     private(set) var time = Int64.min
     /// The number of customers who ordered within `Statistic.populationDays`.
     private(set) var recentCustomers = 0
-    /// The number of customers whose first order was on each day.
+    /// The number of new customers per day, based on the date of their first order.
     private var newCustomers: [Int64: Int] = [:]
 
     init<Source: CustomerSource>(_ source: Source, rules: Ruleset) throws(Source.Failure) {
@@ -95,8 +97,8 @@ struct PopulationCounts: Sendable {
 
     /// The day of the shop's first order, or nil if there is none.
     ///
-    /// Stray dates such as 1970-01-01 must not make a young shop look old. Up to one customer in a hundred is therefore
-    /// passed over if a year without any new customer follows.
+    /// Stray dates such as 1970-01-01 must not make a young shop look old. The earliest customers, up to 1% of the
+    /// total, are therefore ignored if they are followed by a year with no new customers.
     var firstDay: Int64? {
         let (days, total) = (newCustomers.sorted { $0.key < $1.key }, customers)
         var (first, earlier) = (days.first?.key, 0)
@@ -110,13 +112,13 @@ struct PopulationCounts: Sendable {
 }
 
 extension Features {
-    /// True if the customer belongs to the population of the statistics.
+    /// True if the customer has ordered recently enough to be included in the statistics.
     var hasRecentOrder: Bool { ordersTotal > 0 && recency < Statistic.populationDays }
 }
 
 extension Ruleset {
-    /// Returns a ruleset with the same constants but no ladders or warnings. Reading a customer with it costs less, and
-    /// it leaves room for the windows of a query.
+    /// Returns a ruleset with the same constants but no ladders or warnings. Such a ruleset makes reading a customer
+    /// cheaper, and leaves room for a query's own time windows.
     func withoutRules(fit: Fit?) -> Ruleset {
         do {
             return try Ruleset(

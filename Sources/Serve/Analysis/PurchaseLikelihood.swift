@@ -1,5 +1,5 @@
-// Estimates the four parameters of MBG/NBD, the repeat-purchase model behind the churn risk, by penalised maximum
-// likelihood (Batislam, Denizel and Filiztekin, 2007).
+// Estimates the four MBG/NBD parameters by penalised maximum likelihood. MBG/NBD is the repeat-purchase model behind
+// the churn risk (Batislam, Denizel and Filiztekin, 2007).
 import Glibc
 import Rules
 
@@ -13,12 +13,13 @@ package struct PurchaseLikelihood {
         var age: Int64
     }
 
-    /// The distinct patterns with their numbers of customers, in the order of their first occurrence.
+    /// The distinct patterns and their customer counts, in order of first occurrence.
     private var patterns: [(pattern: Pattern, customers: Double)] = []
     /// Element j is the number of customers with at least j repeat purchases.
     private var customersByMinRepeats: [Double]
 
-    /// The variables are the logarithms of r, alpha, a and b relative to these values, towards which the penalty pulls.
+    /// The prior values of r, alpha, a and b. The penalty shrinks the parameters towards these values, and the
+    /// optimiser works on log(parameter / prior).
     private static let prior: SIMD4<Double> = [1, 30, 1, 1]
 
     package init(_ population: Population) {
@@ -41,14 +42,14 @@ package struct PurchaseLikelihood {
         }
     }
 
-    /// Returns the most likely parameters, in days. The penalty keeps them finite in a shop where, for example, nobody
-    /// ever drops out.
+    /// Returns the maximum likelihood estimates, with time measured in days. The penalty keeps them finite in a shop
+    /// where, for example, nobody ever drops out.
     package func maximum(isPenalised: Bool = true) -> Parameters {
         let penalty = isPenalised ? 1.0 : 0
         let best = Newton.minimise(from: [0, 0, 0, 0], maxStep: 1) { point in
             loss(SIMD4(point), penalty: penalty).value
         } expansion: { point in
-            // The Hessian only steers the search, so differences of the gradient are precise enough.
+            // The Hessian only steers the search, so finite differences of the gradient are precise enough.
             let (here, delta) = (loss(SIMD4(point), penalty: penalty), 1e-6)
             let hessian = point.indices.map { index in
                 var moved = SIMD4(point)

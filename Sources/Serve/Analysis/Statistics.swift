@@ -9,7 +9,7 @@ extension Statistic {
     /// The number of customers above which statistics come from a sample.
     package static let sampleSize = 250_000
 
-    /// Returns the value of each statistic by name. `rules` must have the model if a statistic reads it.
+    /// Returns the value of each statistic by name. `rules` must include the model if a statistic reads it.
     static func values<Source: CustomerSource>(
         of statistics: Set<Statistic>, _ source: Source, _ counts: PopulationCounts, rules: Ruleset
     ) throws(Source.Failure) -> [String: Decimal?] {
@@ -27,7 +27,8 @@ extension Statistic {
         return values
     }
 
-    /// Returns queries that together evaluate the expressions. One is enough unless they have too many windows.
+    /// Returns queries that together evaluate the expressions. A single query is enough unless the expressions use too
+    /// many time windows.
     private static func queries(_ expressions: [String], _ rules: Ruleset) -> [Query] {
         if let query = try? Query(.init(values: expressions), against: rules) { return [query] }
         if expressions.count == 1 { return [] }
@@ -35,7 +36,7 @@ extension Statistic {
         return queries(Array(expressions[..<half]), rules) + queries(Array(expressions[half...]), rules)
     }
 
-    /// Returns, for each expression of the reader's query, the values that are present.
+    /// Evaluates each expression in the reader's query across the sample, skipping missing values.
     private static func measure(_ reader: CustomerReader, _ sample: Sample) -> [[Int64]] {
         let query = reader.query
         var columns = query.values.map { _ in [Int64]() }
@@ -71,8 +72,8 @@ extension Statistic {
 }
 
 extension [Int64] {
-    /// Returns the value at the nearest rank: the smallest that at least `percent` of the values do not exceed. The
-    /// array must be sorted and not empty.
+    /// Returns the nearest-rank percentile: the smallest value that is greater than or equal to at least `percent`
+    /// percent of the values. The array must be sorted and non-empty.
     package func percentile(_ percent: Decimal) -> Int64 {
         var (numerator, denominator) = (Int128(percent.coefficient) * Int128(count), Int128(100))
         for _ in 0..<abs(percent.scale) { if percent.scale > 0 { denominator *= 10 } else { numerator *= 10 } }

@@ -1,5 +1,5 @@
-// Looks for customer ids in `rfm.intake`, the state topic of the intake (the stage that maps and repartitions source
-// records). The commands that erase customers or delete that topic use it.
+// Searches the intake's state topic, `rfm.intake`, for customer ids. It is used by the commands that erase customers or
+// delete that topic. The intake is the stage that maps and repartitions source records.
 import Intake
 import Model
 
@@ -14,7 +14,7 @@ package enum IntakeStateSearch {
         }
     }
 
-    /// Returns every current alias (an id that was merged into another), in the byte order of the ids.
+    /// Returns all current aliases, sorted bytewise by id. An alias is an id that was merged into another.
     package static func aliases(in topic: String, _ reader: any LogReader) throws(TransportFailure) -> [AliasTable
         .Alias]
     {

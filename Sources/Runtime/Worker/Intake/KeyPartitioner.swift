@@ -1,9 +1,9 @@
-// The partitioners with which Kafka clients map a key to a partition.
+// The partitioners that Kafka clients use to map a key to a partition.
 
 package enum KeyPartitioner: String, CaseIterable, Sendable {
     /// The Java client's default, and librdkafka's `partitioner=murmur2`.
     case murmur2
-    /// librdkafka's default, and therefore that of most clients in other languages.
+    /// The default in librdkafka, and therefore in most non-Java clients.
     case crc32
 
     package func partition(of key: UnsafeRawBufferPointer, among partitions: Int32) -> Int32 {

@@ -1,5 +1,5 @@
-// Maps each order to its owner, the customer who placed it. The intake (the stage that repartitions records by
-// customer) needs this for refunds that contain only an order id.
+// Maps each order to its owner, the customer who placed it. The intake, which repartitions records by customer, needs
+// this mapping for refunds that contain only an order id.
 import Codec
 import Intake
 import Model
@@ -7,7 +7,7 @@ import Model
 /// Keys each order by a hash of its source and id, and stores each customer id only once. This takes 30 to 40 bytes per
 /// order.
 final class OrderOwnerIndex: OrderOwners {
-    /// How long an owner is kept, in ms. It matches the retention of orders (docs/development/decisions/0027).
+    /// How long an owner is kept, in ms. It matches the order retention period (docs/development/decisions/0027).
     private static let retentionMilliseconds = Int64(Limits.orderRetentionDays) * CivilTime.millisecondsPerDay
 
     /// Maps an order's hash to an index into `customers`.
@@ -66,8 +66,8 @@ final class OrderOwnerIndex: OrderOwners {
         updateTimes[OrderOwnerIndex.hash(order, source)]
     }
 
-    /// Makes all orders of an erased customer anonymous, in memory and in the pending records. Records that are already
-    /// in the state topic are left to `rewriteIfForgotten`. Returns false if the customer had no orders.
+    /// Makes all orders of an erased customer anonymous, in memory and in the pending records. `rewriteIfForgotten`
+    /// handles the records that are already in the state topic. Returns false if the customer had no orders.
     func forget(_ customer: [UInt8]) -> Bool {
         guard let index = customerIndexes.removeValue(forKey: customer) else { return false }
         customers[Int(index)] = OrderOwnerIndex.nobody
@@ -88,7 +88,7 @@ final class OrderOwnerIndex: OrderOwners {
         pendingRecords.append(.owner(source: source, order: order, customer: OrderOwnerIndex.nobody))
     }
 
-    /// Loads an owner record that was written at the time `at`. If the order has expired, it queues a tombstone
+    /// Loads an owner record. `at` is the time when it was written. If the order has expired, queues a tombstone
     /// instead.
     func load(_ customer: [UInt8]?, of order: [UInt8], source: String, updatedAt: Int64? = nil, at: Int64, now: Int64) {
         let hash = order.withUnsafeBytes { OrderOwnerIndex.hash($0, source) }

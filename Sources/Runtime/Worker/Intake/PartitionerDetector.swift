@@ -1,5 +1,5 @@
-// Detects which partitioner the producers of the workers' direct input topics use, by sampling the first keys of each
-// partition. The intake, which repartitions the other topics by customer, must use the same one.
+// Detects which partitioner was used to write the topics that the workers read directly, by sampling the first keys in
+// each partition. The intake repartitions the other topics by customer and must use the same partitioner.
 import Model
 
 struct PartitionerDetector {
@@ -17,7 +17,7 @@ struct PartitionerDetector {
     }
 
     /// Returns the partitioner for the intake's events, and throws if a direct input does not match it. `stored` is the
-    /// partitioner that was saved with the first event, if any. It cannot change afterwards.
+    /// partitioner that was saved with the first event, if any. Once saved, the partitioner cannot change.
     func partitioner(
         in inputs: [String], partitions: Int32, stored: KeyPartitioner?
     ) throws(WorkerFailure) -> KeyPartitioner {

@@ -2,14 +2,14 @@
 import Model
 
 struct SourceRecords {
-    /// The buffer limits for one partition. They are low because the sources may have hundreds of partitions.
+    /// The per-partition buffer limits. They are low because the source topics may have hundreds of partitions.
     private static let maxBufferedRecords = 2_000
     private static let maxBufferedBytes = 1 << 20
 
     private(set) var inputs: [InputBuffer]
     /// The number of source partitions, which come first in `inputs`. The rest belong to the relay topic, which carries
-    /// the state of merged customers between shards. Relay partitions are excluded from the ordering by timestamp and
-    /// from `caughtUpAt`. This lets a customer merge complete quickly during a backlog, and keeps one shard's open
+    /// the state of merged customers between shards. Relay partitions are excluded from timestamp ordering and from
+    /// `caughtUpAt`. This lets a customer merge complete quickly during a backlog, and keeps one shard's open
     /// transaction from holding up the other shards.
     private let sourceCount: Int
 
@@ -19,7 +19,7 @@ struct SourceRecords {
         sourceCount = positions.count
     }
 
-    /// The first partition of the relay topic that has buffered records.
+    /// The index in `inputs` of the first relay partition that has buffered records.
     var nextRelayInput: Int? { inputs[sourceCount...].firstIndex { $0.bufferedCount > 0 } }
 
     var hasBufferedRecords: Bool { inputs.contains { $0.bufferedCount > 0 } }
@@ -42,8 +42,8 @@ struct SourceRecords {
     }
 
     /// Returns the input whose next record has the earliest timestamp. Ties go to the first input. Returns nil if
-    /// nothing is buffered, or if an input with an empty buffer is not known to be at its end and so may still deliver
-    /// an earlier record.
+    /// nothing is buffered. Also returns nil if an input has an empty buffer but is not known to be caught up, because
+    /// it may still deliver an earlier record.
     func next(wallTime: Int64, _ source: any RecordSource) -> Int? {
         var first: Int?
         var earliest = Int64.max
@@ -60,7 +60,7 @@ struct SourceRecords {
         return first
     }
 
-    /// Returns up to `limit` records of this input that are no later than the next record of any other input.
+    /// Returns up to `limit` records from this input, stopping as soon as another input has an earlier record.
     func nextRecords(of index: Int, wallTime: Int64, limit: Int) -> ArraySlice<RawRecord> {
         var until = Int64.max
         for other in 0..<sourceCount where other != index && inputs[other].bufferedCount > 0 {
@@ -89,8 +89,8 @@ struct SourceRecords {
     }
 
     /// Advances each drained input past the transaction markers that follow its last record, and returns the inputs
-    /// that moved. If an offset stayed before a marker that retention later deleted, it would look as if a record had
-    /// been lost.
+    /// that moved. If the offset stopped short of a marker and retention later deleted that marker, it would look as if
+    /// a record had been lost.
     mutating func skipTransactionMarkers() -> Set<Int> {
         var moved: Set<Int> = []
         for index in inputs.indices

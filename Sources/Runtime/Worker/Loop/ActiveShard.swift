@@ -1,6 +1,6 @@
-// Tracks the commits and snapshots of one shard (the customer state of one partition) while it is assigned to this
-// worker. Each committed batch has a number and one record in the shard's journal topic, which recovery replays from
-// the last snapshot.
+// Tracks a shard's commits and snapshots while it is assigned to this worker. A shard is the customer state of one
+// partition. Each committed batch is numbered and has one record in the shard's journal topic. Recovery replays those
+// records, starting from the last snapshot.
 import Codec
 import Model
 
@@ -8,8 +8,8 @@ final class ActiveShard {
     let shard: Shard
     /// The last batch that is known to be committed.
     private(set) var committedBatch: UInt64
-    /// The offsets of journal records, by batch. It covers every batch that recovery read, and each later batch for
-    /// which a snapshot was started.
+    /// Maps batch numbers to journal offsets. It includes every batch that recovery read, plus any later batch that
+    /// started a snapshot.
     private(set) var journalOffsets: [UInt64: Int64]
     var snapshot: SnapshotProgress?
     private var nextSnapshotAt: Int64
@@ -17,11 +17,12 @@ final class ActiveShard {
     private let clock: TrustedClock
     private var isCleanupDue = false
     private(set) var lastWrittenSnapshot: WorkerStatus.Snapshot?
-    /// When the oldest batch that no snapshot covers was committed. `nextUnsavedSince` is the same for the batches
-    /// after the snapshot in progress, and replaces this value once that snapshot is published.
+    /// The commit time of the oldest batch that is not in a snapshot yet.
     private(set) var unsavedSince: Int64?
+    /// The commit time of the first batch after the snapshot in progress. It replaces `unsavedSince` once that snapshot
+    /// is published.
     private var nextUnsavedSince: Int64?
-    /// The longest delay before the first snapshot of a shard that has batches no snapshot covers, in ms.
+    /// The maximum delay before the first snapshot when a shard starts with batches that are not in a snapshot, in ms.
     private static let earlySnapshotMilliseconds: Int64 = 30_000
 
     init(_ recovered: RecoveredShard, snapshotInterval: Int64, clock: TrustedClock) {
@@ -54,16 +55,16 @@ final class ActiveShard {
 
     var isSnapshotDue: Bool { snapshot == nil && clock.elapsed() >= nextSnapshotAt }
 
-    /// True if the shard is idle and needs an empty batch to trigger a snapshot, because the newest one does not cover
-    /// everything it has read. Snapshots only start with a batch. By the time the next record arrives, retention may
-    /// have deleted the input records that recovery would need (docs/development/decisions/0025).
+    /// True if the shard is idle, its newest snapshot is out of date, and it needs an empty batch to trigger a new one.
+    /// Snapshots only start with a batch, and waiting for the next record is unsafe: by then, retention may have
+    /// deleted the input records that recovery would need (docs/development/decisions/0025).
     var needsIdleBatch: Bool {
         guard isSnapshotDue, shard.pending.isEmpty else { return false }
         return shard.sealed.batch > 0 && shard.lastSnapshotBatch != shard.sealed.batch || shard.hasTrailingMarkers
     }
 
-    /// Schedules the next snapshot. It is called when a snapshot starts, so one that fails is not retried until the
-    /// next is due.
+    /// Schedules the next snapshot. This is called when a snapshot starts, so a failed snapshot is not retried until
+    /// the next one is due.
     func scheduleNextSnapshot() {
         nextSnapshotAt = clock.elapsed() + snapshotInterval
         nextUnsavedSince = nil

@@ -1,6 +1,6 @@
-// Commits the work of a worker's shards (the customer state of one partition each), one batch per Kafka transaction. A
-// batch consists of slices, which are groups of records that were applied in one step. Sealing a batch closes it to
-// further slices.
+// Commits the work of a worker's shards, one batch per Kafka transaction. A shard is the customer state of one
+// partition. A batch consists of slices, which are groups of records that were applied in one step. Once a batch is
+// sealed, no more slices can be added to it.
 import Codec
 import Model
 
@@ -89,14 +89,14 @@ extension AssignedShards {
         }
     }
 
-    /// Commits the genesis (batch 0, the first journal record) of each new shard in a separate transaction, before any
-    /// input is read.
+    /// Commits each new shard's genesis in a separate transaction, before any input is read. The genesis is batch 0,
+    /// the first journal record.
     func commitGeneses(_ newShards: [ActiveShard]) throws(WorkerFailure) {
         if newShards.isEmpty { return }
         commit(newShards) { $0.genesisPart }
         try drain()
-        // Another consumer group may have written a genesis to the same journal at the same time. Reading the journal
-        // back makes the group that came second refuse to start.
+        // Another consumer group may have written a genesis to the same journal at the same time. Read the journal
+        // back, so that the group that lost the race refuses to start.
         for active in newShards {
             _ = try JournalHistory.read(session.journal(of: active.shard.index), of: options.group, session.reader) {
                 () throws(TransportFailure) in try session.member.pollWhileBusy()

@@ -3,7 +3,7 @@
 import Model
 
 extension AssignedShards {
-    /// Commits the first journal record (the genesis) of each new shard, and starts fetching at the recovered offsets.
+    /// Commits each new shard's first journal record, the genesis, and starts fetching at the recovered offsets.
     func start(_ recovered: [RecoveredShard]) throws(WorkerFailure) {
         try commitGeneses(zip(recovered, shards).filter { $0.0.point == .newGenesis }.map(\.1))
         var offsets: [TopicPartition: Int64] = [:]
@@ -31,7 +31,7 @@ extension AssignedShards {
     /// Shuts down gracefully. Commits all applied work and writes a final snapshot of every shard that has changed
     /// since its last one.
     func shutDown() throws(WorkerFailure) {
-        // Commit offsets past any trailing transaction markers, because retention may delete those while rfmd is
+        // Commit offsets past any trailing transaction markers, because retention may delete the markers while rfmd is
         // stopped. Skip this if the brokers are unreachable: a batch that cannot be committed would prevent the final
         // snapshots.
         let hasBrokers = session.control.statusStore.status.connectionProblem == nil

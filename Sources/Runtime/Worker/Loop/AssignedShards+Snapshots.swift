@@ -1,10 +1,10 @@
-// Writes snapshots of a worker's shards (the customer state of one partition each) in small steps, so that records are
-// still processed in between.
+// Writes snapshots of a worker's shards in small steps, so that record processing can continue in between. A shard is
+// the customer state of one partition.
 
 extension AssignedShards {
     var isWritingSnapshots: Bool { shards.contains { $0.snapshot != nil } }
 
-    /// Starts a snapshot. The shard's batch must have just been closed for its commit, with nothing applied since.
+    /// Starts a snapshot. The shard's batch must have just been sealed for commit, with nothing applied since.
     func beginSnapshot(_ active: ActiveShard) {
         active.scheduleNextSnapshot()
         do throws(SnapshotFailure) {

@@ -1,8 +1,8 @@
 // Runs the shards of one consumer group assignment. A shard is the customer state of one partition, and a slice is a
 // group of records that it applies in one step.
 //
-// In each loop iteration, every shard takes its fetched records and applies at most one slice. The pending work of all
-// shards then goes to the committer as one batch if the committer is idle, and each snapshot in progress advances by
+// In each loop iteration, every shard takes its fetched records and applies at most one slice. If the committer is
+// idle, the pending work of all shards is then submitted as one batch. Finally, each snapshot in progress advances by
 // one step.
 import Codec
 import Engine
@@ -19,12 +19,11 @@ final class AssignedShards {
     /// The shards, sorted by index.
     let shards: [ActiveShard]
     var pacer: BatchPacer
-    /// When the last batch was submitted to the committer, in ms of `TrustedClock.elapsed`.
+    /// When the last batch was submitted to the committer, in ms on the `TrustedClock.elapsed` clock.
     var submittedAt: Int64 = 0
-    /// The Kafka timestamp of the oldest record of the batch in flight, in ms.
+    /// The Kafka timestamp of the oldest record in the in-flight batch, in ms.
     var oldestRecordTimestamp: Int64?
-    /// The wall-clock time at which the first slice of the batch in flight was created, in ms, or nil if the batch has
-    /// no records.
+    /// When the in-flight batch's first slice was created, in wall-clock ms. It is nil if the batch has no records.
     var firstSliceAt: Int64?
     private let prefaulter: MemoryPrefaulter
     private var clockReminder = Reminder()
@@ -63,7 +62,7 @@ final class AssignedShards {
             if try replay(shard) { return true }
             return try read(shard)
         }
-        // Leave records that cannot be applied yet in the Kafka client, which limits the memory they use.
+        // If records cannot be applied yet, leave them in the Kafka client, which limits their memory use.
         guard hasRoom(shard) else { return false }
         if let snapshot = active.snapshot, snapshot.isFull(shard.engine) {
             session.control.statusStore.update { $0.totals.snapshotWaits += 1 }
@@ -90,8 +89,8 @@ final class AssignedShards {
         do throws(TransportFailure) { return try shard.read(from: source) } catch { throw .transport(error) }
     }
 
-    /// Returns true if the pending batch is still within its bounds. They only matter while the previous batch is being
-    /// committed or the worker is lagging. Otherwise a batch is sealed after every iteration.
+    /// Returns true if the pending batch is still within its bounds. The bounds only matter while the previous batch is
+    /// being committed or the worker is lagging. Otherwise a batch is sealed after every iteration.
     private func hasRoom(_ shard: Shard) -> Bool {
         if shard.pending.slices.count >= options.bounds.maxSlices { return false }
         if pacer.hasReachedMaxAge(at: ports.clock.elapsed()) { return false }
@@ -119,7 +118,7 @@ final class AssignedShards {
             return slice
         }
         // Either the records' timestamps or the local clock may be wrong, and the local clock may be corrected at any
-        // moment. Wait until it is steady instead of rejecting the records.
+        // moment. Wait for the clock to settle rather than rejecting the records.
         if !ports.clock.isSteady && shard.hasRecordTooFarAhead(of: wallTime) {
             if clockReminder.isDue(at: ports.clock.elapsed()) { session.observe(.waitingForClock(shard: shard.index)) }
             return nil

@@ -9,8 +9,8 @@ struct Assignment {
     /// The indexes of the assigned shards. A shard consists of the partition with that index in every input topic.
     var shards: [Int32] { Set(partitions.map(\.partition)).sorted() }
 
-    /// Returns a partition of `topics` that one of the shards needs but that was not assigned, or nil if the assignment
-    /// is complete.
+    /// Returns the first partition that a shard needs but is missing from the assignment, or nil if the assignment
+    /// covers all `topics`.
     func missingPartition(_ topics: [String]) -> TopicPartition? {
         for index in shards {
             for topic in topics {
@@ -92,8 +92,8 @@ final class GroupMember {
     ///
     /// Fencing does not prove that a second process exists. The broker may have timed out the transaction, or one of
     /// this producer's own requests may have arrived late. The result is `.fenced` only if the group reports that this
-    /// member was replaced too. Any other failure that the consumer reports is returned as it is, and without one the
-    /// result is `.abort`.
+    /// member was replaced too. Any other consumer failure is returned unchanged. If the consumer reports no failure,
+    /// the result is `.abort`.
     func diagnosis(ofFencing text: String, within timeout: Int64) -> TransportFailure {
         let until = clock.elapsed() + timeout
         while clock.elapsed() < until && !control.stopRequested {

@@ -1,7 +1,7 @@
 // The delay before a failed session restarts. It doubles with each failure and resets after a healthy run.
 
 struct RestartBackoff {
-    /// The shortest and the longest delay, in ms.
+    /// The minimum and maximum delay, in ms.
     private static let minDelay: Int64 = 100
     private static let maxDelay: Int64 = 5_000
     /// A session that lasts longer than this many ms counts as healthy.

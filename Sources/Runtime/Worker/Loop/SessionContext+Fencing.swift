@@ -10,16 +10,16 @@ extension SessionContext {
     /// starts a new session.
     func diagnosis(ofFencing text: String) -> TransportFailure {
         if !member.isReplaced {
-            // Check the member first. A transaction also fails as fenced when the member was replaced and the producer
-            // was not.
+            // Check the member first. A transaction also fails with a fencing error when only the member was replaced.
             let diagnosis = member.diagnosis(ofFencing: text, within: options.fencingTimeoutMilliseconds)
             guard case .fenced = diagnosis else { return diagnosis }
         }
         return diagnosis(ofReplacement: text)
     }
 
-    /// Checks whether the producer was replaced as well as the member. If it was not, a slow network delivered one of
-    /// this member's JoinGroup requests after its retry, and a new session can continue.
+    /// Checks whether the producer was replaced as well as the member. If only the member was replaced, the cause was
+    /// one of its own JoinGroup requests, which a slow network delivered after the retry. A new session can then
+    /// continue.
     private func diagnosis(ofReplacement text: String) -> TransportFailure {
         let until = ports.clock.elapsed() + options.fencingTimeoutMilliseconds
         while !control.stopRequested {
@@ -29,13 +29,14 @@ extension SessionContext {
             if isLastProbe { break }
             pause(min(until, ports.clock.elapsed() + 1_000))
         }
-        return .abort("\(text): caused by a delayed request from this same process")
+        return .abort("\(text): caused by a delayed request from this process")
     }
 
-    /// Probes the producer with a transaction that it aborts, and returns true if that fails as fenced. Returns false
-    /// if the broker does not respond in time.
+    /// Probes the producer by starting and aborting a transaction. Returns true if that fails with a fencing error.
+    /// Returns false if the broker does not respond in time.
     private func isProducerReplaced(until: Int64) -> Bool {
-        // Let the job in flight finish first. Ignore its failure, which may be due to the member and not the producer.
+        // Let the job in flight finish first. Ignore its failure, which may have been caused by the member rather than
+        // the producer.
         while !committer.isIdle {
             if ports.clock.elapsed() >= until || control.stopRequested { return false }
             pause(ports.clock.elapsed() + 20)

@@ -1,5 +1,5 @@
-// The resources of one worker session, which lasts until the worker fails or stops: its Kafka clients and its cache of
-// rules versions. They are created together and closed together.
+// The resources of one worker session: its Kafka clients and its cache of rules versions. They are created together and
+// closed together. A session lasts until the worker fails or stops.
 import Codec
 import Model
 import Rules
@@ -46,11 +46,11 @@ struct SessionContext {
     /// The input topics of the configured rules version.
     var topics: [String] { configuredVersion.version.mappings.map(\.topic) }
 
-    /// Picks up a configuration reload and newly published fits (the statistics that rules can use). The shards install
-    /// the resulting rules version later.
+    /// Picks up a configuration reload and any newly published fits, which hold the statistics that rules can use. The
+    /// shards install the resulting rules version later.
     func takeReloadedVersion() {
-        // Refresh the fit last. A reload caches the fit that its rules need before it publishes them, so this order
-        // always finds that fit.
+        // Refresh the fit last. A reload caches the required fit before it publishes the new rules, so refreshing
+        // afterwards always finds that fit.
         defer { versions.refreshFit(from: ports.fits) }
         guard let version = control.nextVersion.take() else { return }
         do throws(RulesetProblem) { try versions.setConfigured(version) } catch {

@@ -10,9 +10,9 @@
 ///            │      an input is missing                                 │
 ///            └───── revoked: applied work is committed first ───────────┘
 ///
-/// A stop request also leads from `joining` or `assigned` to `stopping`. Any failure leads straight to `ended`, and so
-/// does a stop request before the producer is ready or during recovery. Nothing is repaired in place: the next session
-/// starts the same way as a new process.
+/// A stop request also moves the session from `joining` or `assigned` to `stopping`. Any failure moves it straight to
+/// `ended`, as does a stop request that arrives during recovery or before the producer is ready. Nothing is repaired in
+/// place: the next session starts the same way as a new process.
 enum SessionStage {
     /// Waiting for the group to assign partitions. `retained` holds the shards of the previous assignment, in case they
     /// are assigned again.
@@ -52,7 +52,7 @@ enum SessionStage {
     }
 
     /// The phase to show in the worker's status. It is nil for `ended`, because `Worker` decides whether to restart or
-    /// to end.
+    /// exit.
     var phase: WorkerStatus.Phase? {
         switch self {
         case .joining, .assigned: .joining

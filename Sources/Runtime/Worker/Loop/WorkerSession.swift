@@ -1,6 +1,6 @@
-// The main loop of a worker. It joins the consumer group, recovers a shard (the customer state) for each assigned
-// partition, and runs those shards. A session starts with new Kafka clients and ends with a failure or a stop request.
-// All of this code runs on the worker's thread.
+// The main loop of a worker. It joins the consumer group, recovers a shard for each assigned partition, and runs those
+// shards. A shard is the partition's customer state. A session starts with new Kafka clients and ends with a failure or
+// a stop request. All of this code runs on the worker's thread.
 
 final class WorkerSession {
     let context: SessionContext
@@ -22,8 +22,8 @@ final class WorkerSession {
         context.control.statusStore.update { $0.phase = phase }
     }
 
-    /// Runs the session to its end. `failure` is nil after a graceful shutdown. `hadUncommittedWork` is true if some
-    /// applied work is not known to be committed.
+    /// Runs the session until it ends. `failure` is nil after a graceful shutdown. `hadUncommittedWork` is true if some
+    /// applied work may not have been committed.
     func run() -> (failure: WorkerFailure?, hadUncommittedWork: Bool) {
         var failure: WorkerFailure?
         do throws(WorkerFailure) { try runUntilStopped() } catch { failure = error }
@@ -117,8 +117,8 @@ final class WorkerSession {
     /// Recovers the shards of an assignment and starts fetching.
     private func recoverAndStart(_ assignment: Assignment, _ retained: [Int32: Shard]) throws(WorkerFailure) {
         try checkPartitionCounts(assignment.partitions)
-        // While members subscribe to different topics, as during a change of inputs, an assignment can be incomplete.
-        // The group rebalances when the last member with the old inputs has left.
+        // An assignment can be incomplete if members subscribe to different topics, as happens while the inputs are
+        // being changed. The group rebalances when the last member with the old inputs has left.
         if let missing = assignment.missingPartition(context.topics) {
             stage = .joining(retained: retained)
             context.observe(.assignmentUnusable(missing: missing))

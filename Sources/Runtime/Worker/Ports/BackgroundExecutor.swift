@@ -4,23 +4,23 @@
 package protocol BackgroundExecutor: AnyObject, Sendable {
     /// Queues `work` to run after all earlier jobs. Never blocks.
     func run(_ work: @escaping @Sendable () -> Void)
-    /// Ends the executor once the queued jobs have finished. No job may be submitted afterwards. Never blocks.
+    /// Shuts the executor down once the queued jobs have finished. No job may be submitted afterwards. Never blocks.
     func end()
 }
 
 package enum ExecutorPriority: Sendable {
     case normal
-    /// Yields to the worker when there are more threads than CPUs. It suits jobs that the worker only waits for when it
-    /// reaches a limit or shuts down.
+    /// Yields to the worker when there are more threads than CPUs. Use it for jobs that the worker does not wait for
+    /// unless it reaches a limit or shuts down.
     case background
 }
 
 package protocol ExecutorFactory: Sendable {
-    /// Creates an executor. `name` is the thread name that tools such as `top -H` show, and has at most 15 bytes.
+    /// Creates an executor. `name` is the thread name shown by tools such as `top -H`, and is limited to 15 bytes.
     func makeExecutor(_ name: String, _ priority: ExecutorPriority) -> any BackgroundExecutor
-    /// Blocks until `isDone` returns true. A job on one of this factory's executors must make it true before that job
-    /// ends. Returns false if that can no longer happen because a simulated process was killed. Must not be called from
-    /// a job.
+    /// Blocks until `isDone` returns true. The condition must be set from within a job on one of this factory's
+    /// executors. Returns false if the condition can never become true because a simulated process was killed. Must not
+    /// be called from a job.
     func wait(until isDone: () -> Bool) -> Bool
 }
 

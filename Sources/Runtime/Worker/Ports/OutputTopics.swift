@@ -1,38 +1,39 @@
-// The names of the topics that rfmd writes. Each ladder (a customer segmentation, such as tiers) has a topic for its
-// changes.
+// The names of the topics that rfmd writes. Each ladder has its own topic for changes. A ladder is a customer
+// segmentation, such as tiers.
 import Codec
 import Rules
 
 package struct OutputTopics: Sendable {
     package var ladders: [String: String]
     package var warnings: String
-    /// The topic of pending and withdrawn downgrades. It is used only if a ladder has a grace period.
+    /// The topic for pending and withdrawn downgrades. It is used only if a ladder has a grace period.
     package var downgrades = "rfm.pending-downgrades"
-    /// The topic of customers who enter or leave a tag. It is used while there are tags, and when the last tag is
-    /// removed.
+    /// The topic for customers who gain or lose a tag. It is used while any tags are configured, and when the last tag
+    /// is removed.
     package var tags = "rfm.tags"
-    /// The topics of playbooks (automated campaigns). `actions` receives the actions that become due or are withdrawn.
-    /// `trials` records which customers entered a playbook or were skipped, and the feedback on campaigns. Both are
-    /// used while there are playbooks, and when the last playbook is removed. Feedback alone needs only `trials`.
+    /// The topic for playbook actions that become due or are withdrawn. It is used while any playbooks (automated
+    /// campaigns) are configured, and when the last playbook is removed.
     package var actions = "rfm.actions"
+    /// The topic that records which customers entered a playbook or were skipped, along with campaign feedback. It is
+    /// used whenever `actions` is, and also when feedback is read without any playbooks.
     package var trials = "rfm.trials"
-    /// The topic of merged and erased ids.
+    /// The topic for merged and erased ids.
     package var identity = "rfm.identity"
     /// The topic to which rfmd's commands write their events if `identity` or `erasure` is configured. The intake reads
     /// it like any other source. Without those settings, the commands write directly to `events`.
     package var requests = "rfm.requests"
     /// The topic on which shards pass the states of merged customers to the intake.
     package var relay = "rfm.relay"
-    /// The topic of the digests of erased ids.
+    /// The topic that stores the digests of erased ids.
     package var erased = "rfm.erased"
     package var deadLetters: String
     package var journal: String
     package var versions: String
-    /// The topic to which the intake, the stage that maps and repartitions source records, writes its events.
+    /// The intake's output topic. The intake is the stage that maps and repartitions source records.
     package var events = "rfm.events"
     /// The topic in which the intake stores its own state.
     package var intake = "rfm.intake"
-    /// The topic of the alerts that the cockpit (rfmd's web interface) raises. It is in none of the lists below,
+    /// The topic for alerts raised by the cockpit, rfmd's web interface. It does not appear in any of the lists below,
     /// because the daemon does not use it.
     package var alerts = "rfm.alerts"
 
@@ -44,7 +45,7 @@ package struct OutputTopics: Sendable {
         self.versions = versions
     }
 
-    /// Returns the topic for a ladder's changes. A ladder that is not in `ladders` uses rfm.NAME-changes.
+    /// Returns the topic for a ladder's changes. A ladder that is not in `ladders` uses `rfm.NAME-changes`.
     package func topic(ofLadder name: String) -> String { ladders[name] ?? "rfm.\(name)-changes" }
 
     /// Returns every output that carries events, with its key in `outputs.topics`. Topic creation, transactions,
@@ -61,7 +62,7 @@ package struct OutputTopics: Sendable {
         return outputs
     }
 
-    /// Returns the topics of `eventOutputs` in the same order, without repeats.
+    /// Returns the topics of `eventOutputs` in the same order, without duplicates.
     package func eventTopics(ladders: [LadderSource], using optional: OptionalOutputs) -> [String] {
         var seen: Set<String> = []
         return eventOutputs(ladders: ladders, using: optional).map(\.topic).filter { seen.insert($0).inserted }
@@ -84,7 +85,7 @@ package struct OutputTopics: Sendable {
             + (optional.contains(.erasure) ? [("erased", erased)] : [])
     }
 
-    /// Returns every partition that a batch of these shards may write to, given these ladders.
+    /// Returns every partition that a batch from these shards may write to, given these ladders.
     package func partitions(shards: [Int32], ladders: [LadderSource], using optional: OptionalOutputs)
         -> [TopicPartition]
     {
@@ -95,7 +96,7 @@ package struct OutputTopics: Sendable {
     }
 }
 
-/// The outputs that only some rules need. They are still written for a moment after those rules have been removed.
+/// The outputs that only some rules need. They still receive events briefly after those rules have been removed.
 package struct OptionalOutputs: OptionSet, Sendable {
     package let rawValue: UInt8
 

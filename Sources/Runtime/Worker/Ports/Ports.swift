@@ -2,7 +2,7 @@
 //
 // Each protocol has a real implementation (KafkaTransport) and a simulated one (Simulator). Snapshot storage is in
 // SnapshotPort.swift, and threads are in BackgroundExecutor.swift. All times are in milliseconds. Unless a member says
-// otherwise, only the thread that owns the object may call it.
+// otherwise, it may only be called from the thread that owns the object.
 import Model
 
 /// The reason why a transport call failed. The set of cases is deliberately closed, because the worker has a defined
@@ -10,8 +10,8 @@ import Model
 package enum TransportFailure: Error, Equatable, Sendable {
     /// The call changed nothing and can be retried.
     case retriable(String)
-    /// The transaction failed, or its outcome is unknown. The worker discards its shards and its producer and recovers.
-    /// Despite the name, it does not call Kafka's abort API.
+    /// The transaction failed, or its outcome is unknown. The worker discards its shards and its producer, and then
+    /// recovers. Despite the name of this case, the worker does not call Kafka's abort API.
     case abort(String)
     /// The producer or the static member was fenced, because another instance with the same name has taken over. The
     /// worker reports this and exits.
@@ -24,7 +24,7 @@ package enum TransportFailure: Error, Equatable, Sendable {
     /// how to resolve the problem.
     case denied(String)
 
-    /// The metric label for this failure. It omits the message, to keep the label's cardinality fixed.
+    /// The metric label for this failure. It omits the message, to keep cardinality low.
     package var kind: String {
         switch self {
         case .retriable, .abort: "aborted"
@@ -141,13 +141,13 @@ package protocol Membership: AnyObject, Sendable {}
 
 /// The end offset of a partition, as returned by one request.
 package struct EndOffsetSample: Sendable {
-    /// The last stable offset. For the topic that the intake (rfmd's repartitioning stage) writes, it is the high
-    /// watermark, because a shard must not move past records that an open transaction still hides there.
+    /// The last stable offset, except on the output topic of the intake, rfmd's repartitioning stage. There it is the
+    /// high watermark, because a shard must not move past records that are still hidden by an open transaction.
     package var offset: Int64
     /// The wall-clock time just before the request was sent.
     package var requestedAt: Int64
-    /// Set only for the intake's topic. Everything that the intake's sources contained at this time (in ms) has been
-    /// written below `offset`. It is nil for a partition that is read directly.
+    /// A time in ms. Everything that the intake's sources contained at that time has been written below `offset`. It is
+    /// set only for the intake's topic, and is nil for a partition that is read directly.
     package var sourceWatermark: Int64?
 
     package init(offset: Int64, requestedAt: Int64, sourceWatermark: Int64? = nil) {
@@ -176,8 +176,8 @@ package protocol RecordSource: AnyObject {
     /// Interrupts the current `wait`, or the next one if none is in progress. It may be called from any thread, even
     /// after `close`.
     var wake: @Sendable () -> Void { get }
-    /// Appends at most `limit` fetched records of `partition` to `records`, in offset order, without blocking. If that
-    /// reaches the end of the partition, returns the end offset, which is past any trailing control records.
+    /// Appends at most `limit` fetched records of `partition` to `records`, in offset order, without blocking. If the
+    /// read reaches the end of the partition, returns the end offset, which is past any trailing control records.
     func take(_ partition: TopicPartition, limit: Int, into records: inout [RawRecord]) throws(TransportFailure)
         -> Int64?
     /// Releases records that `take` returned. The caller must not read them again. Their memory may be freed later, and
@@ -190,35 +190,34 @@ package protocol RecordSource: AnyObject {
     /// caught up with its sources yet.
     func isBeingWritten(_ partition: TopicPartition) -> Bool
 
-    /// Returns the latest end offset of an assigned partition, or nil before the first response of this assignment. End
-    /// offsets are requested in the background at least twice a second. The intake's topic gets no sample while the
+    /// Returns the latest end offset of an assigned partition, or nil if none has been received since the assignment.
+    /// End offsets are requested in the background at least twice a second. The intake's topic is not sampled while the
     /// intake is stalled.
     func endOffset(of partition: TopicPartition) -> EndOffsetSample?
 
-    /// Returns the group's committed offsets, omitting partitions that have none. Waits at most 5 s for the offsets to
-    /// become stable, meaning that no open transaction includes them, and then fails as retriable.
+    /// Returns the group's committed offsets, omitting partitions that have none. Waits up to 5 s for the offsets to
+    /// become stable, meaning that no open transaction includes them. Throws `.retriable` on timeout.
     func committedOffsets(_ partitions: [TopicPartition]) throws(TransportFailure) -> [TopicPartition: Int64]
 }
 
 /// Reads whole partitions without a consumer group. It is used for the journal, rules versions and dead letters, and in
 /// tests.
 package protocol LogReader: AnyObject {
-    /// Returns the log start offset and the high watermark. The latter is not the last stable offset, so it lies past
-    /// any open transaction. Waits less than 20 s for the broker, and fails as missing if the partition does not exist.
+    /// Returns the log start offset and the high watermark. Unlike the last stable offset, the high watermark lies past
+    /// any open transaction. Blocks for less than 20 s, and throws `.missing` if the partition does not exist.
     func range(of partition: TopicPartition) throws(TransportFailure) -> (first: Int64, end: Int64)
     /// Returns the partitions that have an open transaction, meaning that their last stable offset is below the high
-    /// watermark. Fails as retriable or missing if that cannot be determined for one of them. Waits less than 20 s for
-    /// the brokers.
+    /// watermark. Throws `.retriable` or `.missing` if any partition cannot be checked. Blocks for less than 20 s.
     func openTransactions(in partitions: [TopicPartition]) throws(TransportFailure) -> [TopicPartition]
     /// Calls `body` for each committed record in `from..<end`, in order, and returns once the reader has reached `end`.
-    /// Waits for open transactions below `end` to finish. If `from` is below the log start offset, reading starts there
-    /// instead. `progress` is called at least once a second.
+    /// Waits for open transactions below `end` to finish. If `from` is below the log start offset, reading starts at
+    /// the log start offset instead. `progress` is called at least once a second.
     func read(
         _ partition: TopicPartition, from: Int64, end: Int64, progress: () throws(TransportFailure) -> Void,
         body: (RawRecord) throws(TransportFailure) -> Void
     ) throws(TransportFailure)
-    /// Serves the client's queued callbacks, which would otherwise accumulate. The owner calls it periodically while it
-    /// is not reading.
+    /// Serves the client's queued callbacks, which would otherwise accumulate. The owner calls it periodically between
+    /// reads.
     func serveCallbacks()
     func close()
 }
@@ -228,7 +227,7 @@ extension LogReader {
     package func serveCallbacks() {}
 }
 
-/// One message of a transaction. Its key and value are ranges of `MessageChunk.bytes`.
+/// One message in a transaction. Its key and value are ranges of `MessageChunk.bytes`.
 package struct OutputMessage: Sendable {
     package var topic: Int
     package var partition: Int32
@@ -257,7 +256,7 @@ package struct OutputMessage: Sendable {
     }
 }
 
-/// A group of consecutive messages of one transaction.
+/// A group of consecutive messages in one transaction.
 package struct MessageChunk {
     package var topics: [String]
     package var bytes: UnsafeRawBufferPointer
@@ -277,7 +276,7 @@ package struct MessageChunk {
 
 /// The consumer offsets that a transaction commits together with its messages.
 package struct InputOffsets: Sendable {
-    /// The next offset to read, for every input partition of every shard in the batch. It is empty if the transaction
+    /// The next offset to read from each input partition, for all shards in the batch. It is empty if the transaction
     /// does not consume on behalf of a group.
     package var offsets: [(TopicPartition, Int64)]
     /// The group metadata, or nil if there are no offsets.
@@ -312,7 +311,7 @@ package protocol TransactionSink: AnyObject {
     /// truncates the message and produces everything again.
     func commit(_ inputs: InputOffsets) throws(TransportFailure) -> CommitOutcome
     /// Sends the produced messages and the offsets, waits until all have arrived, and aborts the transaction. The abort
-    /// markers also end any hanging transaction that the same transactional id left in those partitions.
+    /// markers also end any hanging transaction with the same transactional id in those partitions.
     func abort(_ inputs: InputOffsets) throws(TransportFailure)
     /// Called after a commit. Waits until the brokers have probably written the markers, so that they accept the next
     /// transaction on the first attempt. It may return immediately.
@@ -325,7 +324,8 @@ package protocol TransactionSink: AnyObject {
 }
 
 package enum CommitOutcome: Equatable, Sendable {
-    /// The transaction was committed. `offsets` are those of the tracked messages, in the order they were produced.
+    /// The transaction was committed. `offsets` holds the offsets of the tracked messages, in the order they were
+    /// produced.
     case committed(offsets: [Int64])
     /// Nothing was committed. The messages with these indexes exceed the broker's size limit, or were rejected together
     /// with one that does.
@@ -338,9 +338,9 @@ package enum CommitOutcome: Equatable, Sendable {
 /// Cleans up after a snapshot by deleting old snapshot files and then trimming the journal. Its methods never block,
 /// because another thread does the work.
 package protocol Housekeeper: AnyObject, Sendable {
-    /// Keeps a shard's newest `keep` snapshots, and trims the journal up to the record of the oldest one kept.
-    /// `offsets` maps the batches that the caller knows to their offsets in `journal`. Snapshots from before a rebuild,
-    /// which have a different `genesis` (the id of the journal's first record), do not count towards `keep`.
+    /// Keeps a shard's newest `keep` snapshots, and trims the journal up to the oldest remaining snapshot. `offsets`
+    /// maps batch numbers to offsets in `journal`, for the batches known to the caller. `genesis` is the id of the
+    /// journal's first record. Snapshots from before a rebuild have a different id and do not count towards `keep`.
     func cleanUp(
         group: String, shard: Int32, genesis: Digest, keep: Int, journal: TopicPartition, offsets: [UInt64: Int64])
 }

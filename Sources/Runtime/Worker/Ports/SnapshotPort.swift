@@ -1,6 +1,6 @@
-// The interfaces through which a worker stores and loads snapshots. A snapshot is a file with the state of one shard
-// (the customers of one partition) after a given batch. Recovery loads it and replays the later batches from the
-// journal topic.
+// The interfaces through which a worker stores and loads snapshots. A snapshot is a file that holds a shard's state as
+// of a given batch, and a shard holds the customers of one partition. Recovery loads the snapshot and replays the later
+// batches from the journal topic.
 import Codec
 import Model
 
@@ -27,7 +27,7 @@ package struct SnapshotIdentity: Equatable, Sendable {
         self.journalRecord = journalRecord
     }
 
-    /// Returns the offset from which recovery with this snapshot reads an input.
+    /// Returns the offset at which an input resumes when recovering from this snapshot.
     package func offset(in topic: String) -> Int64? {
         journalRecord.withUnsafeBytes { JournalRecord($0) }?.offsets[topic]
     }
@@ -66,10 +66,10 @@ package protocol SnapshotSink: AnyObject, Sendable {
     /// Queues one chunk without blocking. The background thread compresses, checksums and writes the chunks in order.
     /// After a failure or `drop`, the chunk is discarded.
     ///
-    /// A chunk has at most `Limits.snapshotChunkBytes`. The caller must not touch the buffer afterwards, and is
+    /// A chunk must not exceed `Limits.snapshotChunkBytes`. The caller must not touch the buffer afterwards, and is
     /// responsible for limiting `pending`.
     func write(_ chunk: ByteBuffer)
-    /// Marks the end of the chunks without blocking. `isDurable` becomes true once the file is on disk.
+    /// Signals that there are no more chunks, without blocking. `isDurable` becomes true once the file is on disk.
     func finish()
     /// True once the temporary file is complete and synced.
     var isDurable: Bool { get }
@@ -78,7 +78,7 @@ package protocol SnapshotSink: AnyObject, Sendable {
     /// Gives the file its final name. Call it only when `isDurable` is true and the snapshot's batch is committed.
     ///
     /// It does not block. The background thread renames the file, syncs the directory, and sets `isPublished` or
-    /// `failure`. Calling `drop` or releasing the sink does not undo it.
+    /// `failure`. Calling `drop` or releasing the sink does not cancel the rename.
     func publish()
     /// True once the final name is durable.
     var isPublished: Bool { get }
@@ -95,11 +95,11 @@ package protocol SnapshotStorage: AnyObject, Sendable {
     /// so if this throws, the caller must discard whatever it built from the earlier ones.
     func load(_ identity: SnapshotIdentity, body: (UnsafeRawBufferPointer) throws(SnapshotFailure) -> Void)
         throws(SnapshotFailure)
-    /// Keeps the newest `keep` of a shard's snapshots for which `isCurrent` is true. Once there are that many, deletes
-    /// all older files of the shard.
+    /// Keeps the shard's newest `keep` snapshots that satisfy `isCurrent`. Once there are that many, deletes all of the
+    /// shard's older files.
     ///
-    /// Returns the oldest batch that is kept, up to which the journal may be trimmed. Returns nil while there are fewer
-    /// than `keep`, so that there are always `keep` recovery points.
+    /// Returns the batch number of the oldest remaining snapshot. The journal may be trimmed up to that batch. Returns
+    /// nil while there are fewer than `keep` snapshots, so that trimming always leaves `keep` recovery points.
     ///
     /// `isCurrent` says whether a snapshot belongs to the current journal. Batch numbers restart after a rebuild, and
     /// snapshots from before the rebuild must not displace the new ones.

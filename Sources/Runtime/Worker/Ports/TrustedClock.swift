@@ -3,7 +3,7 @@ import Glibc
 import Synchronization
 
 /// Follows the real-time clock as long as it agrees with the monotonic clock. After a jump, it keeps advancing at the
-/// monotonic rate, and adopts the new time only when that has been stable for `settleMilliseconds`. It may be read from
+/// monotonic rate, and adopts the new time only after it has been stable for `settleMilliseconds`. It may be read from
 /// any thread.
 package final class TrustedClock: Sendable {
     package struct Jump: Sendable, Equatable {
@@ -14,11 +14,11 @@ package final class TrustedClock: Sendable {
     private struct State {
         /// The trusted difference between real time and monotonic time, in ms.
         var offset: Int64
-        /// A different offset that is not trusted yet, and the monotonic time at which it was first seen, in ms.
+        /// A new offset that is not trusted yet, and the monotonic time when it was first seen, in ms.
         var candidate: (offset: Int64, since: Int64)?
     }
 
-    /// A change of up to this many ms counts as an ordinary correction (drift or slewing) and is followed immediately.
+    /// A change of up to this many ms is treated as ordinary drift or slewing, and is adopted immediately.
     private static let toleranceMilliseconds: Int64 = 500
     private let settleMilliseconds: Int64
     /// The monotonic time at which this clock was created, in ms.
@@ -77,13 +77,13 @@ package final class TrustedClock: Sendable {
         }
     }
 
-    /// The jump of the system time that has not been adopted yet, if there is one.
+    /// The system time jump that is waiting to be adopted, if any.
     package var jump: Jump? {
         state.withLock { state in state.candidate.map { Jump(by: $0.offset - state.offset) } }
     }
 
-    /// False while a jump has not been adopted, and for twice `settleMilliseconds` after startup. A machine without a
-    /// battery-backed clock has the correct time only once it reaches a time server.
+    /// True if no jump is pending and at least twice `settleMilliseconds` has passed since startup. The startup delay
+    /// is for machines without a battery-backed clock, whose time is wrong until they reach a time server.
     package var isSteady: Bool {
         let monotonic = sources().monotonic
         return state.withLock { $0.candidate == nil } && monotonic - startedAt >= 2 * settleMilliseconds

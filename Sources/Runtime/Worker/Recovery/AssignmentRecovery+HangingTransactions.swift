@@ -8,15 +8,14 @@ extension AssignmentRecovery {
     /// Brokers normally write markers almost immediately. A transaction that stays open for this many ms may have lost
     /// its markers.
     private static let hangingTimeoutMilliseconds: Int64 = 5_000
-    /// The abort that should end a hanging transaction can lose its markers too, so it is attempted up to this many
-    /// times.
+    /// The maximum number of attempts to abort a hanging transaction. The abort's own markers can be lost too.
     private static let maxAborts = 3
 
-    /// Returns the committed input offsets, once they are stable and no transaction is open in the partitions that
-    /// these shards write to.
+    /// Returns the committed input offsets. It first waits until they are stable and the shards' output partitions have
+    /// no open transactions.
     ///
-    /// The producer is already initialised, so the coordinator knows of no open transaction with its transactional id.
-    /// A transaction that stays open anyway is one of two kinds:
+    /// The producer is already initialised, so the coordinator has no open transaction for its transactional id. Any
+    /// transaction that is still open is one of two kinds:
     ///
     /// - It belongs to another member, which has not finished it yet.
     /// - It belongs to this transactional id, and the coordinator completed it without writing its markers. Recovery
@@ -24,8 +23,9 @@ extension AssignmentRecovery {
     ///
     /// Aborting a new transaction in the same partitions ends the second kind and does not affect the first.
     ///
-    /// Once the offsets are stable, recovery also proceeds if the brokers cannot say whether a transaction is open, or
-    /// if one is still open after the last abort. Reading the journal waits for its open transactions in any case.
+    /// As long as the offsets are stable, recovery proceeds even if the brokers cannot say whether a transaction is
+    /// open, or if one is still open after the last abort. Reading the journal waits for open journal transactions
+    /// anyway.
     func stableOffsets(using optional: OptionalOutputs) throws(WorkerFailure) -> [TopicPartition: Int64] {
         if inputs.isEmpty { return [:] }
         let ladders = session.configuredVersion.version.ladders
@@ -47,7 +47,7 @@ extension AssignmentRecovery {
             if let committed, open?.isEmpty == true { return committed }
             checks += 1
             // Require at least two checks. A single request can take the whole timeout, and its response describes the
-            // state at the time it was sent.
+            // state at the time the request was sent.
             let isOverdue = checks > 1 && clock.elapsed() - since >= AssignmentRecovery.hangingTimeoutMilliseconds
             if isOverdue, let committed, open == nil || abortsLeft == 0 { return committed }
             if isOverdue && abortsLeft > 0 {

@@ -1,6 +1,6 @@
-// Recovers the shards (the customer state of one partition each) of a consumer group assignment. It first reads the
-// committed offsets, the journals (the logs of committed batches) and the rules versions for all of them, and then
-// restores each shard.
+// Recovers the shards of a consumer group assignment. It first reads the committed offsets, journals and rules versions
+// for all shards, and then restores each one. A shard is the customer state of one partition, and its journal is its
+// log of committed batches.
 import Codec
 import Model
 
@@ -22,8 +22,8 @@ struct AssignmentRecovery {
         self.shards = shards
         inputs = shards.flatMap { index in session.topics.map { TopicPartition(topic: $0, partition: index) } }
         var options = session.options
-        // `--rebuild` only applies to the worker's first recovery in this process. The operator has not accepted any
-        // loss that happens later.
+        // `--rebuild` only applies to the worker's first recovery in this process. Passing it does not mean that the
+        // operator accepts later losses too.
         options.allowsRebuild = options.allowsRebuild && !session.control.hasRecovered
         self.options = options
         let (member, reader) = (session.member, session.reader)
@@ -52,12 +52,12 @@ struct AssignmentRecovery {
                 options.topics.versions, group: options.group, session.reader, progress: context.progress)
             session.ports.fits.updateIfNewer(fits)
         } catch { throw .transport(error) }
-        // Also check the output topics that only earlier rules used. Removing a tag or a playbook emits events, so
-        // those topics may still hold an open transaction of an earlier session.
+        // Also check output topics that were used by earlier rules but not by the current ones. Removing a tag or a
+        // playbook emits events, so those topics may still hold an open transaction from an earlier session.
         let used = journals.reduce(configured) { $0.union($1.optionalOutputs(in: session.versions.stored)) }
         if used != configured { _ = try stableOffsets(using: used) }
-        // Choose the fit (the statistics that rules use) now. Every fit that these journals refer to was published
-        // before they were read, so no shard goes back to an older fit.
+        // Choose the fit, which holds the statistics that rules use. By the time the journals were read, every fit they
+        // refer to had been published, so no shard goes back to an older fit.
         session.versions.refreshFit(from: session.ports.fits)
         var recovered: [RecoveredShard] = []
         for (index, journal) in zip(shards, journals) {
@@ -102,8 +102,8 @@ struct AssignmentRecovery {
     /// Checks that the journal and the committed offsets have not changed since they were read, and throws `.abort` if
     /// they have.
     ///
-    /// A refusal stops the worker for good, so it must not result from reads that were made at different times. If this
-    /// member was paused for long enough, another member owns the shard by now and has kept committing.
+    /// A refusal stops the worker permanently, so it must not be caused by inconsistent reads taken at different times.
+    /// If this member was paused for long enough, another member owns the shard by now and has kept committing.
     private func checkUnchanged(
         _ index: Int32, _ journal: JournalHistory, _ committed: [TopicPartition: Int64]
     ) throws(WorkerFailure) {

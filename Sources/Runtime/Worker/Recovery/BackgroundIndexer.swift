@@ -1,7 +1,8 @@
-// Builds the customer index on a background executor while the worker restores further customers from a snapshot.
+// Builds the customer index on a background executor while the worker continues restoring customers from a snapshot.
 import Engine
 
-/// Only one thread may call this class. The executor shares nothing with it but `completed`, which `lock` guards.
+/// This class must be used from a single thread. Only `completed` is shared with the executor, and it is guarded by
+/// `lock`.
 final class BackgroundIndexer: @unchecked Sendable {
     private let executors: any ExecutorFactory
     private let executor: any BackgroundExecutor
@@ -16,7 +17,8 @@ final class BackgroundIndexer: @unchecked Sendable {
 
     deinit { executor.end() }
 
-    /// Submits the customers restored since the last call for indexing. Call it repeatedly during the restore.
+    /// Submits a job to index the customers that were restored since the last call. Call it repeatedly during the
+    /// restore.
     func index(_ engine: Engine) {
         guard let work = engine.takeIndexingTask() else { return }
         submitted += 1

@@ -1,7 +1,7 @@
-// Decides whether the existing state allows the settings `identity` (merging customer ids) and `erasure` (deleting a
-// person's data) to be added or removed. Either setting routes every input through the intake, the stage that maps and
-// repartitions records. The check runs before the process creates a topic or starts the intake, so that a refused start
-// changes nothing.
+// Checks whether the `identity` and `erasure` settings can be added or removed, given the existing state. `identity`
+// merges customer ids, and `erasure` deletes a person's data. Either setting routes every input through the intake, the
+// stage that maps and repartitions records. The check runs before the process creates any topics or starts the intake,
+// so nothing has changed if it refuses to start.
 import Codec
 import Intake
 import Model
@@ -18,7 +18,7 @@ package struct IdentityCheck: Sendable {
         (merges, erases) = (configured.mergesCustomers, configured.erasesCustomers)
     }
 
-    /// Returns false if `run` has nothing to read. `existing` holds the partition count of each topic.
+    /// Returns true if `run` has anything to check. `existing` holds the partition count of each topic.
     package func isNeeded(existing: [String: Int32]) -> Bool {
         lacksErasure(existing) || addsIdentity(existing) || mayLeaveIntake(existing)
     }
@@ -37,7 +37,7 @@ package struct IdentityCheck: Sendable {
         !directInputs.isEmpty && [topics.requests, topics.intake, topics.journal].allSatisfy { existing[$0] != nil }
     }
 
-    /// Throws if the process must not start. The ranges of `reader` must end at the last stable offset.
+    /// Throws if the process must not start. The ranges that `reader` reports must end at the last stable offset.
     package func run(existing: [String: Int32], _ reader: any LogReader) throws(WorkerFailure) {
         if lacksErasure(existing) { try checkNobodyIsErased(reader) }
         guard addsIdentity(existing) || mayLeaveIntake(existing) else { return }
@@ -59,8 +59,8 @@ package struct IdentityCheck: Sendable {
         do throws(TransportFailure) { try erased.refresh(reader) } catch { throw .transport(error) }
         if erased.list.isEmpty { return }
         throw .misconfigured(
-            "the topic '\(topics.erased)' lists erased customers, who could come back: add 'erasure' to the configuration. "
-                + "If the topic belongs to another group, set outputs.topics.erased to another name")
+            "the topic '\(topics.erased)' lists erased customers, whose data could reappear: add 'erasure' to the configuration. "
+                + "If the topic belongs to another group, set outputs.topics.erased to a different name")
     }
 
     private func checkDirectInputs(_ reader: any LogReader) throws(WorkerFailure) {

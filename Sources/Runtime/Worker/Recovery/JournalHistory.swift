@@ -1,6 +1,6 @@
-// Reads and validates the journal of one shard (the customer state of one partition) for recovery. The journal is a
-// topic partition with one record per committed batch. A genesis is the record of batch 0, with which a new or rebuilt
-// state begins.
+// Reads and validates a shard's journal for recovery. A shard is the customer state of one partition, and its journal
+// is a topic partition with one record per committed batch. Every new or rebuilt state begins with a genesis, which is
+// the record for batch 0.
 import Codec
 import Model
 
@@ -21,7 +21,7 @@ struct JournalHistory {
 
     var last: Entry? { entries.last }
 
-    /// The offset of each record, by batch.
+    /// Maps batch numbers to journal offsets.
     var offsets: [UInt64: Int64] { Dictionary(entries.map { ($0.record.batch, $0.offset) }) { $1 } }
 
     /// Returns the optional output topics that these batches may have used, according to the rules version that was
@@ -36,7 +36,7 @@ struct JournalHistory {
     /// markers are still being written.
     ///
     /// Refuses a journal that belongs to another consumer group. If two groups start at the same time, both write a
-    /// genesis. The first one owns the journal, and the other group's genesis is ignored.
+    /// genesis. The group that writes first owns the journal, and the other group's genesis is ignored.
     static func read(
         _ partition: TopicPartition, of group: String, _ reader: any LogReader,
         progress: () throws(TransportFailure) -> Void
@@ -94,8 +94,8 @@ struct JournalHistory {
         }
     }
 
-    /// Returns the index of the entry that a snapshot was taken at, or nil if the committed journal has no identical
-    /// record.
+    /// Returns the index of the entry that matches a snapshot exactly, or nil if the committed journal has no such
+    /// entry.
     func index(of identity: SnapshotIdentity) -> Int? {
         entries.firstIndex {
             $0.record.batch == identity.batch && $0.record.chain == identity.chain && $0.bytes == identity.journalRecord

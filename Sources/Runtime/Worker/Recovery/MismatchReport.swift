@@ -1,12 +1,12 @@
-// Saves diagnostic data when a batch that is replayed from the journal topic gives a different result than when it was
-// committed. Replay must be deterministic, so this always indicates a bug.
+// Saves diagnostic data when replaying a batch from the journal topic does not reproduce the committed result. Replay
+// must be deterministic, so this always indicates a bug.
 import Codec
 import Engine
 import Model
 
 enum MismatchReport {
-    /// Saves both journal records and the replayed effects (the engine's decisions) next to the snapshots, and returns
-    /// the error message for the operator.
+    /// Saves both journal records and the replayed effects next to the snapshots, and returns an error message for the
+    /// operator. The effects are the engine's decisions.
     static func save(
         expected: JournalRecord, replayed: JournalRecord, _ shard: Shard, _ storage: any SnapshotStorage, group: String
     ) -> String {

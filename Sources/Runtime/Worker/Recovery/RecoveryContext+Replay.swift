@@ -1,18 +1,18 @@
 // Queues committed batches from the journal topic for replay on a shard (the customer state of one partition). It first
-// checks that this build of rfmd may replay them, which depends on the rules engine of the build that wrote them.
+// checks that this build of rfmd may replay the batches, which depends on the rules engine revision that wrote them.
 import Codec
 import Engine
 import Model
 
 extension RecoveryContext {
-    /// Queues `records` for replay on the shard. If their rules versions add inputs, sets the start offsets of those
-    /// inputs on the shard. Returns the known start offsets of those versions' inputs. `last` is the latest known
-    /// record of the journal.
+    /// Queues `records` for replay on the shard. If the records install rules versions that add inputs, also sets the
+    /// shard's start offsets for those inputs. Returns the known start offsets for all inputs of the installed
+    /// versions. `last` is the latest known journal record.
     func planReplay(
         _ shard: Shard, _ records: ArraySlice<JournalRecord>, upTo last: JournalRecord
     ) throws(RecoveryError) -> [String: Int64] {
         shard.acceptsDifferences = try checkEngine(of: records, upTo: last)
-        // The start offsets of the inputs of the rules versions that these batches install.
+        // Start offsets by topic, for every input of a rules version that these batches install.
         var added: [String: Int64] = [:]
         for record in records {
             for (sliceIndex, slice) in record.slices.enumerated() where slice.installsVersion {
@@ -28,8 +28,8 @@ extension RecoveryContext {
         return added
     }
 
-    /// Throws unless this build may replay these batches, and returns true if an older engine wrote any of them. `last`
-    /// is the latest known record of their journal.
+    /// Throws if this build may not replay these batches. Returns true if any of them was written by an older engine.
+    /// `last` is the latest known journal record.
     @discardableResult
     func checkEngine(of records: ArraySlice<JournalRecord>, upTo last: JournalRecord) throws(RecoveryError) -> Bool {
         var hasOlderEngine = false
@@ -48,8 +48,9 @@ extension RecoveryContext {
 
     /// Returns the error for a batch that this build may not replay.
     ///
-    /// Normally the operator can run the other build again, which replays its batches and writes a snapshot. That is
-    /// impossible if this build has committed batches since. Only a later snapshot can then provide the state.
+    /// Normally the operator can run the other build again, which replays its batches and writes a snapshot. That no
+    /// longer works once this build has committed batches of its own. In that case, the state can only be restored from
+    /// a later snapshot.
     private func engineMismatch(_ record: JournalRecord, _ version: Version, upTo last: JournalRecord)
         throws(RecoveryError)
         -> RecoveryError
@@ -75,8 +76,8 @@ extension Version {
 }
 
 extension JournalRecord {
-    /// Returns the start offset of an input that was added by the slice at `sliceIndex`. That is the start of its range
-    /// in the next slice, or else its offset at the end of the batch.
+    /// Returns the start offset of an input that was added by the slice at `sliceIndex`. This is the start of the
+    /// input's range in the next slice, or failing that, the input's offset at the end of the batch.
     fileprivate func startOffset(of topic: String, after sliceIndex: Int, _ version: Version) -> Int64? {
         guard let input = version.mappings.firstIndex(where: { $0.topic == topic }) else { return nil }
         let next = slices[(sliceIndex + 1)...].first

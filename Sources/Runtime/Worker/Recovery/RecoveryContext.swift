@@ -1,5 +1,5 @@
-// The dependencies that are needed to recover a shard (the customer state of one partition), and the broker requests
-// that recovery makes, with their retries.
+// The dependencies for recovering a shard (the customer state of one partition). Also wraps the broker requests that
+// recovery makes, adding retries.
 import Codec
 import Engine
 import Model
@@ -9,7 +9,7 @@ import Rules
 enum RecoveryError: Error {
     /// The state is lost. The operator can accept the loss with `--rebuild`.
     case lost(String)
-    /// Only another build of rfmd can read a rules version, or replay a batch, that the state depends on.
+    /// The state depends on a rules version or a batch that only another build of rfmd can read or replay.
     case otherEngine(String)
     case failure(WorkerFailure)
 }
@@ -31,14 +31,14 @@ struct RecoveryContext {
     let progress: () throws(TransportFailure) -> Void
     /// Like `progress`, but also waits briefly. It is called between retries.
     let pause: () throws(TransportFailure) -> Void
-    /// Tells the watchdog that the thread is alive, in code that cannot throw.
+    /// Tells the watchdog that the thread is alive. Use it in code that cannot throw.
     let feedWatchdog: () -> Void
-    /// Whether batches that were written by an older revision of the rules engine may be replayed. A follower does not
-    /// replay them, because equal results do not prove that its state equals the daemon's.
+    /// Whether to replay batches written by an older revision of the rules engine. A follower never does, because
+    /// matching results would not prove that its state matches the daemon's.
     var replaysOlderEngines = false
 
-    /// How long a broker may report a missing topic, or an end offset below the one already read, before recovery
-    /// treats that as permanent, in ms.
+    /// How long recovery retries before treating a missing topic or a truncated log as permanent, in ms. A log looks
+    /// truncated if its end offset is below the offset already read.
     private static let staleMetadataMilliseconds: Int64 = 10_000
 
     /// Returns the log start offset and the high watermark of a partition.
@@ -63,7 +63,7 @@ struct RecoveryContext {
         }
     }
 
-    /// Returns the latest `decided_at` time among the events that a shard has sent to the topics of a rules version.
+    /// Returns the latest `decided_at` time that a shard has written to this rules version's event topics.
     func latestSentAt(_ shard: Int32, of version: Version) throws(RecoveryError) -> Int64? {
         let topics = topics.eventTopics(of: version)
         let partitions = topics.sorted().map { TopicPartition(topic: $0, partition: shard) }
@@ -95,8 +95,8 @@ struct RecoveryContext {
         }
     }
 
-    /// Returns a rules version that a journal refers to, either from the cache or from the records last read from
-    /// rfm.versions.
+    /// Returns a rules version that a journal refers to, looking first in the cache and then in the records last read
+    /// from `rfm.versions`.
     func version(_ digest: Digest) throws(RecoveryError) -> KnownVersion {
         if let known = versions[digest] { return known }
         guard let bytes = versions.stored[digest] else {

@@ -1,16 +1,16 @@
-// Finds the time up to which events were already sent, by reading the output topics. `rfmd run --rebuild` needs this to
-// avoid sending them again if the journal topic, which normally records that time, is lost.
+// Reads the output topics to find the time up to which events have already been sent. The journal topic normally
+// records that time. If the journal is lost, `rfmd run --rebuild` uses this instead to avoid resending events.
 import Model
 
 enum SentEvents {
-    /// How many offsets at the end of each partition are scanned. The tail is enough, because events are written almost
-    /// in order of decision time.
+    /// The number of offsets to scan at the end of each partition. The tail is enough, because events are written
+    /// almost in order of decision time.
     private static let tailLength: Int64 = 10_000
     private static let fieldPrefix = Array("\"decided_at\":\"".utf8)
     /// The length of a timestamp such as `2026-11-23T10:00:00.123Z`.
     private static let timestampLength = 24
 
-    /// Returns the latest `decided_at` among the newest events of these partitions, in ms, or nil if there is none.
+    /// Returns the latest `decided_at` among the newest events in these partitions, in ms, or nil if there is none.
     static func latest(
         in partitions: [TopicPartition], _ reader: any LogReader, progress: () throws(TransportFailure) -> Void
     ) throws(TransportFailure) -> Int64? {

@@ -1,17 +1,17 @@
 // Recovers one shard (the customer state of one partition). It either restores the last state that was committed to the
-// journal topic, or starts an empty state with a new genesis, which is the first journal record. This is the only way
-// in which a worker obtains a shard.
+// journal topic, or starts an empty state with a new genesis, which is the first journal record. Workers always obtain
+// their shards this way.
 //
-// Correctness depends on the order of the steps that come before:
+// For correctness, the caller must first perform these steps in order:
 //
 // 1. Initialise the producer. This completes any transaction that an older producer with the same transactional id left
 //    open.
 // 2. Read the committed offsets, waiting until they are stable.
 // 3. Read the journal, up to a high watermark that is requested after step 2.
-// 4. Read the rules versions and the published fits (the statistics that rules use).
+// 4. Read the rules versions and the published fits, which hold the statistics that rules use.
 //
-// The shard's previous owner cannot commit anything that these reads miss, because the broker rejects offsets from an
-// older group generation.
+// These reads cannot miss a commit by the shard's previous owner, because the broker rejects offsets from an older
+// group generation.
 import Codec
 import Model
 import Rules
@@ -37,7 +37,7 @@ struct ShardRecoveryInputs {
 struct RecoveredShard {
     var shard: Shard
     var point: RecoveryPoint
-    /// The offsets of the journal records, by batch.
+    /// Maps batch numbers to journal offsets.
     var journalOffsets: [UInt64: Int64] = [:]
     /// The reason why the previous state was discarded, if the shard was rebuilt.
     var rebuildReason: String?
@@ -85,7 +85,7 @@ struct ShardRecovery {
         guard let last = recoveryInputs.journal.last?.record else {
             throw .lost(
                 recoveryInputs.journal.wasNeverCommitted
-                    ? "its journal is empty, although it has run before (there are committed offsets or snapshots)"
+                    ? "its journal is empty, although the shard has run before (there are committed offsets or snapshots)"
                     : "its journal no longer contains any records")
         }
         try checkCommittedOffsets(last)
@@ -129,8 +129,8 @@ struct ShardRecovery {
 
     // MARK: Starting from a new genesis
 
-    /// Starts the shard from a new genesis if the operator accepted the loss with `--rebuild`, and refuses to continue
-    /// otherwise.
+    /// Starts the shard from a new genesis if the operator has accepted the loss with `--rebuild`. Otherwise refuses to
+    /// continue.
     private func rebuild(_ reason: String) throws(WorkerFailure) -> RecoveredShard {
         // A snapshot that is unreadable now may be readable on the next attempt, so the state does not count as lost
         // yet.
@@ -180,8 +180,8 @@ struct ShardRecovery {
             genesis.rebuiltUpTo = max(previous.clock ?? .min, previous.genesis.rebuiltUpTo)
         }
         if let latestSentAt { genesis.rebuiltUpTo = max(genesis.rebuiltUpTo, latestSentAt) }
-        // Refuse a topic that was recreated and ends before these offsets. No events were ever sent for its records, so
-        // they must not be muted as if they had been.
+        // Refuse a topic that was recreated and ends before these offsets. Its records would be muted as already sent,
+        // although no events were ever sent for them.
         for (topic, offset) in genesis.rebuiltOffsets.sorted(by: { $0.key < $1.key }) where startOffsets[topic] != nil {
             _ = try context.range(of: input(topic), readUpTo: offset)
         }

@@ -14,8 +14,8 @@ struct ShardRestore {
     let journal: JournalHistory
     /// The shard's snapshots that appear to be complete, newest first.
     let snapshots: [SnapshotIdentity]
-    /// The failure of a snapshot that is unreadable now but may be readable later. While there is one, the state does
-    /// not count as lost.
+    /// The error from a snapshot that is unreadable now but may be readable later. While this is set, the state is not
+    /// considered lost.
     private(set) var transientFailure: SnapshotFailure?
 
     /// `listing` holds the contents of this shard's snapshot directory.
@@ -31,8 +31,8 @@ struct ShardRestore {
 
     private func reportUnusable(_ reason: String) { context.observe(.snapshotUnusable(shard: index, reason: reason)) }
 
-    /// Returns the shard as of its newest usable snapshot, or else its genesis. The batches from there to `last`, the
-    /// journal's last record, are queued for replay.
+    /// Restores the shard from its newest usable snapshot, or from its genesis if there is none. Queues the later
+    /// batches for replay, up to `last`, the journal's last record.
     mutating func restore(upTo last: JournalRecord) throws(RecoveryError) -> (Shard, RecoveryPoint) {
         for identity in snapshots {
             guard let entryIndex = journal.index(of: identity) else {
@@ -40,8 +40,7 @@ struct ShardRestore {
                 continue
             }
             let record = journal.entries[entryIndex].record
-            // Run these checks before the slow load of the file, because a follower retries a failed restore
-            // repeatedly.
+            // Run these checks first, because loading the file is slow and a follower keeps retrying a failed restore.
             try checkRetained(record.offsets, after: record.batch, to: last)
             try context.checkEngine(of: ArraySlice(journal.entries[(entryIndex + 1)...].map(\.record)), upTo: last)
             guard let shard = try load(identity, record) else { continue }
@@ -59,7 +58,7 @@ struct ShardRestore {
         return (shard, .genesis)
     }
 
-    /// Returns the refusal for a state that is lost, with the steps that the operator can take.
+    /// Returns the error to report when the state is lost, including the steps that the operator can take.
     func refusal(lost reason: String) -> WorkerFailure {
         let remedy = transientFailure.map {
             "A snapshot that may contain the missing state cannot be read: \($0.text). Fix that problem or delete the file, then start rfmd again"
@@ -67,8 +66,7 @@ struct ShardRestore {
         return .refused("shard \(index) cannot be recovered: \(reason). \(remedy ?? Worker.rebuildInstructions)")
     }
 
-    /// Checks that no configured input was recreated, and that retention has not deleted any record that is still
-    /// unread.
+    /// Checks that no configured input was recreated, and that retention has not deleted any unread records.
     func checkUnreadRecords(_ last: JournalRecord) throws(RecoveryError) {
         var lost: String?
         for topic in context.versions.configured.version.mappings.map(\.topic) {
@@ -150,8 +148,8 @@ struct ShardRestore {
                 throw .damaged(file: file, reason: error.reason)
             }
         } catch {
-            // Wait for the indexer. It may still be working on this state, and would keep its memory alive while the
-            // next snapshot loads.
+            // Wait for the indexer. It may still be working on this state, and would keep that memory allocated while
+            // the next snapshot loads.
             _ = indexer.wait()
             if let recoveryError { throw recoveryError }
             reportUnusable(error.text)

@@ -1,9 +1,10 @@
-// Decides whether this build may take over a consumer group's state from a build with another revision of the rules
-// engine (docs/development/decisions/0045). It runs before the process writes anything, because the other build cannot
-// start again once this one has committed a batch.
+// Decides whether this build may take over a consumer group's state from a build with a different rules engine revision
+// (docs/development/decisions/0045). It runs before the process writes anything, because the other build cannot start
+// again once this one has committed a batch.
 //
-// It restores every shard (the customer state of one partition) as a worker would, replays the batches that no snapshot
-// covers, and discards the result. It covers all shards of the group, whichever process they will be assigned to.
+// The check restores every shard as a worker would, replays the batches after its last snapshot, and discards the
+// result. A shard is the customer state of one partition. All of the group's shards are checked, regardless of which
+// process they will be assigned to.
 import Codec
 import Model
 import Rules
@@ -12,8 +13,8 @@ package struct UpgradeCheck {
     private let context: RecoveryContext
     private let makeSource: () throws(TransportFailure) -> any RecordSource
 
-    /// The ranges of `reader` must end at the last stable offset, because nothing has aborted the transactions that a
-    /// crash left open yet. `makeSource` creates a consumer that joins no group.
+    /// The ranges that `reader` reports must end at the last stable offset, because transactions left open by a crash
+    /// have not been aborted yet. `makeSource` creates a consumer that does not join a group.
     package init(
         group: String, topics: OutputTopics, configured: Version, storage: any SnapshotStorage, reader: any LogReader,
         makeSource: @escaping () throws(TransportFailure) -> any RecordSource, observe: @escaping (WorkerEvent) -> Void
@@ -39,7 +40,8 @@ package struct UpgradeCheck {
         try readVersions()
         if context.versions.stored.keys.allSatisfy(isOfThisRelease) { return }
         var restores: [ShardRestore] = []
-        // Once a shard has a batch of this engine, an older engine can no longer start and write the missing snapshots.
+        // Once this engine has committed a batch to any shard, an older engine can no longer start and write the
+        // missing snapshots.
         var acceptsDifferences = false
         for index in 0..<count {
             // List the snapshots first, because the other build may still be running and writing newer ones.
@@ -48,11 +50,11 @@ package struct UpgradeCheck {
             guard let last = journal.last?.record else { continue }
             if context.versions.stored[last.version] == nil { try readVersions() }
             // Accept if this release has already committed a batch for the group. The other build cannot start any
-            // more, so a refusal would leave the group without any build that runs.
+            // more, so a refusal would leave the group with no build that can run.
             if isOfThisRelease(last.version) { return }
             if storedVersion(last.version)?.hasCompatibleEngine == true { acceptsDifferences = true }
-            // Skip a shard that has neither a local snapshot nor a complete journal to restore from. Its snapshots may
-            // be on another host, and the process there checks it.
+            // Skip the shard if there is neither a local snapshot nor a complete journal to restore it from. Its
+            // snapshots may be on another host, in which case the process on that host checks it.
             let mayBeOnAnotherHost =
                 journal.entries.first?.record.batch != 0 && listing.damaged.isEmpty
                 && !listing.usable.contains { journal.index(of: $0) != nil }
@@ -78,8 +80,8 @@ package struct UpgradeCheck {
     }
 
     /// Returns true if this release wrote the rules version. Comparing the engine revision is not enough: release 0.1.0
-    /// (commit 27faa4e) has the same one, but cannot read the rules versions that this release writes. Only the newer
-    /// versions have `readsSignsOfLife` set.
+    /// (commit 27faa4e) has the same revision, but cannot read the rules versions that this release writes. Only these
+    /// newer rules versions have `readsSignsOfLife` set.
     private func isOfThisRelease(_ digest: Digest) -> Bool {
         storedVersion(digest).map { $0.hasCompatibleEngine && $0.readsSignsOfLife } ?? false
     }
@@ -98,8 +100,8 @@ package struct UpgradeCheck {
         } catch {
             switch error {
             case .lost(let reason):
-                // If the journal has grown, the other build is still running the shard. Nothing is lost then: that
-                // build has only replaced the listed snapshots with newer ones.
+                // If the journal has grown, the other build is still running the shard. In that case nothing is lost.
+                // That build has simply replaced the listed snapshots with newer ones.
                 if try readJournal(of: restore.index).end != restore.journal.end { return }
                 throw restore.refusal(lost: reason)
             case .otherEngine(let reason): throw .refused("\(reason). \(Worker.otherBuildInstructions)")
@@ -113,8 +115,8 @@ package struct UpgradeCheck {
         guard let differing else { return }
         let engine = context.versions[shard.versionDigest]?.version.engineDescription ?? "another engine"
         throw .refused(
-            "shard \(shard.index): no snapshot covers batch \(differing), which an rfmd with \(engine) committed, and this rfmd "
-                + "gets different results from its records. This start has written nothing. To upgrade without differences: "
+            "shard \(shard.index): no snapshot covers batch \(differing), which was committed by an rfmd with \(engine), and this rfmd "
+                + "gets different results when replaying it. Nothing has been written. To upgrade without differences: "
                 + "(1) install the previous release again and start it; (2) wait until 'systemctl status rfmd' shows a lag of 0; "
                 + "(3) run 'systemctl stop rfmd' on every instance, which writes the snapshots; (4) install this release and start it. "
                 + "If instances have separate snapshot folders, first copy the others' snapshots into this one and try again. "
@@ -122,7 +124,7 @@ package struct UpgradeCheck {
         )
     }
 
-    /// Replays the shard's queued batches, and stops at the first whose results differ from the committed ones.
+    /// Replays the shard's queued batches, and returns the first one that does not reproduce its committed result.
     private func firstDifferingBatch(of shard: Shard) throws(TransportFailure) -> UInt64? {
         guard shard.isReplaying else { return nil }
         shard.acceptsDifferences = false

@@ -1,13 +1,13 @@
-// Receives decoded events in place of an engine, for commands that keep events in order to apply them later.
+// Receives decoded events in place of an engine, for commands that store events and apply them later.
 import Codec
 import Engine
 
 package struct EventCollector {
-    /// Whether an imported order is dated back to when it was placed (see `RecordDecoder.backdateImportedOrder`).
+    /// Whether an imported order is backdated to when it was placed (see `RecordDecoder.backdateImportedOrder`).
     let backdatesImportedOrders: Bool
     /// Receives each decoded event. The event is valid only during the call.
     let receive: (EngineInput) -> Void
-    /// Receives each step of an erasure or a merge, with its customer.
+    /// Receives each erasure or merge step, along with the customer id.
     package let receiveControl: (ControlRecord, UnsafeRawBufferPointer) -> Void
 
     package init(

@@ -36,8 +36,8 @@ struct InputBuffer {
     /// The total size of the buffered keys and values.
     var bufferedBytes: Int { records[head...].reduce(0) { $0 + $1.bytes } }
 
-    /// Returns how many of the next records fit into one slice. It counts at most `maxRecords`, and stops after the
-    /// record that brings their size to `maxBytes`.
+    /// Returns how many of the next records fit into one slice. Counting stops at `maxRecords`, or as soon as the total
+    /// size reaches `maxBytes`.
     func count(maxRecords: Int, maxBytes: Int) -> Int {
         var (count, bytesLeft) = (0, maxBytes)
         while count < min(maxRecords, bufferedCount) && bytesLeft > 0 {
@@ -49,11 +49,11 @@ struct InputBuffer {
 
     /// Returns the end offset of a slice that takes the next `taken` records.
     ///
-    /// A slice that empties the buffer also covers the transaction markers after its last record. If the offset stayed
-    /// before a marker and retention deleted that marker, it would look as if a record had been lost.
+    /// A slice that empties the buffer also covers the transaction markers after its last record. If the offset stopped
+    /// short of a marker and retention deleted that marker, it would look as if a record had been lost.
     ///
-    /// A slice of `maxRecords` records is the exception. On replay it may fill the buffer, which leaves no room for the
-    /// next record, and only that record would show that the markers have been passed.
+    /// A slice of `maxRecords` records is the exception. On replay, such a slice may fill the buffer. There would then
+    /// be no room for the next record, which is the only evidence that the markers have been passed.
     func end(taking taken: Int, maxRecords: Int) -> Int64 {
         if taken == bufferedCount && taken < maxRecords { return readUpTo }
         return taken == 0 ? nextOffset : records[head + taken - 1].offset + 1
@@ -71,9 +71,9 @@ struct InputBuffer {
         self = InputBuffer(partition, from: nextOffset)
     }
 
-    /// Returns the time as of which this input is known to be completely fetched. Returns nil if fetching has not
-    /// reached the sampled end offset, or if the sample is too old at `wallTime`. For the topic that the intake (rfmd's
-    /// repartitioning stage) writes, the result is limited to the time up to which the intake has read its sources.
+    /// Returns the time up to which this input is known to be fully fetched. Returns nil if fetching has not reached
+    /// the sampled end offset, or if the sample is stale at `wallTime`. For the output topic of the intake, rfmd's
+    /// repartitioning stage, the result is capped at the time up to which the intake has read its sources.
     func caughtUpAt(_ sample: EndOffsetSample?, wallTime: Int64) -> Int64? {
         guard let sample, readUpTo >= sample.offset, wallTime - sample.requestedAt <= Limits.endOffsetMaxAgeMilliseconds
         else {
@@ -84,8 +84,8 @@ struct InputBuffer {
 }
 
 extension [InputBuffer] {
-    /// Returns the lag of each input whose end offset is known, and the total in records. The total is nil if any end
-    /// offset is unknown.
+    /// Returns the lag of each input that has a known end offset, and the total lag in records. The total is nil if any
+    /// end offset is unknown.
     func lag(_ source: any RecordSource) -> (partitions: [PartitionLag], records: Int64?) {
         let known = compactMap { $0.lag(source) }
         return (known, known.count == count ? known.reduce(0) { $0 + $1.records } : nil)

@@ -1,19 +1,20 @@
-// Applies control records, with which the intake (the stage that maps and repartitions source records) instructs a
-// shard to erase or merge customers. They do not depend on the rules version, because a shard may read one before it
-// has installed the version that turned the feature on.
+// Applies control records, which tell a shard to erase or merge customers. They are written by the intake, the stage
+// that maps and repartitions source records. Control records are independent of the rules version, because a shard may
+// read one before it has installed the version that enables the feature.
 import Codec
 import Engine
 import Model
 
-/// The state of a customer who was merged away and removed from this shard. It is written to the relay topic, from
-/// which the intake forwards it to the shard of the surviving customer.
+/// The state of a customer who was merged into another customer and removed from this shard. It is written to the relay
+/// topic, from which the intake forwards it to the shard of the surviving customer.
 package struct Handover: Equatable, Sendable {
     package var customer: [UInt8]
     package var record: ControlRecord
 }
 
 extension RecordApplier {
-    /// Applies a record that the event decoder has rejected, if it is a control record. Otherwise returns `rejection`.
+    /// Handles a record that the event decoder rejected. If it is a control record, applies it. Otherwise returns
+    /// `rejection`.
     @inline(never)
     func applyControl(_ value: UnsafeRawBufferPointer?, _ context: RecordContext, else rejection: Rejection)
         -> Disposition

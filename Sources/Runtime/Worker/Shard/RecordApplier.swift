@@ -1,35 +1,37 @@
-// Decodes and validates input records and applies them to the engine, which holds the customers of one partition (a
-// shard) and evaluates the rules. Live processing, journal replay and file input all use this code.
+// Decodes and validates input records and applies them to the engine. The engine holds one shard, the customers of one
+// partition, and evaluates the rules. Live processing, journal replay and file input all use this code.
 import Codec
 import Engine
 import Model
 
 /// Everything about a record except its value.
 package struct RecordContext {
-    /// The index of the record's input in the mappings of the rules version.
+    /// The record's input, as an index into the rules version's mappings.
     package var input: Int
     package var key: UnsafeRawBufferPointer?
     /// The Kafka timestamp in ms, or nil if the broker supplied none.
     package var timestamp: Int64?
-    /// The wall-clock time at which the record's slice (the group of records applied with it) was created, in ms.
+    /// When the record's slice was created, in wall-clock ms. A slice is a group of records that are applied together.
     package var wallTime: Int64
-    /// True if the record is below the offset that had been committed before a rebuild, so its events were already
-    /// sent.
+    /// True if the record's offset had already been committed before a rebuild, which means that its events were
+    /// already sent.
     package var wasSentBefore = false
     /// True if the record has the `rfm-backfill` header.
     package var isBackfill = false
-    /// True if that header has the value `told`. The import sets it on an order that rfmd may have received before.
+    /// True if the `rfm-backfill` header has the value `told`. An import sets this value on orders that rfmd may have
+    /// received before.
     package var isReimported = false
     /// True if the record has the `rfm-adds-to-order` header. The purchase is then another line of a known order,
     /// regardless of how its input is configured.
     package var addsToOrder = false
     /// True if the record has the `undatedHeader`.
     package var isUndated = false
-    /// The CloudEvents attributes from the record's headers, if it has any and its input is configured to read them.
+    /// The CloudEvents attributes from the record's headers, if any. They are set only if the input is configured to
+    /// read them.
     package var attributes: CloudEventAttributes?
 
-    /// The header that marks an order update whose `updated_at` was not in the source record, but was added by the
-    /// intake (the stage that maps and repartitions source records).
+    /// The header that marks an order update whose source record had no `updated_at`. The field was filled in by the
+    /// intake, the stage that maps and repartitions source records.
     package static let undatedHeader = "rfm-undated"
 
     package init(input: Int, key: UnsafeRawBufferPointer?, timestamp: Int64?, wallTime: Int64) {
@@ -58,8 +60,8 @@ package struct RecordContext {
     }
 }
 
-/// The decoders and the engine of one shard under one rules version. Installing another version in the engine requires
-/// a new applier.
+/// A shard's decoders and engine for one rules version. Installing another version in the engine requires a new
+/// applier.
 package final class RecordApplier {
     package let engine: Engine
     package let version: Version
@@ -69,14 +71,14 @@ package final class RecordApplier {
     /// erase and merge customers.
     let controlTopic: String?
     let controlInput: Int?
-    /// The states of the customers who were merged away since the caller last emptied this array.
+    /// The state of each customer who was merged into another since the caller last emptied this array.
     package var handovers: [Handover] = []
     private let usesWallClock: Bool
     private let maxFuture: Int64
     /// The time of the latest event that was passed to a collector. It stands in for the engine's clock.
     private var latestCollectedTime: Int64?
-    /// How far the local clock may be behind before it causes a record to be rejected, in ms. One day is more than any
-    /// time zone error.
+    /// How far the local clock may run behind before records are rejected, in ms. One day is more than any time zone
+    /// error.
     static let clockTolerance: Int64 = 86_400_000
 
     package init(engine: Engine, version: Version, controlTopic: String? = nil) {
@@ -91,7 +93,7 @@ package final class RecordApplier {
     }
 
     /// The number of attribute and dimension values that the decoders could not use or the engine could not store. The
-    /// decoders' part starts at zero in each new applier.
+    /// decoders' counts restart from zero with each new applier.
     package var droppedPortraitValues: UInt64 {
         decoders.reduce(engine.droppedPortraitValues) { $0 + $1.droppedPortraitValues }
     }
@@ -101,7 +103,7 @@ package final class RecordApplier {
         apply(value, context, decoders[context.input])
     }
 
-    /// Applies one Kafka record with the decoder of its input. The loop over a slice passes the decoder in, because
+    /// Applies one Kafka record with the decoder of its input. The per-record loop passes the decoder in, because
     /// looking it up would cost a retain and release per record.
     func apply(_ value: UnsafeRawBufferPointer?, _ context: RecordContext, _ decoder: RecordDecoder) -> Disposition {
         switch decoder.decode(value, headers: context.attributes) {
@@ -147,8 +149,8 @@ package final class RecordApplier {
     ///
     /// An event that is too far ahead of the wall clock is rejected, because one device with a wrong clock would
     /// otherwise advance the time for all customers. If `isKeyed` is true, the record's key must equal its customer id.
-    /// An event or an order update that is dated after `cutoff` is skipped. If there is a `collector`, the event is
-    /// passed to it and not to the engine.
+    /// Events and order updates dated after `cutoff` are skipped. If `collector` is set, it receives the event instead
+    /// of the engine.
     package func applyStandalone(
         _ value: UnsafeRawBufferPointer?, _ context: RecordContext, isKeyed: Bool, cutoff: Int64? = nil,
         mutesBackfill: Bool = false, collector: EventCollector? = nil
@@ -160,8 +162,8 @@ package final class RecordApplier {
             guard context.input == controlInput, let record = ControlRecord(value) else { return .rejected(rejection) }
             if record.kind != .erase, let cutoff, record.time ?? .min > cutoff { return .skipped }
             if let key = context.key { collector?.receiveControl(record, key) }
-            // Discard the state that a `leave` record returns. The topic already holds the `join` record that carries
-            // it.
+            // Discard the state that a `leave` record returns. The topic already holds a `join` record with the same
+            // state.
             defer { handovers = [] }
             return self.apply(record, context, mute: mutesBackfill && context.isBackfill ? .backfill : .none)
         case .event: return apply(isPending: false)
@@ -242,7 +244,7 @@ package final class RecordApplier {
         case .click: .click
         case .order: .order
         case .profile, .feedback: .profile
-        case .erase: preconditionFailure("the decoder rejects a request to erase")
+        case .erase: preconditionFailure("the decoder should have rejected the erase request")
         }
     }
 }

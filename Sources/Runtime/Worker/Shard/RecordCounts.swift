@@ -1,4 +1,4 @@
-// The outcomes of records, and their counters: accepted + duplicates + rejected + skipped = consumed.
+// Record outcomes and their counters: accepted + duplicates + rejected + skipped = consumed.
 import Codec
 
 /// The outcome of applying one record.
@@ -6,7 +6,7 @@ package enum Disposition: Equatable {
     case accepted
     /// The record was accepted, but it is a refund whose order has not arrived yet.
     case unmatchedRefund
-    /// The record was accepted, and is a step of an erasure or a merge instead of an event.
+    /// The record was accepted, but it is an erasure or merge step rather than an event.
     case control
     case duplicate
     case skipped
@@ -19,9 +19,9 @@ package struct RecordCounts: Sendable, Equatable {
     package var duplicates: UInt64 = 0
     package var skipped: UInt64 = 0
     package var rejected: UInt64 = 0
-    /// The accepted records that are refunds for an order that was not known yet.
+    /// The number of accepted refunds whose order had not arrived yet.
     package var unmatchedRefunds: UInt64 = 0
-    /// The rejected records, indexed by the raw value of `RejectionReason`.
+    /// The number of rejected records, indexed by the raw value of `RejectionReason`.
     package var reasons = [UInt64](repeating: 0, count: 32)
 
     package init() {}
@@ -57,7 +57,7 @@ package struct RecordCounts: Sendable, Equatable {
 /// The record counts of one topic, with a breakdown by event kind.
 package struct TopicRecordCounts: Sendable, Equatable {
     package var records = RecordCounts()
-    /// The counts by the raw value of `Mapping.Kind`.
+    /// The counts, indexed by the raw value of `Mapping.Kind`.
     private var kinds = SIMD8<UInt64>.zero
 
     package init() {}

@@ -1,5 +1,5 @@
 // Applies a slice to a shard (the customer state of one partition). A slice is one step of processing, with a range of
-// offsets for each input. Its records are applied in order, and then the timers that are due fire.
+// offsets for each input. Its records are applied in order, and then any due timers are fired.
 import CMemory
 import Codec
 import Engine
@@ -7,7 +7,7 @@ import Model
 
 extension Shard {
     /// Applies a slice and adds it to the pending batch. The slice comes from `cutSlice` or from the journal. Rejected
-    /// records become dead letters of the batch. `headers` returns a record's headers, and `release` receives the
+    /// records are added to the batch as dead letters. `headers` returns a record's headers, and `release` receives the
     /// records once they have been applied.
     func apply(_ slice: Slice, headers: (RawRecord) -> [RecordHeader], release: (ArraySlice<RawRecord>) -> Void) {
         beginSection()
@@ -63,9 +63,9 @@ extension Shard {
         let end: Int
         /// Records below this offset were committed before a rebuild.
         let sentUpTo: Int64
-        /// The indexes up to which the engine has prefetched the records' customers, and up to which the decoder has
-        /// parsed ahead.
+        /// The index up to which the engine has prefetched customer state.
         var prefetchedUpTo: Int
+        /// The index up to which the decoder has parsed ahead.
         var readAhead: Int
         var counts = TopicRecordCounts()
 
@@ -114,16 +114,16 @@ extension Shard {
         }
     }
 
-    /// Measures how long the event that was just decoded took to reach Kafka. For an order update, the delay counts
-    /// from the time of the update.
+    /// Measures how long the event that was just decoded took to reach Kafka. For an order update, the delay is
+    /// measured from the time of the update.
     private func noteLateness(_ decoder: RecordDecoder, _ timestamp: Int64) {
         let event = decoder.event.pointee
         let occurredAt = event.kind == .order ? decoder.orderState.pointee.updatedAt : event.occurredAt
         if let occurredAt, !event.isBackfill { lateness.add(max(0, timestamp - max(0, occurredAt))) }
     }
 
-    /// Makes the engine prefetch the state of the customers in the next records. This needs no decoding, because the
-    /// key of a valid record is the customer id.
+    /// Tells the engine to prefetch customer state for the upcoming records. This needs no decoding, because the key of
+    /// a valid record is the customer id.
     @inline(__always)
     private func prefetchCustomers(
         to engine: Engine, _ records: UnsafeBufferPointer<RawRecord>, _ prefetchedUpTo: inout Int, upTo end: Int
@@ -137,8 +137,8 @@ extension Shard {
         }
     }
 
-    /// How many records the prefetch of record bytes runs ahead of the prefetch of customer state. Another thread wrote
-    /// those bytes some time ago, so they are unlikely to be in this CPU's cache.
+    /// Record bytes are prefetched this many records ahead of customer state. Another thread wrote the bytes some time
+    /// ago, so they are unlikely to be in this CPU's cache.
     private static let prefetchDistance = 8
     /// The maximum number of cache lines to prefetch from a record's value.
     private static let maxPrefetchLines = 4

@@ -1,6 +1,6 @@
 // Chooses ("cuts") the next slice of a shard, the customer state of one partition. A slice is one step of processing: a
 // range of offsets for each input, and possibly a time to advance the clock to. The choice depends on the buffered
-// records and the end offsets of the inputs.
+// records and the inputs' end offsets.
 import Codec
 import Engine
 import Model
@@ -22,12 +22,12 @@ extension Shard {
         return engine.hasDue(at: max(clock, caughtUpAt ?? clock)) ? slice : nil
     }
 
-    /// Returns true if the shard has only seen backfill (old records that emit no events), so that its clock is still
-    /// before `emitFrom` although the wall clock has passed it. A rules version installed now would emit no events, so
-    /// the clock must first advance to the end of the backfill period.
+    /// Returns true if the clock must advance to the end of the backfill period before `next` is installed. Backfill
+    /// means old records that emit no events. If a shard has seen nothing else, its clock is still before `emitFrom`
+    /// even after the wall clock has passed that time, so a rules version installed now would emit no events.
     ///
     /// Returns false if `next` changes only the inputs, `identity` or `erasure`. Such a version has no events to emit,
-    /// and an input that moves to the intake (the repartitioning stage) may still hold backfill.
+    /// and an input that moves to the intake, the repartitioning stage, may still hold backfill.
     func mustEndBackfill(before next: Version, wallTime: Int64) -> Bool {
         guard applier.version.clockMode == .wall, let clock = engine.clock else { return false }
         guard clock < engine.emitFrom && engine.emitFrom <= wallTime && inputs.allSatisfy({ $0.bufferedCount == 0 })
@@ -40,8 +40,8 @@ extension Shard {
     }
 
     /// Returns an empty slice that advances the clock to the end of the backfill period or beyond. Returns nil until
-    /// all inputs are known to be completely read up to that time. An input that `next` removes is no longer fetched, so
-    /// it is not waited for.
+    /// all inputs are known to be completely read up to that time. Inputs that `next` removes are ignored, because they
+    /// are no longer fetched.
     func sliceEndingBackfill(before next: Version, wallTime: Int64, endOffsets: [EndOffsetSample?]) -> Slice? {
         let caughtUpTimes = zip(inputs, endOffsets).compactMap { input, end in
             next.mappings.contains { $0.topic == input.partition.topic }
@@ -54,7 +54,8 @@ extension Shard {
         return slice
     }
 
-    /// True if transaction markers were fetched after an input's last record, and its next offset is still before them.
+    /// True if an input's next offset has not moved past the transaction markers that were fetched after its last
+    /// record.
     var hasTrailingMarkers: Bool { inputs.contains { $0.bufferedCount == 0 && $0.readUpTo > $0.nextOffset } }
 
     /// Returns a slice without records, which only moves the offsets past trailing transaction markers.
@@ -71,8 +72,8 @@ extension Shard {
         return inputs.contains { input in input.records[input.head...].contains { ($0.timestamp ?? .min) > latest } }
     }
 
-    /// Returns how many records of each input can be applied now. To merge the inputs by timestamp, a record has to
-    /// wait until every other input either has a buffered record or is known to be at its end.
+    /// Returns how many records of each input can be applied now. The inputs are merged by timestamp, so a record has
+    /// to wait until every other input either has a buffered record or is known to be at its end.
     private func applicableCounts(wallTime: Int64, caughtUpTimes: [Int64?]) -> [Int] {
         let hasDueTimers = engine.clock.map { engine.hasDue(at: $0) } ?? false
         let maxRecords =

@@ -1,6 +1,6 @@
 // Replays committed batches on a shard (the customer state of one partition). The journal topic lists each batch's
-// slices, the offset ranges that were applied in one step. The shard applies them again without producing anything, and
-// checks that each batch has the same result as before.
+// slices, which are the offset ranges that were applied in one step. The shard applies them again without producing
+// anything, and checks that each batch has the same result as before.
 import Codec
 import Engine
 import Model
@@ -16,7 +16,7 @@ extension Shard {
         case mismatch(committed: JournalRecord, replayed: JournalRecord)
     }
 
-    /// Applies the next slice of the journal, and verifies the batch if that was its last slice.
+    /// Applies the next slice of the journal, and verifies the batch after its last slice.
     func replayNextSlice(
         _ versions: VersionCache, headers: (RawRecord) -> [RecordHeader], release: (ArraySlice<RawRecord>) -> Void
     ) -> ReplayResult {
@@ -26,8 +26,8 @@ extension Shard {
             guard let version = versions[slice.version] else {
                 preconditionFailure("the journal refers to a rules version that recovery did not load")
             }
-            // Fire any due timers before the version is installed. If an older engine wrote the journal, it may have
-            // had none due at this point although this engine has.
+            // Fire any due timers before the version is installed. This engine may have timers due at a point where the
+            // older engine that wrote the journal had none.
             while !engine.isSettled { engine.finishSlice(advancingTo: nil) }
             install(version, slice: slice)
         } else {

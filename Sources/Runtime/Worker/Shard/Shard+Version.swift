@@ -1,12 +1,12 @@
-// Switches a shard (the customer state of one partition) to a new rules version, after checking that it is compatible
-// with the active one. A rules version consists of the rules, the input mappings and the limits.
+// Switches a shard (the customer state of one partition) to a new rules version, after checking that the new version is
+// compatible with the active one. A rules version consists of the rules, the input mappings and the limits.
 import Codec
 import Engine
 import Model
 
 extension Shard {
-    /// The rules version that a new one must be compatible with. During replay, this is the version that will be active
-    /// when the replay ends.
+    /// The rules version to check new versions against for compatibility. During replay, this is the version that will
+    /// be active when the replay ends.
     var lastVersion: Digest { replayQueue.last?.version ?? versionDigest }
 
     /// Throws if `next` is incompatible with the shard's state. The error says how to resolve the problem.
@@ -24,8 +24,8 @@ extension Shard {
         if let problem { throw .misconfigured("shard \(index): \(problem)") }
     }
 
-    /// Installs a rules version, which takes a slice of its own. An input that the version adds resumes from
-    /// `removedInputs` if it was read before, and otherwise starts at its offset in `startOffsets`.
+    /// Installs a rules version, which takes a slice of its own. If the version adds an input that was read before,
+    /// that input resumes from `removedInputs`. Any other new input starts at its offset in `startOffsets`.
     func install(_ known: KnownVersion, slice: Slice) {
         engine.install(known.rules, limits: known.version.limits)
         applier = RecordApplier(engine: engine, version: known.version, controlTopic: applier.controlTopic)

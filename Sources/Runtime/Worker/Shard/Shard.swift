@@ -1,6 +1,6 @@
 // A shard holds the customer state for one partition index across all input topics, and the records that are waiting to
-// be applied to it. Applied records accumulate in a pending batch. Sealing closes that batch for its commit, and
-// creates a record for the journal topic from which recovery can replay it.
+// be applied to it. Applied records accumulate in a pending batch. Sealing closes the batch so that it can be
+// committed, and creates the journal record that recovery uses to replay it.
 import Codec
 import Engine
 import Model
@@ -23,10 +23,9 @@ final class Shard {
     var versionDigest: Digest
     /// The previous rules version. It is needed until the active one has been applied to every customer.
     var previousVersion: Digest?
-    /// The input buffers, sorted by topic name like the mappings of the rules version.
+    /// The input buffers, sorted by topic name to match the rules version's mappings.
     var inputs: [InputBuffer]
-    /// The inputs that an earlier rules version had and the active one does not, by topic. They keep the offset at
-    /// which they would resume.
+    /// Inputs that have been removed from the rules, by topic. Each keeps the offset at which it would resume.
     var removedInputs: [String: InputBuffer] = [:]
     /// The topics that are being fetched, or nil for all inputs. Only their offsets are committed. A topic that was
     /// removed from the configuration may be deleted before the new rules version is installed, and the brokers would
@@ -38,12 +37,12 @@ final class Shard {
     private(set) var sealed: JournalPosition
     /// The newest batch that has a snapshot, as far as this process knows.
     var lastSnapshotBatch: UInt64?
-    /// The journal batches that still have to be replayed. They are committed, but not yet part of this state.
+    /// The journal batches that remain to be replayed. They are committed, but not yet part of this state.
     var replayQueue: ArraySlice<JournalRecord> = []
-    /// Whether a replayed batch may differ from the committed one. It may if the replay includes batches of an older
-    /// engine (docs/development/decisions/0045).
+    /// Whether a replayed batch may differ from the committed one. This is allowed when the replay includes batches
+    /// from an older engine (docs/development/decisions/0045).
     var acceptsDifferences = false
-    /// The replayed batches that did differ.
+    /// The numbers of the replayed batches that differed from the committed ones.
     private(set) var differingBatches: [UInt64] = []
     var pending = ShardBatch()
     /// The record counts since the status was last published, by topic.
@@ -87,7 +86,7 @@ final class Shard {
 
     // MARK: Reading
 
-    /// Moves fetched records into the input buffers, as far as they have room. Returns false if no input advanced.
+    /// Moves fetched records into the input buffers, up to their capacity. Returns false if no input advanced.
     func read(from source: any RecordSource) throws(TransportFailure) -> Bool {
         var didRead = false
         for index in inputs.indices {
@@ -102,8 +101,8 @@ final class Shard {
         return didRead
     }
 
-    /// The Kafka timestamp of the oldest buffered record, in ms. If no record is buffered yet, the shard's clock serves
-    /// as the estimate of how far behind it is.
+    /// The Kafka timestamp of the oldest buffered record, in ms. If no record is buffered yet, the shard's clock is
+    /// used instead to estimate how far behind the shard is.
     var oldestPendingTimestamp: Int64? {
         let known = inputs.compactMap(\.oldestTimestamp).min()
         return known ?? engine.clock
@@ -138,8 +137,8 @@ final class Shard {
     }
 
     /// The offsets to commit for the consumer group. Every batch must include at least one, because the offset commit
-    /// is how the group fences a zombie. If none of the active inputs is being fetched, this uses the offsets of the
-    /// topics that are.
+    /// is how the group fences a zombie. If none of the active inputs is being fetched, this falls back to the offsets
+    /// of the topics in `fetchedTopics`.
     private var offsetsToCommit: [(TopicPartition, Int64)] {
         guard let fetchedTopics else { return inputs.map { ($0.partition, $0.nextOffset) } }
         let read = inputs.filter { fetchedTopics.contains($0.partition.topic) }.map { ($0.partition, $0.nextOffset) }
@@ -150,7 +149,7 @@ final class Shard {
         }
     }
 
-    /// The shard's part for batch 0, which is committed in a separate transaction. It was sealed when the shard was
+    /// The shard's part of batch 0, which is committed in a separate transaction. It was sealed when the shard was
     /// created.
     var genesisPart: SealedBatch.Part {
         SealedBatch.Part(
@@ -159,8 +158,8 @@ final class Shard {
             journal: sealed.record, offsets: inputs.map { ($0.partition, $0.nextOffset) })
     }
 
-    /// Seals a replayed batch, which is already committed, and returns nil. If the batch differs from the committed
-    /// one and may not, returns its journal record instead and changes nothing.
+    /// Seals a replayed batch, which is already committed. Returns nil on success. If the batch differs from the
+    /// committed one and `acceptsDifferences` is false, returns the replayed journal record and changes nothing.
     func sealReplayed() -> JournalRecord? {
         guard let expected = replayQueue.first else { preconditionFailure("no batch is being replayed") }
         var (record, bytes) = journalRecord()

@@ -1,10 +1,10 @@
-// The uncommitted work of one shard (the customer state of one partition), which becomes its part of the next
-// transaction. It consists of slices (the offset ranges applied in each step), effects (events that are not encoded
-// yet) and dead letters.
+// A shard's uncommitted work, which becomes its part of the next transaction. A shard is the customer state of one
+// partition. The work consists of slices, effects and dead letters. Slices are the offset ranges applied in each step,
+// and effects are events that have not been encoded yet.
 import Codec
 import Model
 
-/// A copy of a rejected record for the dead letter topic. It is made before the record is released.
+/// A copy of a rejected record for the dead letter topic. The copy is made before the record is released.
 package struct DeadLetter {
     /// The prefix of the headers that rfmd adds to a dead letter, modelled on Kafka Connect's `__connect.errors.`.
     package static let headerPrefix = "__rfmd.errors."
@@ -26,14 +26,14 @@ package struct DeadLetter {
 /// One shard's share of the pending batch.
 struct ShardBatch {
     var slices: [Slice] = []
-    /// The engine's encoded effects. Each entry of `sections` gives the byte offset from which a rules version applies
-    /// to them.
+    /// The engine's encoded effects. They may span several rules versions.
     var effects = ByteBuffer(capacity: 1 << 14)
+    /// The byte offset in `effects` at which each rules version takes over.
     var sections: [(from: Int, version: Digest)] = []
     var deadLetters: [DeadLetter] = []
-    /// The states of customers who leave this shard in a merge, encoded for the relay topic.
+    /// The state of each customer who leaves this shard in a merge, encoded for the relay topic.
     private(set) var handovers: [(customer: [UInt8], value: [UInt8])] = []
-    /// The rejections, handovers and record counts, which the batch digest covers in addition to the effects.
+    /// The encoded rejections, handovers and record counts. The batch digest covers these as well as the effects.
     var outcomes = ByteBuffer(capacity: 256)
     var records = 0
     /// The Kafka timestamp of the batch's oldest record, in ms.
@@ -41,7 +41,7 @@ struct ShardBatch {
 
     var isEmpty: Bool { slices.isEmpty }
 
-    /// The memory that the effects, dead letters and handovers hold until they are committed, in bytes.
+    /// The memory used by the effects, dead letters and handovers until they are committed, in bytes.
     var bytes: Int { effects.count + deadLetterBytes + handoverBytes }
     private var handoverBytes = 0
     private(set) var deadLetterBytes = 0

@@ -4,10 +4,10 @@ import Engine
 import Model
 
 final class SnapshotProgress {
-    /// The time budget of one step, in ms.
+    /// The time budget per step, in ms.
     private static let stepMilliseconds: Int64 = 2
-    /// A slice that fires this many timers takes several ms, during which no record is applied. To avoid making that
-    /// pause longer, the step after it encodes only one chunk.
+    /// A slice that fires this many timers takes several ms, during which no record is applied. To avoid prolonging
+    /// that pause, the next snapshot step encodes only one chunk.
     private static let longSliceTimerCount: UInt64 = 500
 
     let batch: UInt64
@@ -28,8 +28,8 @@ final class SnapshotProgress {
         case failed(SnapshotFailure)
     }
 
-    /// Starts a snapshot of the current state. The shard's batch must have just been closed for its commit, with
-    /// nothing applied since.
+    /// Starts a snapshot of the current state. The shard's batch must have just been sealed for commit, with nothing
+    /// applied since.
     init(_ shard: Shard, group: String, storage: any SnapshotStorage, clock: TrustedClock) throws(SnapshotFailure) {
         precondition(shard.pending.isEmpty, "a snapshot must start at the end of a batch")
         batch = shard.sealed.batch
@@ -61,15 +61,16 @@ final class SnapshotProgress {
         } catch { throw Engine.CorruptState(reason: "the header is truncated") }
     }
 
-    /// Returns true if the snapshot buffer is full. No slice may then be applied until the writer has caught up.
+    /// Returns true if the snapshot buffer is full. In that case, no slice may be applied until the writer has caught
+    /// up.
     func isFull(_ engine: Engine) -> Bool { engine.snapshotBufferedBytes + sink.pending > bounds.snapshotBufferBytes }
 
     /// Encodes the next chunks and queues them for writing. Publishes the file once it is on disk and its batch is
     /// committed.
     func step(_ engine: Engine, isCommitted: Bool) -> State {
         if let failure = sink.failure { return .failed(failure) }
-        // Shorten the step after many timers, unless the engine is holding many copies of changed customers. The
-        // snapshot must then keep going, or its buffer would fill up and block the worker.
+        // Shorten the step if many timers have just fired, unless the engine is holding many copies of changed
+        // customers. In that case the snapshot must keep going, or its buffer would fill up and block the worker.
         let shortensStep =
             engine.firedDeadlines - firedAtLastStep >= SnapshotProgress.longSliceTimerCount
             && engine.snapshotBufferedBytes < bounds.snapshotBufferBytes / 8

@@ -1,5 +1,5 @@
 // Caches compiled rules versions by their hash: the configured one, and the older ones that journal replay needs. It
-// also tracks which of them this session has written to the topic rfm.versions. A version includes its fit, the
+// also tracks which of them this session has written to the `rfm.versions` topic. A version includes its fit, the
 // published statistics that its rules use.
 import Codec
 import Model
@@ -18,12 +18,12 @@ struct KnownVersion {
 final class VersionCache {
     private let source: String
     private var known: [Digest: KnownVersion] = [:]
-    /// The contents of rfm.versions when it was last read, by digest. An entry is only decoded when it is needed.
+    /// The contents of `rfm.versions` when it was last read, by digest. An entry is only decoded when it is needed.
     var stored: [Digest: [UInt8]] = [:]
     private var written: Set<Digest> = []
-    /// The configured rules version as it was given, and the same version with the fit that is in force.
+    /// The configured rules version, both as given and with the active fit applied.
     private var configuredVersion: (given: KnownVersion, fitted: KnownVersion)?
-    /// The published fits from which the fit in force was chosen.
+    /// The published fits from which the active fit was chosen.
     private(set) var fits: PublishedFits?
 
     /// `source` is the CloudEvents `source` attribute.
@@ -31,7 +31,7 @@ final class VersionCache {
 
     subscript(digest: Digest) -> KnownVersion? { known[digest] }
 
-    /// The configured rules version with the fit that is in force. Every shard should be running it.
+    /// The configured rules version with the active fit applied. Every shard should be running this version.
     var configured: KnownVersion {
         guard let configuredVersion else { preconditionFailure("a follower has no configured rules version") }
         return configuredVersion.fitted
@@ -43,7 +43,7 @@ final class VersionCache {
         configuredVersion = (given, try add(fitted, bytes: fitted.encoded))
     }
 
-    /// Chooses the fit of the configured rules version again, if more of rfm.versions has been read since last time.
+    /// Reselects the fit for the configured rules version, if more of `rfm.versions` has been read since the last call.
     func refreshFit(from catalog: FitCatalog) {
         guard let current = catalog.current, current.end != fits?.end, let given = configuredVersion?.given else {
             return
@@ -54,8 +54,8 @@ final class VersionCache {
         }
     }
 
-    /// Compiles and caches a rules version, and returns it. Throws if this build rejects its rules, even though the
-    /// build that wrote them accepted them.
+    /// Compiles and caches a rules version, and returns it. Throws if this build rejects the rules, which can happen
+    /// even though another build accepted them.
     @discardableResult
     func add(_ version: Version, bytes: [UInt8]) throws(RulesetProblem) -> KnownVersion {
         let digest = Digest(of: bytes)
@@ -68,7 +68,7 @@ final class VersionCache {
         return entry
     }
 
-    /// Reads all of rfm.versions, up to the high watermark. Returns the fits that it holds for `group`.
+    /// Reads all of `rfm.versions`, up to the high watermark. Returns the fits that it holds for `group`.
     @discardableResult
     func readStored(
         _ topic: String, group: String, _ reader: any LogReader, progress: () throws(TransportFailure) -> Void
@@ -90,9 +90,9 @@ final class VersionCache {
         return published
     }
 
-    /// Returns those of `digests` that the next batch must write to rfm.versions, and marks them as written. A session
-    /// writes each version with the first batch that uses it. If that batch fails to commit, the session ends and the
-    /// next session writes the version again.
+    /// Returns the versions in `digests` that the next batch must write to `rfm.versions`, and marks them as written. A
+    /// session writes each version with the first batch that uses it. If that batch fails to commit, the session ends
+    /// and the next session writes the version again.
     func takeUnwritten(_ digests: Set<Digest>) -> [KnownVersion] {
         let new = digests.subtracting(written).sorted { ($0.high, $0.low) < ($1.high, $1.low) }
         written.formUnion(digests)

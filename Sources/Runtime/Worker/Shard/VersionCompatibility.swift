@@ -7,8 +7,8 @@ import Rules
 package enum VersionCompatibility {
     package typealias CompiledVersion = (version: Version, rules: Ruleset)
 
-    /// The error message for enabling `identity` (merging customer ids) on an old state in which each shard hashes
-    /// order ids with its own key.
+    /// The error message shown when `identity`, which merges customer ids, is enabled on state from an earlier release.
+    /// In such state, each shard hashes order ids with its own key.
     package static let identityNeedsRecount =
         "'identity' needs a recount. An earlier release created this state and hashed order ids differently in each shard, so an "
         + "order that two merged customers share would count twice. Run 'rfmd recount', or remove 'identity'"
@@ -26,7 +26,7 @@ package enum VersionCompatibility {
             switch error {
             case .longerWindow(let days, let rules):
                 return
-                    "\(rules.joined(separator: ", ")) \(rules.count == 1 ? "needs" : "need") a window longer than the \(days) days of history that are kept. Use at most \(days) days, or "
+                    "\(rules.joined(separator: ", ")) \(rules.count == 1 ? "needs" : "need") a window longer than the \(days) days of retained history. Use at most \(days) days, or "
                     + "rebuild the state from the inputs: \(Worker.resetInstructions)"
             case .otherHalfLives:
                 return

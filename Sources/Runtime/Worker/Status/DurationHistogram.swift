@@ -1,9 +1,9 @@
 // A histogram of durations with fixed buckets.
 
 package struct DurationHistogram: Sendable, Equatable {
-    /// Bucket bounds in ms. `short` is for rfmd's own operations. `long` is for event delays, since an event may sit on
-    /// a phone for a day before it is sent.
+    /// Bucket bounds for rfmd's own operations, in ms.
     package static let short: [Int64] = [5, 10, 25, 50, 100, 250, 500, 1_000, 2_500, 5_000, 10_000, 30_000]
+    /// Bucket bounds for event delays, in ms. An event may sit on a phone for a day before it is sent.
     package static let long: [Int64] = [
         100, 1_000, 10_000, 60_000, 600_000, 3_600_000, 21_600_000, 86_400_000, 604_800_000,
     ]

@@ -1,4 +1,5 @@
-// Rate-limits the reports of an ongoing condition. The first is due immediately, and the rest at growing intervals.
+// Rate-limits reports about an ongoing condition. The first report is due immediately, and later ones at increasing
+// intervals.
 
 package struct Reminder: Sendable {
     private static let firstIntervalMilliseconds: Int64 = 30_000

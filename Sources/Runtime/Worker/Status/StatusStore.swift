@@ -13,7 +13,7 @@ package struct PartitionLag: Sendable, Equatable {
 }
 
 package struct WorkerStatus: Sendable, Equatable {
-    /// The name of the ladder (customer segmentation) whose customer counts per tier appear in the status.
+    /// The name of the ladder (customer segmentation) that provides the per-tier customer counts in the status.
     package static let tierLadder = "tier"
 
     package enum Phase: String, Sendable {
@@ -33,16 +33,17 @@ package struct WorkerStatus: Sendable, Equatable {
         package var clock: Int64?
         package var customers: Int
         package var stateBytes: Int
-        /// The number of input records that are unapplied or in the pending batch, or nil if an end offset is unknown.
+        /// The number of input records that have not been applied or are still in the pending batch. It is nil if any
+        /// end offset is unknown.
         package var lag: Int64?
         /// The Kafka timestamp of the oldest waiting record in ms, or the shard's clock if none is buffered. It is nil if
         /// there is no lag or the time is unknown.
         package var waitingSince: Int64?
         package var isReplaying: Bool
-        /// The last snapshot of this shard that the worker wrote.
+        /// The last snapshot that this worker wrote for the shard.
         package var snapshot: Snapshot?
-        /// When the oldest batch that no snapshot covers was committed, in ms of `TrustedClock.elapsed`. It is nil if
-        /// the newest snapshot covers everything.
+        /// The commit time of the oldest batch that is not in a snapshot yet, in ms on the `TrustedClock.elapsed`
+        /// clock. It is nil if the newest snapshot covers everything.
         package var unsavedSince: Int64?
         /// The lag of each input whose end offset is known.
         package var inputs: [PartitionLag] = []
@@ -53,7 +54,7 @@ package struct WorkerStatus: Sendable, Equatable {
     }
 
     package struct Snapshot: Sendable, Equatable {
-        /// When the snapshot was published, in ms of `TrustedClock.elapsed`.
+        /// When the snapshot was published, in ms on the `TrustedClock.elapsed` clock.
         package var writtenAt: Int64
         package var milliseconds: Int64
         package var bytes: Int
@@ -62,26 +63,27 @@ package struct WorkerStatus: Sendable, Equatable {
     /// Counters and histograms that accumulate from the start of the process.
     package struct Totals: Sendable, Equatable {
         package var batches: UInt64 = 0
-        /// The number of committed events and dead letters.
+        /// The number of committed events.
         package var events: UInt64 = 0
+        /// The number of committed dead letters.
         package var deadLetters: UInt64 = 0
-        /// How often the worker started a new session after a failure.
+        /// The number of times the worker started a new session after a failure.
         package var recoveries: UInt64 = 0
-        /// How often a shard had to wait for a slow snapshot before applying more records.
+        /// The number of times a shard had to wait for a slow snapshot before applying more records.
         package var snapshotWaits: UInt64 = 0
         package var snapshotFailures: UInt64 = 0
-        /// The number of timers that fired. Each re-evaluates a customer only because time has passed.
+        /// The number of timers that fired. A timer re-evaluates a customer purely because time has passed.
         package var deadlines: UInt64 = 0
         /// The number of attribute and dimension values that could not be used or stored.
         package var droppedPortraitValues: UInt64 = 0
         /// The time from sealing a batch until its commit is confirmed.
         package var commits = DurationHistogram()
-        /// The time from the Kafka timestamp of a batch's oldest record until the commit of its events is confirmed.
+        /// The time from a batch's oldest Kafka timestamp until its events are confirmed as committed.
         package var emissions = DurationHistogram()
-        /// The time from creating a batch's first slice (group of records) until the commit of its records is
-        /// confirmed.
+        /// The time from creating a batch's first slice until its records are confirmed as committed. A slice is a
+        /// group of records.
         package var processing = DurationHistogram()
-        /// The time from when an event occurred until the Kafka timestamp of its record.
+        /// The delay between an event's occurrence and its Kafka timestamp.
         package var lateness = DurationHistogram(bounds: DurationHistogram.long)
         package var sent = SentCounts()
         /// The number of failed transactions, by `TransportFailure.kind`.
@@ -117,7 +119,7 @@ package struct WorkerStatus: Sendable, Equatable {
     package var counts: RecordCounts { topics.total }
     package var totals = Totals()
     package var connectionProblem: String?
-    /// How long the last recovery took until every shard was processing new records, in ms.
+    /// The duration of the last recovery in ms, measured until every shard was processing new records.
     package var recoveryMilliseconds: Int64?
     /// The state limits that have caused a record to be rejected since the process started.
     package var limitsReached: Set<LimitReached> = []
@@ -125,7 +127,7 @@ package struct WorkerStatus: Sendable, Equatable {
     /// The unmapped record kinds that have already been reported, by topic. Only the first few are kept.
     package var skippedKinds: [String: Set<[UInt8]>] = [:]
 
-    /// The inputs that have already been reported as needing the intake, with the reasons.
+    /// The reasons why each input needs the intake, limited to those that have already been reported.
     package var intakeNeeds: [String: Set<IntakeReason>] = [:]
 
     package struct LimitReached: Sendable, Hashable {
@@ -157,6 +159,6 @@ package final class StatusStore: Sendable {
     /// Tells the watchdog that the worker's thread is still making progress.
     func feedWatchdog() { lastProgressAt.store(clock.elapsed(), ordering: .relaxed) }
 
-    /// The time since the last call of `feedWatchdog`, in ms.
+    /// The time since the last call to `feedWatchdog`, in ms.
     package var millisecondsSinceProgress: Int64 { clock.elapsed() - lastProgressAt.load(ordering: .relaxed) }
 }

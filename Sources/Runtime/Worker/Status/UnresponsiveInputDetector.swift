@@ -1,17 +1,17 @@
 // Detects input partitions whose end offset requests get no response. Without an end offset, a worker cannot tell that
-// it has caught up, so the timers of those customers do not fire. The problem is reported after a grace period, and
-// then at growing intervals.
+// it has caught up, so timers do not fire for the affected customers. The problem is reported after a grace period, and
+// then at increasing intervals.
 import Model
 
 struct UnresponsiveInputDetector {
-    /// How long an input may go without a fresh end offset before that is reported, in ms.
+    /// How long an input may go without a fresh end offset before it is reported, in ms.
     private static let graceMilliseconds: Int64 = 15_000
 
     /// The inputs that have no end offset sample, and when that was first noticed.
     private var missingSince: [TopicPartition: Int64] = [:]
     private var reminder = Reminder()
 
-    /// Returns the event to report about these inputs now, if any. `now` is monotonic time and `wallTime` is wall-clock
+    /// Returns the log event that is due for these inputs, if any. `now` is monotonic time and `wallTime` is wall-clock
     /// time, both in ms.
     mutating func event(
         of partitions: [TopicPartition], at now: Int64, wallTime: Int64, endOffset: (TopicPartition) -> EndOffsetSample?

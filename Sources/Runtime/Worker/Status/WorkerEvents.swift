@@ -6,30 +6,31 @@ import Codec
 package enum WorkerEvent: Sendable, Equatable {
     case assigned(shards: [Int32])
     case revoked(lost: Bool)
-    /// The assignment lacks a partition, because other members have or had different inputs. The worker waits for the
-    /// next rebalance.
+    /// The assignment is missing a partition, because other members have or had different inputs. The worker waits for
+    /// the next rebalance.
     case assignmentUnusable(missing: TopicPartition)
-    /// The worker has not received an assignment yet, not even an empty one. This is repeated at growing intervals.
+    /// The worker has not received an assignment yet, not even an empty one. This is repeated at increasing intervals.
     case waitingForGroup
-    /// The shard was restored to the point `from`, and has `batches` journal batches to replay.
+    /// The shard was restored. `from` is the recovery point, and `batches` is the number of journal batches to replay.
     case recovered(shard: Int32, from: RecoveryPoint, batches: Int)
     /// The replay has finished, and the shard is processing new records.
     case live(shard: Int32, batch: UInt64)
     /// The shard's state could not be recovered and was discarded. `lost` gives the reason.
     case rebuilt(shard: Int32, lost: String)
-    /// Another revision of the rules engine wrote the state, and `UpgradeCheck` is replaying the batches that no
-    /// snapshot covers.
+    /// Another revision of the rules engine wrote the state, and `UpgradeCheck` is replaying the batches after the last
+    /// snapshot.
     case checkingUpgrade
-    /// The shard was taken over from an older engine, although this many replayed batches had different results.
+    /// The shard was taken over from an older engine, even though some replayed batches had different results.
+    /// `batches` is how many.
     case replayDiffered(shard: Int32, batches: Int, first: UInt64)
     case versionInstalled(shard: Int32, version: String)
-    /// Until this time in ms, the longest time window of a new rules version misses some orders, because a state limit
-    /// has already reduced them to totals.
+    /// The new rules version's longest time window is missing some orders, because a state limit has already reduced
+    /// them to totals. `until` is the time at which the window will be complete again, in ms.
     case windowIncomplete(shard: Int32, until: Int64)
     case snapshotUnusable(shard: Int32, reason: String)
     case snapshotFailed(shard: Int32, reason: String)
     case snapshotWritten(shard: Int32, batch: UInt64, customers: Int, milliseconds: Int64)
-    /// Transactions are hanging in these output partitions, or the group's offsets are not becoming stable. The worker
+    /// Transactions are hanging in these output partitions, or the group's offsets are still unstable. The worker
     /// aborts any transaction that it may have left there.
     case hangingTransactions([TopicPartition])
     /// The brokers are unreachable, or reachable again if `problem` is nil.
@@ -38,8 +39,8 @@ package enum WorkerEvent: Sendable, Equatable {
     case reset(reason: String, delay: Int64)
     /// The number of records rejected since the last such event, by reason.
     case rejected([RejectionReason: UInt64])
-    /// Records of this topic are skipped because its mapping does not cover their kind. Each kind is reported once, and
-    /// only the first few are reported.
+    /// Some records in this topic are being skipped because its mapping does not cover their kind. Only the first few
+    /// kinds are reported, once each.
     case kindsSkipped(topic: String, kinds: [String])
     /// Only the intake can read this topic's records correctly. This is reported once.
     case needsIntake(topic: String, IntakeReason)
@@ -50,32 +51,33 @@ package enum WorkerEvent: Sendable, Equatable {
     case truncated(deadLetters: Int)
     /// The system time jumped by this many ms, and the new time is not trusted yet.
     case clockJumped(by: Int64)
-    /// This shard has records that are more than a day ahead of the local clock. They wait until the clock is steady.
+    /// This shard has records that are more than a day ahead of the local clock. The records are held until the clock
+    /// is steady.
     case waitingForClock(shard: Int32)
     /// End offset requests for these partitions get no response, so their shards' clocks have stopped. `milliseconds`
-    /// is the longest wait. This is repeated at growing intervals.
+    /// is the longest wait. This is repeated at increasing intervals.
     case inputsSilent([TopicPartition], milliseconds: Int64)
     /// All inputs are responding again.
     case inputsResponding
     /// This process now runs the intake.
     case intakeStarted
-    /// Many records of a source were read, and none of them produced an event.
+    /// Many records were read from a source, but none of them produced an event.
     case sourceWithoutEvents(topic: String, records: UInt64)
     /// The intake has taken over a source that the shards used to read directly, and continues from their offsets.
     case sourceTakenOver(topic: String)
-    /// A source record cannot be decoded yet and blocks the records after it. This is repeated at growing intervals.
+    /// A source record cannot be decoded yet and blocks the records after it. This is repeated at increasing intervals.
     case intakeBlocked(TopicPartition, offset: Int64, reason: String)
-    /// Merges of customers are not finishing: the oldest has waited this long for the shard that holds the id being
-    /// merged away. This is repeated at growing intervals.
+    /// Customer merges are stalled. `milliseconds` is how long the oldest merge has been waiting for the shard that
+    /// holds the id being merged away. This is repeated at increasing intervals.
     case mergesStalled(count: Int, milliseconds: Int64)
     /// After a merge, a customer exceeded the limit on stored entries, so their oldest orders were reduced to totals.
     case mergeOverflowed(shard: Int32)
-    /// The operator accepted the loss of source records, and the intake continues at another offset.
+    /// The operator accepted the loss of source records, and the intake resumes from a different offset.
     case sourceLost(TopicPartition, from: Int64, to: Int64)
 }
 
 package enum RecoveryPoint: Sendable, Equatable {
-    /// The shard starts empty, from a genesis (first journal record) that was just created.
+    /// The shard starts empty, from a newly created genesis (first journal record).
     case newGenesis
     case genesis
     case snapshot(batch: UInt64)

@@ -7,7 +7,7 @@ import Model
 struct WorkerReporter {
     private static let statusIntervalMilliseconds: Int64 = 200
     private static let summaryIntervalMilliseconds: Int64 = 10_000
-    /// How long the worker may wait for an assignment before that is reported, in ms.
+    /// How long the worker may wait for an assignment before the wait is reported, in ms.
     private static let assignmentGraceMilliseconds: Int64 = 5_000
 
     private var nextStatusAt: Int64 = 0
@@ -22,7 +22,7 @@ struct WorkerReporter {
 
     mutating func noteRecovery(at now: Int64) { recoveryStartedAt = now }
 
-    /// Publishes the status and reports any events that are due. It is called in every loop iteration, but only acts a
+    /// Publishes the status and reports any events that are due. It is called on every loop iteration, but only acts a
     /// few times a second.
     mutating func report(_ session: WorkerSession) {
         let now = session.context.ports.clock.elapsed()
@@ -153,7 +153,7 @@ struct WorkerReporter {
     }
 
     private mutating func reportGroupWait(_ session: WorkerSession, _ now: Int64) {
-        // Do not report the wait while the brokers are unreachable. That explains the missing assignment and has
+        // Do not report the wait while the brokers are unreachable. The outage explains the missing assignment and has
         // already been reported.
         guard session.stage.isJoining, session.context.control.statusStore.status.connectionProblem == nil else {
             joiningSince = nil
@@ -167,9 +167,9 @@ struct WorkerReporter {
         }
     }
 
-    /// Reports inputs whose end offsets are unavailable. The topic that the intake (rfmd's repartitioning stage) writes
-    /// is exempt while the intake is running, because it is normal for it to have no end offset until the intake has
-    /// caught up with its sources.
+    /// Reports inputs whose end offsets are unavailable. The output topic of the intake, rfmd's repartitioning stage,
+    /// is exempt while the intake is running. That topic normally has no end offset until the intake has caught up with
+    /// its sources.
     private mutating func reportUnresponsiveInputs(_ session: WorkerSession, _ now: Int64) {
         let (source, clock) = (session.context.member.source, session.context.ports.clock)
         let partitions = session.shards.flatMap { $0.shard.inputs.map(\.partition) }.filter {

@@ -2,7 +2,8 @@
 // stall on page faults.
 import Engine
 
-/// Only one thread may call this class. The executor is created on first use, so a small state never needs one.
+/// This class must be used from a single thread. The executor is created on first use, so a small state never needs
+/// one.
 final class MemoryPrefaulter {
     private let executors: any ExecutorFactory
     private let priority: ExecutorPriority
@@ -15,8 +16,8 @@ final class MemoryPrefaulter {
 
     deinit { executor?.end() }
 
-    /// Submits any pages that the engine will need soon. Call it repeatedly while the state grows. It costs almost
-    /// nothing when there are none.
+    /// Pre-faults any pages that the engine will need soon, in the background. Call it repeatedly while the state
+    /// grows. The call costs almost nothing when there are no such pages.
     func touch(aheadOf engine: Engine) {
         guard let ahead = engine.takePrefaultRequest() else { return }
         let executor = executor ?? executors.makeExecutor("page-toucher", priority)

@@ -7,7 +7,7 @@ import Glibc
 package struct SystemThread: Sendable {
     private let handle: pthread_t
 
-    /// Runs `body` on a new thread. The caller must call `join` exactly once. `name` has at most 15 bytes and appears
+    /// Runs `body` on a new thread. The caller must call `join` exactly once. `name` is limited to 15 bytes and appears
     /// in `top -H` and in debuggers.
     package init(_ name: String, _ body: @escaping @Sendable () -> Void) {
         var thread = pthread_t()

@@ -1,5 +1,5 @@
-// Checks the churn model and the ladders (customer segmentations) against past orders. It uses only the data up to a
-// past day, the cut, to predict the days that follow, the horizon.
+// Checks the churn model and the ladders (customer segmentations) against past orders. It learns only from data up to a
+// past day, called the cut, and predicts the period that follows, called the horizon.
 import Codec
 import Engine
 import Model
@@ -15,19 +15,21 @@ package struct Backtest: Sendable, Equatable {
     package let split: TimeSplit
     /// The churn model and statistics that were fitted on the data up to the cut.
     package let fit: Fit
-    /// The number of sampled customers who had ordered by the cut, and of those who did not order within the horizon.
+    /// The number of sampled customers who had ordered by the cut.
     package let customers: Int
+    /// How many of those customers did not order again within the horizon.
     package let churned: Int
-    /// The AUC of `churn_risk`, of the days since the last order, and of having few purchase days. All three are nil if
-    /// everyone or nobody churned. `riskAUC` is also nil if there is no model.
+    /// The AUC of `churn_risk`. It is nil if there is no model, or if everyone or nobody churned.
     package let riskAUC: Double?
+    /// The AUC of the number of days since the last order. It is nil if everyone or nobody churned.
     package let recencyAUC: Double?
+    /// The AUC of the number of purchase days, where fewer means riskier. It is nil if everyone or nobody churned.
     package let frequencyAUC: Double?
-    /// True if the model ranks customers better than recency does, by more than chance explains.
+    /// True if the model ranks customers better than recency does, and the difference is statistically significant.
     package let isBetterThanRecency: Bool?
     package let calibration: Calibration?
-    /// The kinds of data that the measures above need but the stored state does not keep. Unless the list is empty,
-    /// those measures are estimates.
+    /// The kinds of required data that are missing from the stored state. If there are any, the measures above are
+    /// estimates.
     package let gaps: [ShopHistory.Gap]
     /// The result for each ladder. The list is empty if nobody had ordered by the cut.
     package let ladders: [Ladder]
@@ -40,7 +42,7 @@ package struct Backtest: Sendable, Equatable {
         var risk: Double?
         var recency: Int64
         var purchaseDays: Int64
-        /// The rank of the customer's rung (segment) on each ladder, starting at 0.
+        /// The zero-based rank of the customer's rung (segment) on each ladder.
         var ranks: [Int]
     }
 

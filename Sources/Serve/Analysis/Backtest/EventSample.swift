@@ -1,4 +1,5 @@
-// Keeps the events of a bounded sample of customers, so that one pass over a stream can be replayed to any day.
+// Stores the events for a bounded sample of customers, so that a stream can be read once and then replayed up to any
+// day.
 import Engine
 import Model
 
@@ -9,22 +10,23 @@ package struct EventSample: Sendable {
     package static let maxEvents = 4_000_000
 
     private(set) var events: [StoredEvent] = []
-    /// The time of the latest order in ms, whether it is sampled or not.
+    /// The time of the latest order in ms, including orders outside the sample.
     private(set) var lastOrderAt: Int64?
     private var maxHash = UInt64.max
     private let cut: Int64
     private let limits: (customers: Int, events: Int)
-    /// The sampled customers who had ordered by the cut. `eventCount` is the number of sampled events up to the cut.
+    /// The sampled customers who had ordered by the cut.
     private var buyers: Set<UInt64> = []
+    /// The number of sampled events up to the cut.
     private var eventCount = 0
 
-    /// Creates an empty sample. `cut` is the time in ms up to which a backtest learns. Later events do not count
+    /// Creates an empty sample. `cut` is the end of the backtest's training period, in ms. Later events do not count
     /// towards the limits, so that they cannot change which customers are sampled.
     package init(cut: Int64? = nil, maxCustomers: Int = maxCustomers, maxEvents: Int = maxEvents) {
         (self.cut, limits) = (cut ?? Limits.latestTime, (maxCustomers, maxEvents))
     }
 
-    /// The share of all customers that is selected.
+    /// The fraction of all customers included in the sample.
     var share: Double { Double(maxHash) / Double(UInt64.max) }
 
     package mutating func add(_ input: EngineInput) {
@@ -34,7 +36,7 @@ package struct EventSample: Sendable {
         keep(StoredEvent(input, customer: customer))
     }
 
-    /// Adds the events of a log in which merged customer ids are already resolved, so that all events of one person are
+    /// Adds the events from a log. Merged customer ids must already be resolved, so that all of a person's events are
     /// sampled together.
     package mutating func add(_ log: EventLog) {
         log.forEachEvent { event, id in
@@ -46,7 +48,7 @@ package struct EventSample: Sendable {
     }
 
     private mutating func keep(_ event: StoredEvent) {
-        // Drop an event that follows the cut by more than the order retention period, because no result needs it.
+        // Drop events that are more than one order retention period past the cut, because no result depends on them.
         if event.knownAt > cut + Int64(Limits.orderRetentionDays) * CivilTime.millisecondsPerDay { return }
         events.append(event)
         if event.knownAt > cut { return }

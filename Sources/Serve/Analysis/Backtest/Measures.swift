@@ -1,14 +1,14 @@
 // The statistics that a backtest reports: AUC, Brier score, calibration, separation and the adjusted Rand index.
 
 /// The area under the ROC curve: the chance that a customer who churned has a higher score than one who did not. A tie
-/// counts half.
+/// counts as half.
 struct AUC {
-    /// For each customer who churned, and for each who stayed, the share of the other group that the score ranks
-    /// correctly against them.
+    /// One value per churned customer: the fraction of retained customers who have a lower score.
     private let churnedShares: [Double]
+    /// One value per retained customer: the fraction of churned customers who have a higher score.
     private let retainedShares: [Double]
 
-    /// Returns nil unless some customers churned and some did not.
+    /// Returns nil if everyone or nobody churned.
     init?(scores: [Double], churned: [Bool]) {
         let positive = zip(scores, churned).filter(\.1).map(\.0)
         let negative = zip(scores, churned).filter { !$0.1 }.map(\.0)
@@ -19,8 +19,8 @@ struct AUC {
 
     var value: Double { churnedShares.mean }
 
-    /// Returns true if this AUC exceeds that of another score for the same customers by more than chance explains,
-    /// which is 1.96 standard errors of the difference.
+    /// Returns true if this AUC is significantly higher than `other`, meaning that the difference exceeds 1.96 standard
+    /// errors. Both must be computed on the same customers.
     ///
     /// Source: DeLong, DeLong and Clarke-Pearson, "Comparing the areas under two or more correlated receiver operating
     /// characteristic curves", 1988.
@@ -33,7 +33,7 @@ struct AUC {
         return value - other.value > 1.96 * variance.squareRoot()
     }
 
-    /// Returns, for each score, the share of `others` that are lower. Equal ones count half.
+    /// Returns, for each score, the share of `others` that are lower. Ties count as half.
     private static func shares(of others: [Double], below scores: [Double]) -> [Double] {
         let others = others.sorted()
         var shares = scores
@@ -53,8 +53,9 @@ package struct Calibration: Sendable, Equatable {
         package private(set) var customers = 0
         private var (riskSum, churned) = (0.0, 0)
 
-        /// The mean risk, and the share of customers who churned. They are nil if the bin is empty.
+        /// The mean predicted risk, or nil if the bin is empty.
         package var predicted: Double? { customers == 0 ? nil : riskSum / Double(customers) }
+        /// The share of customers who churned, or nil if the bin is empty.
         package var observed: Double? { customers == 0 ? nil : Double(churned) / Double(customers) }
 
         fileprivate var gap: Double { (riskSum - Double(churned)).magnitude }
@@ -68,7 +69,7 @@ package struct Calibration: Sendable, Equatable {
     package private(set) var bins = [Bin](repeating: Bin(), count: 10)
     /// The mean squared error of the risks.
     package let brier: Double
-    /// The mean gap between the predicted and the observed share of the bins, weighted by their customers.
+    /// The mean gap between the predicted and observed churn rates across the bins, weighted by bin size.
     package let error: Double
 
     /// `risks` must not be empty.
@@ -79,14 +80,14 @@ package struct Calibration: Sendable, Equatable {
     }
 }
 
-/// Measures how well the rungs (segments) of a ladder (a customer segmentation) separate customers by their later
-/// revenue.
+/// Measures how well a ladder's rungs separate customers by their later revenue. A ladder is a customer segmentation,
+/// and its rungs are the segments.
 package struct Separation: Sendable, Equatable {
     package struct Rung: Sendable, Equatable {
         package var name: String
         package var customers: Int
         package var customerShare: Double
-        /// The share of the later revenue, or nil if there was none.
+        /// The rung's share of the later revenue, or nil if there was no revenue at all.
         package var revenueShare: Double?
     }
 
@@ -125,8 +126,8 @@ package struct Separation: Sendable, Equatable {
     }
 }
 
-/// Returns how alike two groupings of the same customers are: 1 if they are equal, and about 0 if they are unrelated.
-/// It is nil if that is undefined, as when both put everyone into one group.
+/// Measures the similarity of two groupings of the same customers: 1 if they are identical, and about 0 if they are
+/// unrelated. Returns nil if the index is undefined, for example when both groupings put everyone into one group.
 func adjustedRandIndex(_ groups: [(Int, Int)]) -> Double? {
     func pairs(by key: ((Int, Int)) -> SIMD2<Int>) -> Double {
         let sizes = Dictionary(groups.map { (key($0), 1) }, uniquingKeysWith: +).values
@@ -139,8 +140,9 @@ func adjustedRandIndex(_ groups: [(Int, Int)]) -> Double? {
 }
 
 extension [Double] {
-    /// The mean and the population variance. The array must not be empty.
+    /// The arithmetic mean. The array must not be empty.
     var mean: Double { reduce(0, +) / Double(count) }
+    /// The population variance. The array must not be empty.
     var variance: Double {
         let mean = mean
         return map { ($0 - mean) * ($0 - mean) }.mean

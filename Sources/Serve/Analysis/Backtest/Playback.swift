@@ -1,11 +1,12 @@
-// Replays a shop's past events through the daemon's rule engine up to a chosen day, for backtests. The engine receives
-// no event from after that day.
+// Replays a shop's past events through the daemon's rule engine up to a chosen day, for backtests. The engine never
+// sees later events.
 import Codec
 import Engine
 import Model
 import Rules
 
-/// A replay in progress. A customer's ordinal, which is their index in the engine, stays the same as it advances.
+/// A replay in progress. A customer's ordinal, which is their index in the engine, stays the same throughout the
+/// replay.
 final class Playback {
     let engine: Engine
     /// Receives each effect, which is a decision of the engine such as a raised warning. The effect is valid only
@@ -36,12 +37,12 @@ final class Playback {
         } while !engine.isSettled
     }
 
-    /// Returns a reader for the day reached. It uses the engine's rules unless others are given.
+    /// Returns a reader for the current replay day. It uses the engine's rules unless others are given.
     func reader(_ rules: Ruleset? = nil) -> CustomerReader {
         CustomerReader(engine, Query(against: rules ?? engine.rules), at: time)
     }
 
-    /// Returns the number and the net amount of a customer's orders in the `days` days after `day`.
+    /// Returns a customer's order count and net spend for the `days` days after `day`.
     static func outcome(
         of ordinal: Int, _ reader: CustomerReader, after day: Int64, days: Int64
     ) -> (orders: Int64, spend: Int64) {

@@ -1,12 +1,12 @@
-// A shop's past events in time order, as the input of a backtest. They come from event files, or are rebuilt from the
-// daemon's stored state. That state keeps only the totals of old orders, which are called rolled up.
+// A shop's past events in time order, used as input to a backtest. They come from event files, or are rebuilt from the
+// daemon's stored state. In that state, old orders are "rolled up", meaning that only their totals are kept.
 import Codec
 import Engine
 import Model
 import Rules
 
 package struct ShopHistory: Sendable {
-    /// A kind of data that the stored state does not keep. A result that needs it is an estimate.
+    /// A kind of data that the stored state does not keep. Any result that depends on such data is an estimate.
     package enum Gap: String, Sendable {
         case clicks, portraits
         case refundDates = "refund_dates"
@@ -20,18 +20,18 @@ package struct ShopHistory: Sendable {
         var lastRolledUpDay = Int64.min
     }
 
-    /// The rules to test. Their fit (the churn model and statistics learnt from the customers) is ignored.
+    /// The rules to test. Their existing fit is ignored. A fit is the churn model and statistics learnt from the
+    /// customers.
     package let version: Version
     /// The share of the shop's customers that the events cover.
     package let sampledShare: Double
-    /// The last day with an order, or yesterday if that is earlier. It is nil if there is no order.
+    /// The last day with an order, or yesterday if that is earlier. It is nil if there are no orders.
     package let lastDay: Int64?
-    /// The settings of `version`, compiled without any ladder (customer segmentation) or warning.
+    /// The settings of `version`, compiled without any warnings or ladders (customer segmentations).
     let emptyRuleset: Ruleset
     let events: [StoredEvent]
-    /// The customers as the stored state has them, or nil if the events come from files. The model learns from these
-    /// customers and not from `events`, so that it never mistakes the generated dates of rolled-up orders for real
-    /// ones.
+    /// The customers from the stored state, or nil if the events come from files. The model learns from these customers
+    /// rather than from `events`, so that it never mistakes the generated dates of rolled-up orders for real ones.
     let statePopulation: Population?
     private var missingData = MissingData()
 
@@ -40,7 +40,7 @@ package struct ShopHistory: Sendable {
         self.init(sample.events, share: sample.share, lastOrderAt: sample.lastOrderAt, nil, version, now: now)
     }
 
-    /// Rebuilds the past of a sample of the customers. Each known order becomes a purchase of its net amount.
+    /// Rebuilds the history for a sample of customers. Each known order becomes a purchase for its net amount.
     package init<Source: CustomerSource>(_ source: Source, version: Version, now: Int64) throws(Source.Failure) {
         let rules = version.ruleset(with: nil).withoutRules(fit: nil)
         let counts = try PopulationCounts(source, rules: rules)
@@ -73,9 +73,9 @@ package struct ShopHistory: Sendable {
         lastDay = end.map { min(version.zone.day(of: $0), version.zone.day(of: now) - 1) }
     }
 
-    /// Finds the real end of the data, so that a few orders with a mistyped year do not move it. If there is a gap of
-    /// more than a year between orders, and at most 1% of the orders follow it, returns the time of the last order
-    /// before the gap. Otherwise returns nil.
+    /// Finds the real end of the data, so that a few orders with a mistyped year do not extend the date range. If there
+    /// is a gap of more than a year between orders, and at most 1% of the orders come after the gap, returns the time
+    /// of the last order before the gap. Otherwise returns nil.
     static func endBeforeStrayOrders(_ times: [Int64]) -> Int64? {
         let last = times.sorted().suffix(times.count / 100 + 1)
         return zip(last, last.dropFirst()).first { $1 - $0 > 365 * CivilTime.millisecondsPerDay }?.0
@@ -121,7 +121,8 @@ package struct ShopHistory: Sendable {
 
     package var isFromState: Bool { statePopulation != nil }
 
-    /// Returns false if the stored state has rolled up too many of the orders around `day` to reconstruct that day.
+    /// Returns true if `day` can be reconstructed. That is impossible if the stored state has rolled up too many orders
+    /// around that day.
     func isKnown(on day: Int64) -> Bool { statePopulation?.isKnown(on: day) ?? true }
 
     /// Returns the customers as they were known at the end of `day`.
@@ -129,14 +130,15 @@ package struct ShopHistory: Sendable {
         statePopulation?.asOf(day) ?? Population([Playback(self, until: day).engine], rules: emptyRuleset)
     }
 
-    /// Returns the fit that would have been made at the end of `day`.
+    /// Returns the fit that would have been computed at the end of `day`.
     func fit(on day: Int64, horizon: Int64) -> Fit {
         Fit(
             [Playback(self, until: day).engine], rules: version.ruleset(with: nil), currency: version.money.currency,
             horizon: horizon, population: statePopulation?.asOf(day))
     }
 
-    /// Returns what is missing for a result on `day` that needs each order of the last `days` days.
+    /// Returns the kinds of data that are missing for a result on `day`. `days` is how far back the result needs
+    /// individual orders.
     func gaps(on day: Int64, days: Int64 = Int64(Limits.orderRetentionDays), readsClicks: Bool = false) -> [Gap] {
         (readsClicks && missingData.hasClicks ? [.clicks] : []) + (missingData.hasRefunds ? [.refundDates] : [])
             + (missingData.lastRolledUpDay > day - days ? [.rolledUpOrders] : [])
@@ -150,7 +152,8 @@ package struct ShopHistory: Sendable {
 }
 
 extension ZoneTable {
-    /// Returns the first millisecond of a local day. `end(of:)` returns the last.
+    /// Returns the first millisecond of a local day.
     func start(of day: Int64) -> Int64 { timestamp(ofLocal: day * CivilTime.millisecondsPerDay) }
+    /// Returns the last millisecond of a local day.
     package func end(of day: Int64) -> Int64 { start(of: day + 1) - 1 }
 }

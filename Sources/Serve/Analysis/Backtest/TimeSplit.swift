@@ -1,29 +1,30 @@
-// Divides a shop's history for a backtest. The model learns from the days up to the cut, and its predictions are
-// checked on the days that follow, the horizon.
+// Splits a shop's history for a backtest. The model learns from the days up to the cut, and its predictions are checked
+// against the period that follows, called the horizon.
 import Model
 import Rules
 
 package struct TimeSplit: Sendable, Equatable {
-    /// The error for a cut that cannot be tested. Its message suggests a valid one.
+    /// The error for a cut that cannot be tested. Its message suggests a valid cut.
     package struct Refusal: Error, Equatable {
         package var message: String
     }
 
-    /// The last day to learn from, and the number of days after it that are checked.
+    /// The last day of the training period.
     package let cut: Int64
+    /// The length of the test period after the cut, in days.
     package let horizon: Int64
-    /// The first and the last day of the shop's orders.
+    /// The date range of the shop's orders.
     package let firstDay: Int64
     package let lastDay: Int64
 
-    /// Creates a split, with defaults for nil arguments. The default horizon is the one that the churn model would
-    /// derive at the cut. The default cut is the latest that leaves a whole horizon, which is before `firstDay` if the
-    /// history is too short.
+    /// Creates a split, using defaults for nil arguments. The default horizon is the one that the churn model would
+    /// derive at the cut. The default cut is the latest day that leaves a full horizon. If the history is too short,
+    /// that day falls before `firstDay`.
     package init(_ history: ShopHistory, cut given: Int64?, horizon: Int64?) throws(Refusal) {
-        guard let lastDay = history.lastDay else { throw Refusal(message: "there is no order to learn from") }
+        guard let lastDay = history.lastDay else { throw Refusal(message: "there are no orders to learn from") }
         let all = history.population(on: lastDay)
-        // The sample drops events that are long after the cut. If that leaves no customer, the day of the first order
-        // is unknown, so this message cannot name it.
+        // The sample drops events that are long after the cut. If that leaves no customers, the date of the first order
+        // is unknown, so the message cannot include it.
         if let given, all.customerCount == 0, given < lastDay {
             throw Refusal(
                 message:
@@ -36,8 +37,8 @@ package struct TimeSplit: Sendable, Equatable {
         let days = horizon ?? history.population(on: cut).defaultHorizon
         (self.cut, self.horizon) = (cut, days)
         if given != nil && (cut < firstDay || cut + days > lastDay) {
-            // A derived horizon would change with the cut, so the suggested cuts assume the horizon that the message
-            // names.
+            // A derived horizon would change with the cut, so the suggested cuts assume the horizon stated in the
+            // message.
             let lastCut = cut < firstDay ? latest : lastDay - days
             let condition = horizon == nil && cut >= firstDay ? " with a horizon of \(days)d" : ""
             let problem =
@@ -53,7 +54,7 @@ package struct TimeSplit: Sendable, Equatable {
         }
         if !history.isKnown(on: cut) {
             let known = (cut...lastDay - days).first(where: history.isKnown)
-            let advice = known.map { "a cut from \(CivilTime.text(day: $0)) on" } ?? "a shorter horizon"
+            let advice = known.map { "a cut from \(CivilTime.text(day: $0)) onwards" } ?? "a shorter horizon"
             throw Refusal(
                 message:
                     "the state has rolled up the orders around \(CivilTime.text(day: cut)): use event files, or choose \(advice)"
@@ -62,8 +63,8 @@ package struct TimeSplit: Sendable, Equatable {
     }
 
     /// Returns the default horizon in days. The horizon and the default cut depend on each other, so this tries whole
-    /// weeks, shortest first. It accepts a length if the churn model derives no longer horizon at a cut that many days
-    /// before the end.
+    /// weeks, shortest first. For each length, it places the cut that many days before the end, and accepts the length
+    /// if it covers the horizon derived at that cut.
     private static func derivedHorizon(_ history: ShopHistory, _ all: Population) -> Int64 {
         let range = Population.derivedHorizons
         // `asOf` is fast but includes later refunds, so its result is confirmed with the exact population.
@@ -75,7 +76,7 @@ package struct TimeSplit: Sendable, Equatable {
 }
 
 extension CivilTime {
-    /// Returns a day since 1970 as a date such as 2026-11-23.
+    /// Formats a day number (days since 1970) as a date such as 2026-11-23.
     package static func text(day: Int64) -> String { String(text(day * millisecondsPerDay).prefix(10)) }
 
     /// Parses a date such as 2026-11-23 into days since 1970.

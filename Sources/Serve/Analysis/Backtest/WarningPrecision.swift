@@ -15,19 +15,19 @@ package struct WarningPrecision: Sendable, Equatable {
         package var precision: Double? { raised == 0 ? nil : Double(correct) / Double(raised) }
     }
 
-    /// The period in which raised warnings are counted. A whole horizon of data follows each of its days.
+    /// The period in which raised warnings are counted. Every day in it is followed by a full horizon of data.
     package let days: ClosedRange<Int64>
-    /// The churn model and statistics that the engine used. They were fitted on the day before `days`, which is never
-    /// after the cut, the last day that the backtest learns from.
+    /// The churn model and statistics that the engine used. They were fitted on the day before `days` starts. That day
+    /// is never later than the cut, which is the last day of the backtest's training period.
     package let fit: Fit
     package private(set) var warnings: [Warning]
 
-    /// The lengths of the period in days, in order of preference.
+    /// The candidate period lengths in days, in order of preference.
     private static let periods: [Int64] = [90, 60, 30, 14, 7]
-    /// The period starts right after the cut only if at least this many days can be checked from there.
+    /// The minimum number of checkable days required for the period to start right after the cut.
     private static let minDaysAfterCut: Int64 = 30
 
-    /// Returns nil if there are no warnings, or no day on which a raised warning can be checked.
+    /// Returns nil if no warnings are configured, or if there is no day on which a raised warning can be checked.
     init?(_ history: ShopHistory, _ split: TimeSplit, fitAtCut: Fit) {
         guard !history.version.warnings.isEmpty,
             let days = WarningPrecision.period(history, split, needsModel: fitAtCut.model != nil)
@@ -56,7 +56,7 @@ package struct WarningPrecision: Sendable, Equatable {
         playback.advance(to: days.upperBound + split.horizon)
         for raise in raises {
             warnings[raise.warning].raised += 1
-            // A timer raises a warning at midnight, so an order later on that day already proves it wrong.
+            // A timer raises a warning at midnight, so even an order later the same day proves the warning wrong.
             let end = rules.zone.end(of: rules.zone.day(of: raise.at) + split.horizon)
             let hasReturned = reader.orders(of: raise.ordinal).contains {
                 !$0.isRefunded && $0.at > raise.at && $0.at <= end
@@ -66,11 +66,11 @@ package struct WarningPrecision: Sendable, Equatable {
     }
 
     /// Returns the days on which raised warnings are counted. The period starts right after the cut if enough days can
-    /// be checked from there. Otherwise, as with the default cut, it ends on the last day that still has a whole
-    /// horizon after it. Its length is then the longest of `periods` that leaves enough earlier data to fit a model.
+    /// be checked from there. Otherwise, as with the default cut, it ends on the last day that still has a full horizon
+    /// after it. The period's length is then the longest of `periods` that leaves enough earlier data to fit a model.
     private static func period(_ history: ShopHistory, _ split: TimeSplit, needsModel: Bool) -> ClosedRange<Int64>? {
         let last = split.lastDay - split.horizon
-        // The engine must still know the orders of the period's first day when the last horizon ends.
+        // Orders from the period's first day must still be in the engine when the last horizon ends.
         let longest = min(periods[0], Int64(Limits.orderRetentionDays) - 2 - split.horizon)
         if last - split.cut >= minDaysAfterCut { return split.cut + 1...min(last, split.cut + longest) }
         let starts = periods.map { min(split.cut, last - min($0, longest)) }

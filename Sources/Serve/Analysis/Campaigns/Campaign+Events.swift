@@ -1,14 +1,14 @@
 // Measures a marketing campaign from a list of its recipients and the orders in a shop's event files. This works
-// however old the campaign is.
+// regardless of the campaign's age.
 import Codec
 import Engine
 import Model
 import Rules
 
 extension Campaign {
-    /// Adds the recipients, and sums the orders of those whose measurement window has ended by `end`, in ms. A
-    /// recipient who does not appear in the events counts as having spent nothing. Returns the number of recipients who
-    /// do appear.
+    /// Adds the recipients, and sums the orders of each recipient whose measurement window has closed by `end`, a time
+    /// in ms. A recipient who does not appear in the events counts as having spent nothing. Returns the number of
+    /// recipients who do appear.
     package mutating func add(_ recipients: [ListedRecipient], _ events: EventLog, version: Version, until end: Int64)
         -> Int
     {
@@ -19,7 +19,7 @@ extension Campaign {
         engine.archive = archive
         events.play(engine, until: end)
         let reader = CustomerReader(engine)
-        // A list's email addresses are in lower case, but those in event files need not be.
+        // Email addresses are lowercase in a recipient list, but not necessarily in event files.
         var ordinals: [String: Int] = [:]
         for ordinal in 0..<reader.customerCount {
             for bytes in [reader.withID(ordinal) { Array($0) }] + reader.formerIDs(of: ordinal) {

@@ -1,10 +1,10 @@
 // The counts and sums from which a marketing campaign's results are computed (docs/campaigns.md). A customer who enters
-// a campaign is assigned to a group: either an arm (one variant of the campaign) or the holdout (a control group that
-// is not contacted). Money is in minor units.
+// a campaign is assigned to either an arm or the holdout. An arm is one variant of the campaign, and the holdout is a
+// control group that is not contacted. Money is in minor units.
 import Model
 
-/// One phase of a playbook (a campaign that rfmd runs whenever a trigger fires), or a whole one-off or external
-/// campaign.
+/// One phase of a playbook, or an entire one-off or external campaign. A playbook is a campaign that rfmd runs whenever
+/// a trigger fires.
 package struct Campaign: Sendable {
     package enum Kind: String, Sendable {
         case playbook
@@ -15,22 +15,25 @@ package struct Campaign: Sendable {
     package var name: String
     package var kind: Kind
     package var phase: String?
-    /// How long after their entry a customer's orders count, in ms.
+    /// The length of the measurement window in ms. A customer's orders count for this long after they enter the
+    /// campaign.
     package var window: Int64
     /// The planned share of each group, including the holdout. It is empty if rfmd did not assign the customers to the
     /// groups.
     package var shares: [String: Double] = [:]
     package var economics = CampaignEconomics()
-    /// True if the costs are unknown, because the playbook has never been in the configuration of the cockpit (rfmd's
-    /// web interface).
+    /// True if the costs are unknown, because the playbook has never appeared in the cockpit's configuration. The
+    /// cockpit is rfmd's web interface.
     package var lacksCosts = false
-    /// The groups by the name of their arm, or by `Assignment.holdoutName`.
+    /// The groups, keyed by arm name. The holdout's key is `Assignment.holdoutName`.
     package var groups: [String: CampaignGroup] = [:]
-    /// How often the playbook skipped a customer, by reason.
+    /// The number of times the playbook skipped a customer, by reason.
     package var skipped: [String: Int] = [:]
-    /// The times at which the first and the latest customer entered, and at which the next one will be measured, in ms.
+    /// When the first customer entered, in ms.
     package var firstEntryAt: Int64?
+    /// When the most recent customer entered, in ms.
     package var lastEntryAt: Int64?
+    /// When the next customer will be measured, in ms.
     package var nextResultAt: Int64?
 
     /// A customer is measured this long after their window has ended, so that late records count.
@@ -43,24 +46,24 @@ package struct Campaign: Sendable {
 
 package struct CampaignGroup: Sendable {
     package var entered = 0
-    /// The number of delivered messages. It is nil if neither the sender (`rfmd deliver`) nor feedback events from
-    /// another system have reported on this group.
+    /// The number of delivered messages. It is nil until delivery is reported for this group, either by `rfmd deliver`
+    /// or by feedback events from another system.
     package var delivered: Int?
     /// True if `delivered` comes from feedback alone, which may cover only some of the recipients.
     package var isDeliveredPartial = false
     package var opened = 0
     package var clicked = 0
     package var unsubscribed = 0
-    /// The outcomes of the measured customers, keyed by the rung (segment) of the first ladder (segmentation) that they
-    /// were on when they entered. The empty name stands for an unknown rung.
+    /// The outcomes of the measured customers, keyed by each customer's rung (segment) at entry. The rung comes from
+    /// the first ladder (segmentation). An empty key means that the rung is unknown.
     package var outcomes: [String: OutcomeSums] = [:]
-    /// The outcomes of the same customers in a window of the same length that ends at their entry.
+    /// The same customers' outcomes over an equally long window just before they entered.
     package var before = OutcomeSums()
 
     package init() {}
 }
 
-/// The sums that give the mean and the variance of conversion, revenue and profit per customer.
+/// The sums needed to compute the mean and variance of conversion, revenue and profit per customer.
 package struct OutcomeSums: Sendable, Equatable {
     package var customers = 0
     package var buyers = 0
@@ -69,7 +72,7 @@ package struct OutcomeSums: Sendable, Equatable {
     package var spend = 0.0
     package var spendSquared = 0.0
     package var spendTimesOrders = 0.0
-    /// The spend above `CampaignEconomics.spendLimit`, which the other sums leave out.
+    /// The spend above `CampaignEconomics.spendLimit`, which is excluded from the other sums.
     package var spendAboveLimit = 0.0
 
     package init() {}
@@ -113,7 +116,7 @@ package struct CampaignEconomics: Sendable, Equatable {
 
     /// The share of revenue that is profit before the campaign's costs.
     package var margin = 1.0
-    /// The cap on the spend that is counted for one customer.
+    /// The maximum spend that is counted per customer.
     package var spendLimit: Int64?
     /// The costs by arm. `defaultCosts` applies to any arm that is not listed. The holdout has no costs.
     package var costs: [String: Costs] = [:]

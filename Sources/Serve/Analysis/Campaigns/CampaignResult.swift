@@ -1,6 +1,6 @@
-// Turns a marketing campaign's sums into uplift, profit and a verdict (docs/campaigns.md). Each arm (a variant of the
-// campaign) is compared with the holdout (a control group that is not contacted). Without a holdout, it is compared
-// with the same customers before the campaign. Money is in minor units.
+// Turns a marketing campaign's sums into uplift, profit and a verdict (docs/campaigns.md). Each arm, or variant of the
+// campaign, is compared with the holdout, a control group that is not contacted. If there is no holdout, each arm is
+// compared with its own customers before the campaign. Money is in minor units.
 import Model
 
 package struct CampaignResult: Sendable {
@@ -8,7 +8,7 @@ package struct CampaignResult: Sendable {
         case holdout
         case beforeAfter = "before_after"
     }
-    /// Whether a campaign or an arm makes a profit (`pays`) or a loss (`costs`). It is `broken` if there is a
+    /// Whether a campaign or an arm makes a profit (`pays`) or a loss (`costs`). The verdict is `broken` if there is a
     /// `Problem`.
     package enum Verdict: String, Sendable {
         case pays, costs
@@ -23,7 +23,7 @@ package struct CampaignResult: Sendable {
 
     package struct Group: Sendable {
         package let name: String
-        /// The counts of entries, deliveries and feedback. They exist only for a whole group, and are nil in the
+        /// The entry, delivery and feedback counts. They are only available for a whole group, so this is nil in the
         /// breakdown by rung (customer segment).
         package let counts: CampaignGroup?
         /// The outcomes of the customers who have been measured.
@@ -33,10 +33,10 @@ package struct CampaignResult: Sendable {
         package var revenuePerCustomer: Double? { sums.customers > 0 ? sums.revenue.mean : nil }
     }
 
-    /// An arm's value per customer minus the baseline's.
+    /// The per-customer difference between an arm and the baseline.
     package struct Uplift: Sendable {
         package let value: Double
-        /// The confidence interval of `value`. It is nil without a holdout, and until both groups have
+        /// The confidence interval of `value`. It is set only if there is a holdout and both groups have at least
         /// `Experiment.minBuyers` buyers.
         package let interval: ClosedRange<Double>?
     }
@@ -48,7 +48,7 @@ package struct CampaignResult: Sendable {
         package fileprivate(set) var conversionUplift: Uplift?
         package fileprivate(set) var revenueUplift: Uplift?
         package fileprivate(set) var profit: Uplift?
-        /// What the measured customers cost in total.
+        /// The total campaign cost for the measured customers.
         package let cost: Double
         package fileprivate(set) var verdict: Verdict?
         /// How many more customers the whole campaign must measure before this arm is likely to get a verdict.
@@ -58,8 +58,8 @@ package struct CampaignResult: Sendable {
         package var roi: Double? { cost > 0 ? totalProfit.map { $0 / cost } : nil }
     }
 
-    /// The results among the customers of one rung (customer segment). They are exploratory, because the significance
-    /// level is not corrected for the number of rungs.
+    /// The results for one rung (customer segment). They are exploratory, because the significance level is not
+    /// corrected for the number of rungs.
     package struct Rung: Sendable {
         /// The rung's name, or nil for the customers whose rung at entry is unknown.
         package let name: String?
@@ -68,22 +68,22 @@ package struct CampaignResult: Sendable {
     }
 
     /// An arm counts as undelivered if at least `entries` customers have entered it, and the message was delivered to
-    /// less than `share` of them.
+    /// fewer than `share` of them.
     private static let deliveryCheck = (entries: 100, share: 0.05)
 
     package let campaign: Campaign
     package let comparison: Comparison
-    /// The holdout, or else all recipients in the window before their entry.
+    /// The holdout. If there is none, the baseline is all recipients' outcomes in the window before they entered.
     package let baseline: Group
     package private(set) var arms: [Arm] = []
     package private(set) var byRung: [Rung] = []
     /// The verdict on the whole campaign, or nil for a before-and-after comparison.
     package private(set) var verdict: Verdict?
     package private(set) var problem: Problem?
-    /// How many more customers must be measured before a verdict is likely, if the present difference is the true one.
+    /// How many more customers must be measured before a verdict is likely, assuming that the observed difference is
+    /// the true effect.
     package private(set) var customersNeeded: Int?
-    /// The smallest relative lift in conversion that could be detected in the largest arm with the customers measured
-    /// so far.
+    /// The smallest relative lift in conversion that could be detected in the largest arm at the current sample size.
     package private(set) var detectableLift: Double?
 
     package var entered: Int { campaign.groups.values.reduce(0) { $0 + $1.entered } }
@@ -206,7 +206,7 @@ package struct CampaignResult: Sendable {
 }
 
 extension CampaignResult.Arm {
-    /// Compares a group with a baseline. Without `alpha`, the differences get no intervals.
+    /// Compares a group with a baseline. Without `alpha`, no confidence intervals are computed.
     fileprivate init(
         _ group: CampaignResult.Group, _ baseline: OutcomeSums, _ economics: CampaignEconomics, alpha: Double?
     ) {
@@ -231,7 +231,7 @@ extension CampaignEconomics {
 }
 
 extension CampaignGroup {
-    /// The outcomes of all rungs. They are added in a fixed order, so that rounding is the same in every run.
+    /// The combined outcomes of all rungs. They are summed in a fixed order, so that rounding is the same in every run.
     fileprivate var total: OutcomeSums {
         outcomes.sorted { $0.key < $1.key }.reduce(into: OutcomeSums()) { $0.add($1.value) }
     }

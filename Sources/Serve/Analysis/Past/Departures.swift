@@ -1,9 +1,9 @@
-// Applies merges and erasures of customer ids to events that were collected before them, as if each person had always
-// had one id. A departure is the merge or the erasure of one id. The survivor is the id that remains after a merge.
+// Applies id merges and erasures retroactively to events that were already collected, as if each person had always had
+// a single id. A departure is the merge or erasure of one id. The survivor is the id that remains after a merge.
 import Model
 
 struct Departures: Sendable {
-    /// An id that was merged or erased after `position` events.
+    /// An id that was merged or erased. `position` is the number of events that had been collected at that point.
     private struct Departure: Sendable {
         var position: Int
         var id: [UInt8]
@@ -23,8 +23,8 @@ struct Departures: Sendable {
     }
 
     private var pending: [Departure] = []
-    /// Whether each id was merged or erased, by the id's digest. If an id was reused, this describes its first
-    /// customer.
+    /// What happened to each merged or erased id, keyed by the id's digest. If an id was reused, the entry describes
+    /// the first customer who had it.
     private var fates: [Digest: Fate] = [:]
     /// The former ids of each survivor.
     private(set) var formerIDs: [[UInt8]: [[UInt8]]] = [:]
@@ -35,13 +35,13 @@ struct Departures: Sendable {
 
     func fate(of id: UnsafeRawBufferPointer) -> Fate? { fates.isEmpty ? nil : fates[Digest(of: id)] }
 
-    /// Assigns the events of merged ids to their survivors, and removes those of erased ids. It goes from the last
-    /// event to the first, because an id may begin a new customer after its erasure. `digest` returns the digest of an
-    /// event's id.
+    /// Assigns the events of merged ids to their survivors, and removes the events of erased ids. The events are
+    /// processed in reverse, because an erased id may later be reused by a new customer. `digest` returns the digest of
+    /// an event's id.
     mutating func apply(to events: inout [StoredEvent], digest: (StoredEvent) -> Digest) {
         if pending.isEmpty { return }
         var isErased = Array(repeating: false, count: events.count)
-        // By survivor: the ids that carried attributes before a merge, and the positions of those events.
+        // For each survivor, the ids that carried attributes before a merge, and the positions of those events.
         var attributeEvents: [Digest: (ids: Set<Digest>, positions: [Int])] = [:]
         for index in (-1..<events.count).reversed() {
             while let departure = pending.last, departure.position > index {
@@ -56,9 +56,9 @@ struct Departures: Sendable {
                 if attributeEvents[Digest(of: person.id)] == nil { attributeEvents[Digest(of: person.id)] = ([], []) }
             }
             if index < 0 { break }
-            let named = digest(events[index])
-            var survivor = named
-            switch fates[named] {
+            let originalID = digest(events[index])
+            var survivor = originalID
+            switch fates[originalID] {
             case .erased?:
                 isErased[index] = true
                 continue
@@ -66,11 +66,11 @@ struct Departures: Sendable {
             case nil: break
             }
             guard events[index].hasPortrait else { continue }
-            attributeEvents[survivor]?.ids.insert(named)
+            attributeEvents[survivor]?.ids.insert(originalID)
             attributeEvents[survivor]?.positions.append(index)
         }
-        // After a merge, the stricter of the two ids' consents applies. So a consent that one id granted before the
-        // merge must not overturn the other id's refusal.
+        // After a merge, the stricter consent setting wins. Consent that one id granted before the merge must therefore
+        // not override the other id's refusal.
         for group in attributeEvents.values where group.ids.count > 1 {
             for index in group.positions { events[index].weakenConsent() }
         }

@@ -5,7 +5,8 @@ import Engine
 import Model
 
 package struct EventLog: Sendable {
-    /// Each event's `customer` holds the position of its id in `ids`, shifted left by 16 bits, and the id's length.
+    /// Each event's `customer` field locates its id in `ids`: the low 16 bits hold the length, and the remaining bits
+    /// hold the position.
     private(set) var events: [StoredEvent] = []
     private var ids: [UInt8] = []
     private var departures = Departures()
@@ -24,7 +25,7 @@ package struct EventLog: Sendable {
         }
     }
 
-    /// Records the erasure or the merge of an id. The change takes effect in `applyDepartures`.
+    /// Records that an id was erased or merged. The change takes effect in `applyDepartures`.
     package mutating func add(_ record: ControlRecord, of id: UnsafeRawBufferPointer) {
         if record.kind == .erase { departures.add(Array(id), into: nil, after: events.count) }
         if record.kind == .leave { merge(Array(id), into: record.survivor) }
@@ -35,8 +36,9 @@ package struct EventLog: Sendable {
         departures.add(id, into: Departures.Person(id: survivor, customer: customer), after: events.count)
     }
 
-    /// Gives the earlier events of each merged id to its survivor, and removes those of each erased id. Call it once,
-    /// before the events are sorted. An event that is added afterwards counts as older than all merges and erasures.
+    /// Reassigns each merged id's earlier events to the surviving id, and removes each erased id's earlier events. Call
+    /// it once, before the events are sorted. Events added afterwards are treated as older than all merges and
+    /// erasures.
     package mutating func applyDepartures() {
         let ids = self.ids
         ids.withUnsafeBytes { ids in departures.apply(to: &events) { Digest(of: EventLog.id(of: $0, in: ids)) } }
@@ -56,7 +58,7 @@ package struct EventLog: Sendable {
     /// event's `customer`.
     mutating func add(id: UnsafeRawBufferPointer, _ make: (UInt64) -> [StoredEvent]) { events += make(store(id)) }
 
-    /// Adds the events of another log after this one's.
+    /// Appends the events from another log.
     mutating func append(_ other: EventLog) {
         let first = events.count
         events += other.events
@@ -69,12 +71,12 @@ package struct EventLog: Sendable {
         return UInt64(ids.count) << 16 | UInt64(id.count)
     }
 
-    /// Sorts the events by time. Events of the same time keep their order.
+    /// Sorts the events by time. The sort is stable.
     mutating func sort() { events.sort { $0.occurredAt < $1.occurredAt } }
 
     /// Sorts the events if more than `tolerance` of them are over a day late, and returns whether it did. All customers
-    /// share one clock, so a file that is sorted by customer would otherwise have no meaningful past. A few late events
-    /// stay where they are, as they would in a topic.
+    /// share one clock, so a file that is sorted by customer would otherwise produce a meaningless history. A few late
+    /// events stay where they are, as they would in a topic.
     package mutating func sortIfDisordered(tolerance: Int) -> Bool {
         func countLate(_ times: some Sequence<Int64>) -> Int {
             var clock = Limits.earliestTime
@@ -84,7 +86,8 @@ package struct EventLog: Sendable {
             }
         }
         if countLate(events.lazy.map(\.occurredAt)) <= tolerance { return false }
-        // A second or later update of an order carries the order's time, but is sorted by the time of the update.
+        // Every update after an order's first still carries the original order time, so sort it by the update time
+        // instead.
         var orders: Set<UInt64> = []
         let times = events.map { $0.isOrderUpdate && !orders.insert($0.order).inserted ? $0.knownAt : $0.occurredAt }
         if countLate(times) <= tolerance { return false }
@@ -92,8 +95,9 @@ package struct EventLog: Sendable {
         return true
     }
 
-    /// Removes the few events that follow all others after a long gap, because a mistyped year must not move the end of
-    /// the data. The gap must exceed a year, or else two months and five times every earlier gap. Returns their times.
+    /// Removes a few trailing events that come after a long gap, so that a mistyped year does not extend the date
+    /// range. The gap must either exceed a year, or exceed both two months and five times the longest earlier gap.
+    /// Returns the times of the removed events.
     package mutating func removeStrayEvents() -> [Int64] {
         let times = events.map(\.occurredAt).sorted()
         var end = ShopHistory.endBeforeStrayOrders(times)
@@ -108,8 +112,8 @@ package struct EventLog: Sendable {
         return times.filter { $0 > end }
     }
 
-    /// Returns true if the last day stops at an earlier time than any of the 28 days with events before it. The files
-    /// were then probably exported during that day.
+    /// Returns true if the files were probably exported partway through the last day. This is assumed if that day's
+    /// events stop at an earlier time of day than on each of the previous 28 days that have events.
     package func endsMidDay(in zone: ZoneTable) -> Bool {
         guard let last = lastTime else { return false }
         var latest: [Int64: Int64] = [:]
@@ -118,22 +122,22 @@ package struct EventLog: Sendable {
             latest[day] = max(latest[day] ?? 0, event.occurredAt - zone.start(of: day))
         }
         let times = latest.sorted { $0.key > $1.key }.prefix(29).map(\.value)
-        // An hour of margin covers dates without times, on the days on which the clocks change.
+        // Allow an hour of margin, because date-only timestamps can shift by that much when the clocks change.
         return times.count == 29 && times.dropFirst().allSatisfy { $0 > times[0] + 3_600_000 }
     }
 
-    /// Applies the events in their order as `rfmd replay` does, and then fires the timers up to `end`. Returns the
-    /// number of events that a limit of the engine refused.
+    /// Applies the events in order, as `rfmd replay` does, and then fires the timers up to `end`. Returns the number of
+    /// events that were rejected because of an engine limit.
     ///
-    /// With several `parts`, it applies only the events of the customers in the part with this index. An effect is
-    /// valid only during the call of `onEffect`. `progress` receives the share of the events that has been processed,
-    /// in percent.
+    /// If the customers are split into several `parts`, only the events for the customers in `part` are applied. An
+    /// effect is valid only during the call to `onEffect`. `progress` receives the percentage of events processed so
+    /// far.
     @discardableResult
     package func play(
         _ engine: Engine, until end: Int64, part: Int = 0, of parts: Int = 1, onEffect: ((Effect) -> Void)? = nil,
         progress: (Int) -> Void = { _ in }
     ) -> Int {
-        // A late event is applied at the time that all customers have reached, whichever part they are in.
+        // A late event is applied at the current time on the shared clock, which advances with the events of all parts.
         var (refused, clock) = (0, Int64.min)
         ids.withUnsafeBytes { ids in
             for (index, event) in events.enumerated() {

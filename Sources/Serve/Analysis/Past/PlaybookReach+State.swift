@@ -1,13 +1,13 @@
-// Estimates how many customers each playbook (an automated campaign) would have reached. It rebuilds the past events of
-// a bounded sample of the stored customers, and replays them.
+// Estimates how many customers each playbook would have reached. A playbook is an automated campaign. The estimate
+// comes from rebuilding and replaying the past events for a bounded sample of the stored customers.
 import Codec
 import Engine
 import Model
 import Rules
 
 extension PlaybookReach {
-    /// Replays the past up to `end` as if `version` had always been in force. Its rules must be valid. The limits bound
-    /// the sample, and with it the time and the memory.
+    /// Replays the past up to `end` as if `version` had always been in force. Its rules must be valid. `maxCustomers`
+    /// and `maxOrders` cap the sample size, to limit running time and memory use.
     package init<Source: CustomerSource>(
         _ source: Source, _ version: Version, until end: Int64, maxCustomers: Int = 50_000, maxOrders: Int = 500_000
     ) throws(Source.Failure) {
@@ -48,7 +48,8 @@ extension PlaybookReach {
         }
     }
 
-    /// Returns the reasons why this playbook's numbers are estimates: the data that its rules need and the state lacks.
+    /// Returns the reasons why this playbook's numbers are only estimates. Each reason is a kind of data that the
+    /// playbook's rules need but the state does not keep.
     private func estimates(_ playbook: Playbook, _ version: Version, _ rules: Ruleset, _ gaps: RebuiltEvents.Gaps)
         -> [Estimate]
     {
@@ -76,8 +77,8 @@ extension PlaybookReach {
 }
 
 extension Version {
-    /// Returns the data that the rule of a tag or of a playbook's `when` reads. Such a rule can use the same names as a
-    /// warning's rule, so it is compiled as one.
+    /// Returns the data read by a tag's rule or by a playbook's `when` condition. Such a rule can use the same names as
+    /// a warning's rule, so it is compiled as one.
     fileprivate func inputs(ofRule rule: String) -> RuleInputs? {
         var version = withoutPlaybooks
         version.warnings = [WarningSource(name: "rule", severity: .low, rule: rule)]

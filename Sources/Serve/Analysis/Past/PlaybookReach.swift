@@ -1,10 +1,10 @@
-// The number of customers that each playbook (an automated campaign) reached in the last 90 days of a replay, and the
-// smallest lift in conversion that an experiment with that many customers could detect.
+// Reports how many customers each playbook reached in the last 90 days of a replay, and the smallest conversion lift
+// that an experiment of that size could detect. A playbook is an automated campaign.
 import Model
 import Rules
 
 package struct PlaybookReach: Sendable {
-    /// Why a playbook's numbers may differ from those of a replay of the original events.
+    /// Why a playbook's numbers may differ from what replaying the original events would give.
     package enum Estimate: String, Sendable, CaseIterable {
         case sample, clicks, portraits, consents, fit
         case refundDates = "refund_dates"
@@ -13,7 +13,7 @@ package struct PlaybookReach: Sendable {
 
     package struct Counts: Sendable {
         package let playbook: PlaybookSource
-        /// The number of different customers who entered the playbook.
+        /// The number of distinct customers who entered the playbook.
         package var customers = 0
         package var heldOut = 0
         package var actions = 0
@@ -27,8 +27,8 @@ package struct PlaybookReach: Sendable {
         /// ends.
         package var triggered: Int { entered + skipped.values.reduce(0, +) }
 
-        /// Returns the relative lift in conversion that could be detected with these customers, if the share `holdout`
-        /// of them is the control group.
+        /// Returns the relative lift in conversion that could be detected with these customers, where `holdout` is the
+        /// share assigned to the control group.
         package func detectableLift(holdout: Double) -> Double? {
             conversion.flatMap { Experiment.detectableLift(customers: customers, holdout: holdout, conversion: $0) }
         }
@@ -46,7 +46,7 @@ package struct PlaybookReach: Sendable {
 
     /// The end of the reported period, inclusive, in ms.
     package let end: Int64
-    /// The playbooks in the order of the configuration.
+    /// The playbooks in configuration order.
     package var playbooks: [Counts]
 
     package init(end: Int64, playbooks: [Counts]) { (self.end, self.playbooks) = (end, playbooks) }

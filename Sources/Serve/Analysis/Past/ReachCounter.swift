@@ -1,5 +1,5 @@
-// Counts the customers who enter or are skipped by each playbook (an automated campaign), during a replay whose end is
-// not known in advance.
+// Counts the customers that each playbook enrols or skips during a replay whose end time is not known in advance. A
+// playbook is an automated campaign.
 import Engine
 import Model
 import Rules
@@ -18,7 +18,7 @@ package final class ReachCounter {
 
     private let reader: CustomerReader
     private let playbooks: [PlaybookSource]
-    /// The records of each playbook. When their number reaches `trimAt`, those that are too old are removed.
+    /// The records for each playbook. Expired records are removed whenever the count reaches `trimAt`.
     private var records: [[Record]]
     private var trimAt: [Int]
     private static let minTrimCount = 4_096
@@ -30,8 +30,8 @@ package final class ReachCounter {
         (records, trimAt) = (playbooks.map { _ in [] }, playbooks.map { _ in ReachCounter.minTrimCount })
     }
 
-    /// Records an effect (a decision of the engine) if it is a playbook's entry or skip, and ignores any other. Call it
-    /// between slices, when the engine is not applying records.
+    /// Records an effect if it reports that a playbook enrolled or skipped a customer, and ignores all others. An
+    /// effect is a decision made by the engine. Call this between slices, when the engine is not applying records.
     package func record(_ effect: Effect) {
         guard effect.kind == .trialEntered || effect.kind == .trialSkipped,
             let index = playbooks.firstIndex(where: { $0.name.utf8.elementsEqual(effect.name) }),
@@ -47,7 +47,7 @@ package final class ReachCounter {
         trimAt[index] = max(ReachCounter.minTrimCount, 2 * records[index].count)
     }
 
-    /// Returns the reach in the quarter up to `end`, which is the time that the engine has reached.
+    /// Returns the reach for the 90 days up to `end`, which is the time that the engine has reached.
     package func reach(until end: Int64) -> PlaybookReach {
         let counts = zip(playbooks, records).map { playbook, records in
             var counts = PlaybookReach.Counts(playbook: playbook)
@@ -69,9 +69,9 @@ package final class ReachCounter {
         return PlaybookReach(end: end, playbooks: counts)
     }
 
-    /// Returns the share of entered customers who ordered within `window` of their entry. A window that is still open
-    /// would understate that share, so this uses the latest quarter whose windows have all ended. As in a campaign's
-    /// results, only a customer's first entry counts.
+    /// Returns the share of enrolled customers who ordered within `window` of their entry. A window that is still open
+    /// would understate that share, so this uses the latest 90 days of entries whose windows have all closed. As in a
+    /// campaign's results, only a customer's first entry counts.
     private func conversion(_ records: [Record], window: Int64, until end: Int64) -> Double? {
         let start = end - min(window + PlaybookReach.period, ReachCounter.orderRetention)
         var (measured, buyers) = (Set<Int>(), 0)

@@ -1,15 +1,16 @@
-// Rebuilds customers' past events from an engine's state, as far as the state still knows them.
+// Rebuilds customers' past events from an engine's state, to the extent that the state allows.
 import Engine
 import Model
 import Rules
 
 package struct RebuiltEvents: Sendable {
-    /// What the state no longer knows about these customers.
+    /// The data that the state no longer holds for these customers.
     package struct Gaps: Sendable, Equatable {
         package var hasClicks = false
-        /// Whether a refund came as an event of its own. The state keeps its amount but not its date.
+        /// Whether any refund arrived as a separate event. The state keeps the amount of such a refund but not its
+        /// date.
         package var hasRefundEvents = false
-        /// The last day with an order that is only known as part of a total.
+        /// The date of the latest order that has been rolled up into a total.
         package var lastRolledUpDay: Int64?
 
         package init() {}
@@ -24,8 +25,8 @@ package struct RebuiltEvents: Sendable {
     private(set) var unsorted = EventLog()
     package private(set) var gaps = Gaps()
 
-    /// Rebuilds the events before `end` of the customers with these ordinals. It only copies data and does not sort it,
-    /// so that the thread that owns the engine is blocked only briefly.
+    /// Rebuilds the events before `end` for the customers with these ordinals. It copies the data without sorting it,
+    /// to avoid blocking the engine's thread for long.
     package init(_ reader: CustomerReader, _ ordinals: some Sequence<Int>, before end: Int64) {
         for ordinal in ordinals {
             reader.withID(ordinal) { id in

@@ -1,6 +1,6 @@
-// Turns a stored portrait (a customer's attributes and the dimensions of their orders, such as categories) back into
-// event data, so that rules that read it can be replayed over rebuilt events. The attributes are today's, because the
-// state keeps no earlier values.
+// Converts a stored portrait back into event data, so that rules that read portraits can be replayed over rebuilt
+// events. A portrait holds a customer's attributes and their order dimensions, such as categories. Attributes always
+// have their current values, because the state keeps no earlier ones.
 import Engine
 import Model
 import Rules

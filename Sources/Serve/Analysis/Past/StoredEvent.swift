@@ -4,7 +4,7 @@ import Model
 
 /// A copy of an event that borrows no memory. Its ids are replaced by their hashes.
 struct StoredEvent: Sendable {
-    /// The fields that few events have.
+    /// Rarely used fields.
     private final class Extras: Sendable {
         let paid: PaidAmount?
         let orderState: OrderState?
@@ -25,7 +25,7 @@ struct StoredEvent: Sendable {
         }
     }
 
-    /// Identifies the customer, in a way that the owner of the event chooses.
+    /// Identifies the customer. The encoding is up to the code that stores the event.
     var customer: UInt64
     private let event: UInt64
     let order: UInt64
@@ -49,14 +49,15 @@ struct StoredEvent: Sendable {
         (occurredAt, self.amount) = (time, min(amount, Limits.amountMinorUnits))
     }
 
-    /// Creates a click, a profile, or the refund of the whole order that has this `number`.
+    /// Creates a click, a profile event or a full refund. For a refund, `number` identifies the order.
     init(_ kind: EngineInput.Kind, customer: UInt64, number: Int, at time: Int64, portrait: [UInt8] = []) {
         extras = Extras(portrait: portrait)
         (self.kind, self.customer, event, order) = (kind, customer, ~UInt64(number), UInt64(number))
         (occurredAt, amount) = (time, nil)
     }
 
-    /// The time from which the event could be known, in ms. An order update is not known before it was made.
+    /// The earliest time at which the event could have been known, in ms. For an order update, this is never before the
+    /// update was made.
     var knownAt: Int64 { max(occurredAt, extras?.orderState?.updatedAt ?? .min) }
     var isOrderUpdate: Bool { kind == .order }
     var isPendingOrder: Bool { kind == .pendingOrder }
@@ -64,7 +65,7 @@ struct StoredEvent: Sendable {
 
     var hasPortrait: Bool { extras?.portrait.isEmpty == false }
 
-    /// Treats any consent that this event grants as merely implied, so that it cannot overturn a refusal.
+    /// Treats any consent that this event grants as merely implied, so that it cannot override a refusal.
     mutating func weakenConsent() { isLiveProfile = false }
 
     /// Applies the event at the time when it became known, with `customer` as the customer's id.

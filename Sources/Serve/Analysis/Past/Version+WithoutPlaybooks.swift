@@ -1,11 +1,11 @@
-// Removes the playbooks (automated campaigns) from the rules, for analyses of the past that only need rungs (customer
-// segments), warnings or orders.
+// Removes the playbooks from the rules, for historical analyses that only need rungs, warnings or orders. Playbooks are
+// automated campaigns, and rungs are customer segments.
 import Codec
 import Rules
 
 extension Version {
-    /// This rules version without its playbooks. Playbooks change no rung, warning or tag. Without them a replay is
-    /// faster, and an analysis can drop or replace the rules that their triggers name.
+    /// This rules version without its playbooks. Playbooks do not affect rungs, warnings or tags. Without them a replay
+    /// is faster, and an analysis can drop or replace the rules that playbook triggers refer to.
     package var withoutPlaybooks: Version {
         var version = self
         (version.playbooks, version.contact) = ([], ContactPolicy())
