@@ -13,11 +13,11 @@ package final class Cockpit: Sendable {
         package var customerLink: String?
         /// The rule that decides who may appear on the follow-up list. If nil, the default rule applies.
         package var followUpRule: String?
-        /// The configured horizon of the churn model in days, or nil if each fit derives it.
+        /// The configured horizon of the churn model in days, or nil to let each fit choose its own.
         package var fitHorizon: Int64?
-        /// While the daemon has no churn model, the cockpit fits one for display only. If this is true, the first
-        /// request that needs that fit waits for it. A long-running server calls `refreshDisplayFitIfDue` instead. If
-        /// this is true, requests also measure campaigns, which a long-running server does with `updateCampaignsIfDue`.
+        /// Whether requests do the work that a long-running server does in the background with `refreshDisplayFitIfDue`
+        /// and `updateCampaignsIfDue`. If true, requests measure campaigns, and the first request that needs a
+        /// display-only fit waits for it. The cockpit makes such a fit while the daemon has no churn model.
         package var fitsOnDemand = false
         package var source = DataSource.daemon
         package var version: String
@@ -27,7 +27,7 @@ package final class Cockpit: Sendable {
         package var now: @Sendable () -> Int64 = { TrustedClock.systemClocks().real }
         /// Compiles the rules of a configuration, or returns all of its errors.
         package var compileRules: @Sendable ([UInt8]) -> Result<VersionCompatibility.CompiledVersion, Failure>
-        /// Fetches the end offsets of the given ladders' topics, the warnings topic and the journal from the brokers.
+        /// Asks the brokers for the end offsets of the given ladders' topics, the warnings topic and the journal.
         package var fetchEndOffsets: EndOffsetFetcher
 
         package typealias EndOffsetFetcher = @Sendable (_ ladders: [LadderSource]) -> Result<TopicEndOffsets, Failure>
@@ -38,15 +38,15 @@ package final class Cockpit: Sendable {
             package init(text: String) { self.text = text }
         }
 
-        /// Returns the status of the daemon on this machine. It is nil if there is no way to get that status.
+        /// Returns the status of the daemon on this machine. The closure is nil if there is no way to get that status.
         package var daemonReport: (@Sendable () -> DaemonReport)?
-        /// Returns the body of the sender's /status. It is nil if no destination is configured.
+        /// Returns the body of the sender's /status response. The closure is nil if no destination is configured.
         package var senderStatus: SenderStatusFetcher?
 
         package typealias SenderStatusFetcher = @Sendable () -> Result<String, Failure>
 
-        /// Returns the share of customers who would change segment under an automatic refit of the model that is being
-        /// held back, or nil if none is held back.
+        /// If an automatic refit of the model is being held back, returns the share of customers whose segment it would
+        /// change. Otherwise returns nil.
         package var heldBackRefit: @Sendable () -> Double? = { nil }
         /// Called for each exported list with the user's name, the query and the number of customers.
         package var onExport: @Sendable (String?, String, Int) -> Void = { _, _, _ in }

@@ -1,10 +1,10 @@
-// Describes the source of the customers that the cockpit (rfmd's dashboard) shows: a live daemon, the demo, or files.
+// Describes where the cockpit, rfmd's dashboard, gets its customers from: a live daemon, the demo, or files.
 import Model
 
 package enum DataSource: Sendable {
     case daemon
     case demo
-    /// `until` is the time in ms as of which the files are shown, and `report` is the text that describes them.
+    /// The data in the files is shown as of `until`, a time in ms. `report` is a text description of the files.
     case files(names: [String], until: Int64, report: String)
 
     func write(to json: JSONWriter) {

@@ -1,6 +1,7 @@
 // A small decision tree on recency, orders and spend. Its leaves are ranges that the rule language can state exactly.
 
-/// A customer's recency in days, and their orders and spend in minor units within `Statistic.populationDays`.
+/// A customer's recency in days, order count, and spend in minor units. Orders and spend cover the last
+/// `Statistic.populationDays` days.
 typealias RFM = SIMD3<Int64>
 
 /// The customers whose values are all above `lower` and at most `upper`.
@@ -9,8 +10,8 @@ struct Region: Equatable {
     var upper = RFM(repeating: .max)
 }
 
-/// A regression tree. Each split is the one that lowers the squared error of the targets the most. With one component
-/// of the target for each class, that is the same as lowering the Gini impurity.
+/// A regression tree. Each split minimises the squared error of the targets. If the targets are one-hot class vectors,
+/// this is equivalent to minimising the Gini impurity.
 struct DecisionTree {
     struct Row {
         var values: RFM
@@ -25,7 +26,7 @@ struct DecisionTree {
 
     var depth: Int
     var minLeafRows: Int
-    /// Returns true if two sibling leaves with these means should be one.
+    /// Returns true if two sibling leaves with these means should be merged.
     var shouldMerge: (SIMD4<Double>, SIMD4<Double>) -> Bool = { _, _ in false }
 
     /// Grows the tree and returns its leaves. `rows` must not be empty.
@@ -45,8 +46,8 @@ struct DecisionTree {
 
     private func bestSplit(_ rows: [Row], sum: SIMD4<Double>) -> (feature: Int, threshold: Int64)? {
         func explained(_ sum: SIMD4<Double>, _ count: Int) -> Double { (sum * sum).sum() / Double(count) }
-        // A gain within the rounding error is no reason to split.
-        var most = explained(sum, rows.count) * (1 + 1e-9)
+        // Ignore gains that are within rounding error.
+        var bestGain = explained(sum, rows.count) * (1 + 1e-9)
         var best: (feature: Int, threshold: Int64)?
         for feature in RFM.zero.indices {
             let sorted = rows.sorted { $0.values[feature] < $1.values[feature] }
@@ -56,13 +57,13 @@ struct DecisionTree {
                 let (below, above) = (sorted[count - 1].values[feature], sorted[count].values[feature])
                 guard below < above, min(count, sorted.count - count) >= minLeafRows else { continue }
                 let gain = explained(left, count) + explained(sum - left, sorted.count - count)
-                if gain > most { (most, best) = (gain, (feature, DecisionTree.roundest(below..<above))) }
+                if gain > bestGain { (bestGain, best) = (gain, (feature, DecisionTree.roundest(below..<above))) }
             }
         }
         return best
     }
 
-    /// Returns the number in a range with the most trailing zeros. All of them split the rows alike.
+    /// Returns the number in `range` that has the most trailing zeros. Any number in the range gives the same split.
     static func roundest(_ range: Range<Int64>) -> Int64 {
         let steps = sequence(first: 1) { $0 <= (range.upperBound - 1) / 10 ? $0 * 10 : nil }
         return steps.map { (range.upperBound - 1) / $0 * $0 }.last(where: range.contains) ?? range.lowerBound

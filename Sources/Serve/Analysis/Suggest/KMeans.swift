@@ -8,12 +8,12 @@ struct KMeans {
     private let minorUnits: Double
     private var mean = SIMD3<Double>.zero
     private var deviation = SIMD3<Double>.one
-    /// The centres, best first by `merit`. There are fewer than four if the customers are too alike.
+    /// The centres, ordered by `merit` from best to worst. There are fewer than four if the customers are too similar.
     private(set) var centres: [SIMD3<Double>] = []
 
-    /// Tries five initial clusterings and keeps the result with the lowest error. Four of them are the quartiles by
-    /// each value and by all three together. The fifth, `farthestFirst`, finds small and distant groups. `customers`
-    /// must not be empty.
+    /// Tries five initial clusterings and keeps the result with the lowest error. Four of them split the customers into
+    /// quartiles: by recency, by orders, by spend, and by all three combined. The fifth, `farthestFirst`, finds small
+    /// groups of outliers. `customers` must not be empty.
     init(_ customers: [RFM], minorUnits: Double) {
         self.minorUnits = minorUnits
         let logarithms = customers.map(point)
@@ -32,8 +32,8 @@ struct KMeans {
         centres = tightest.sorted { KMeans.merit($0) > KMeans.merit($1) }
     }
 
-    /// Scores a cluster by weighing the three standardised values equally. A long time since the last order lowers the
-    /// score.
+    /// Scores a cluster, giving equal weight to the three standardised values. A long time since the last order lowers
+    /// the score.
     private static func merit(_ centre: SIMD3<Double>) -> Double { centre.y + centre.z - centre.x }
 
     func cluster(of customer: RFM) -> Int { KMeans.nearest(to: point(customer), centres).index }
@@ -43,8 +43,8 @@ struct KMeans {
         return (SIMD3(log1p(values.x), log1p(values.y), log1p(values.z / minorUnits)) - mean) / deviation
     }
 
-    /// Groups the points around the origin, which is their mean, and around the points that are farthest from all
-    /// earlier centres.
+    /// Picks initial centres and assigns each point to the nearest one. The first centre is the origin, which is the
+    /// mean of the points. Each further centre is the point that is farthest from the centres picked so far.
     private static func farthestFirst(_ points: [SIMD3<Double>]) -> [Int] {
         var centres = [SIMD3<Double>.zero]
         for _ in 1..<clusterCount {
@@ -56,7 +56,7 @@ struct KMeans {
         return points.map { nearest(to: $0, centres).index }
     }
 
-    /// Runs Lloyd's algorithm from the given cluster of each point.
+    /// Runs Lloyd's algorithm, starting from the assignment in `clusters`.
     private static func refine(_ points: [SIMD3<Double>], clusters: [Int]) -> (centres: [SIMD3<Double>], error: Double)
     {
         var (clusters, centres, error) = (clusters, [SIMD3<Double>](), 0.0)
@@ -74,7 +74,7 @@ struct KMeans {
         return (centres, error)
     }
 
-    /// Returns the first nearest centre and its squared distance.
+    /// Returns the index of the nearest centre and the squared distance to it. The first centre wins a tie.
     private static func nearest(to point: SIMD3<Double>, _ centres: [SIMD3<Double>]) -> (index: Int, distance: Double) {
         var best = (index: 0, distance: Double.infinity)
         for (index, centre) in centres.enumerated() {

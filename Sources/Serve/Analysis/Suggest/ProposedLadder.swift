@@ -1,17 +1,17 @@
-// Proposes a ladder, which is an ordered list of customer segments (rungs), from spend percentiles, K-Means or a
-// decision tree. It then writes the proposal in the rule language.
+// Proposes a ladder from spend percentiles, K-Means or a decision tree, and writes it in the rule language. A ladder is
+// an ordered list of customer segments, called rungs.
 import Model
 import Rules
 
 /// A ladder with fixed thresholds. Its rungs are in order from best to worst, and their regions do not overlap.
 struct ProposedLadder {
     private(set) var rungs: [(name: String, regions: [Region])]
-    /// For K-Means, the clusters and the one that each rung stands for.
-    private(set) var clusters: (model: KMeans, ofRung: [Int])?
+    /// The K-Means model and the cluster index of each rung. Set only for a K-Means proposal.
+    private(set) var clusters: (model: KMeans, clusterByRung: [Int])?
 
     private static let spendIndex = 2
 
-    /// Cuts at the 95th, 80th and 50th percentile of spend. A rung that nobody would have is left out.
+    /// Splits the customers at the 95th, 80th and 50th percentiles of spend. Empty rungs are omitted.
     init(percentilesOf customers: [RFM]) {
         let amounts = customers.map { $0[ProposedLadder.spendIndex] }.sorted()
         var rest = Region()
@@ -26,8 +26,8 @@ struct ProposedLadder {
         rungs.append(("rest", [rest]))
     }
 
-    /// Makes a rung of each K-Means cluster. The borders of clusters are curves, which a rule cannot express, so a
-    /// decision tree approximates them with thresholds.
+    /// Creates one rung per K-Means cluster. Cluster boundaries are curves, which a rule cannot express, so a decision
+    /// tree approximates them with thresholds.
     init(clustersOf customers: [RFM], minorUnits: Double) {
         let model = KMeans(customers, minorUnits: minorUnits)
         let rows = customers.map { customer in
@@ -45,10 +45,10 @@ struct ProposedLadder {
     /// Grows a tree of at most eight leaves that predicts revenue. Each leaf holds at least 2 % of the customers.
     init(treeOf customers: [RFM], laterRevenue revenue: [Int64]) {
         // Without a cap, a few very large orders would decide all splits.
-        let cap = revenue.filter { $0 > 0 }.sorted()
-        let most = cap.isEmpty ? 0 : cap.percentile(Decimal(coefficient: 95, scale: 0))
+        let amounts = revenue.filter { $0 > 0 }.sorted()
+        let cap = amounts.isEmpty ? 0 : amounts.percentile(Decimal(coefficient: 95, scale: 0))
         let rows = zip(customers, revenue).map {
-            DecisionTree.Row(values: $0, target: [Double(min($1, most)), 0, 0, 0])
+            DecisionTree.Row(values: $0, target: [Double(min($1, cap)), 0, 0, 0])
         }
         let tree = DecisionTree(depth: 3, minLeafRows: max(Statistic.minCustomers, (rows.count + 49) / 50))
         rungs = tree.leaves(rows).sorted { $0.mean.x > $1.mean.x }.enumerated().map { ("group_\($0 + 1)", [$1.region]) }
@@ -67,7 +67,7 @@ extension Region {
     /// The expressions for the components of `RFM`.
     static let features = ["recency", "orders(\(Statistic.populationDays)d)", "spend(\(Statistic.populationDays)d)"]
 
-    /// Returns the condition for this region. It never holds for a customer without an order.
+    /// Returns the rule that selects this region. The rule matches only customers who have ordered.
     func rule(currencyExponent: Int) -> String {
         var comparisons: [String] = []
         for (index, feature) in Region.features.enumerated() {

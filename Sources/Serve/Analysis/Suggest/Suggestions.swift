@@ -1,5 +1,5 @@
-// Proposes ladders (customer segmentations) from the data up to a past day, the cut. It measures how well each one
-// separates later revenue, and how stable it is from month to month.
+// Proposes ladders (customer segmentations) from the data up to a cutoff day, called the cut. It measures how well each
+// ladder separates later revenue, and how stable the ladder is from month to month.
 import Codec
 import Engine
 import Model
@@ -10,28 +10,31 @@ package struct Suggestions: Sendable, Equatable {
 
     package struct Proposal: Sendable, Equatable {
         package var ladder: LadderSource
-        /// How the ladder divided the revenue in the horizon after the cut, which it did not learn from.
+        /// How well the ladder separated the revenue in the horizon after the cut. That period was not used for
+        /// training.
         package var separation: Separation
-        /// The mean adjusted Rand index between the rungs that the method gave in consecutive months, or nil if there is
+        /// The mean adjusted Rand index between the method's rung assignments in consecutive months, or nil if there is
         /// no earlier month.
         package var stability: Double?
-        /// For K-Means, the share of the customers whose rung is their cluster.
+        /// For K-Means, the share of customers whose rung matches their cluster.
         package var agreement: Double?
     }
 
     package let split: TimeSplit
     /// The number of sampled customers who had ordered by the cut.
     package let customers: Int
-    /// A method is missing if it had too few customers to learn from, or found no difference between them.
+    /// The proposal of each method. A method has no entry if it had too few customers to learn from, or could not tell
+    /// them apart.
     package private(set) var proposals: [Method: Proposal] = [:]
     package let gaps: [ShopHistory.Gap]
 
-    /// The fewest customers that a method learns from.
+    /// The minimum number of customers that a method needs.
     package static let minCustomers = 2 * Statistic.minCustomers
     private static let earlierMonths: Int64 = 3
     private static let daysPerMonth: Int64 = 30
 
-    /// A ladder, and the rung that its compiled rules gave each customer with an order, by ordinal.
+    /// A ladder and the rungs that its compiled rules assigned, by customer ordinal. Only customers who have ordered
+    /// are included.
     private struct RungAssignment {
         var ladder: LadderSource
         var rungs: [Int: Int] = [:]
@@ -128,9 +131,9 @@ package struct Suggestions: Sendable, Equatable {
             assignment.rungs[ordinal] =
                 rules.ladders[0].code.decide(reader.features(ordinal), reader.query.constants).rung
         }
-        if let (model, ofRung) = ladder.clusters {
+        if let (model, clusterByRung) = ladder.clusters {
             let matches = customers.filter { hasRecentOrder($0.values) }.map { ordinal, values in
-                assignment.rungs[ordinal].map { ofRung[$0] } == model.cluster(of: values) ? 1.0 : 0
+                assignment.rungs[ordinal].map { clusterByRung[$0] } == model.cluster(of: values) ? 1.0 : 0
             }
             assignment.agreement = matches.mean
         }

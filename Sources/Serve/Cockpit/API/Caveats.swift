@@ -3,23 +3,23 @@
 import Model
 
 extension Cockpit {
-    /// The response header that carries each caveat of a result that is not JSON.
+    /// The header that carries the caveats of a non-JSON response, one header per caveat.
     package static let caveatHeader = "Rfmd-Caveat"
 }
 
 struct Caveats: Sendable {
     let display: DisplayFit
-    /// Whether the result depends on the churn model, so that its absence needs an explanation.
+    /// Whether the result depends on the churn model. If so, a missing model is reported as a caveat.
     private let readsModel: Bool
-    /// The number of customers whose orders are incomplete in a time window that the result uses. This happens when a
-    /// size limit replaces orders with their totals early.
+    /// The number of customers with incomplete orders in a time window that the result uses. Orders are incomplete when
+    /// a size limit has forced them to be rolled up into totals early.
     var incompleteCustomers: Int
 
     init(_ display: DisplayFit, readsModel: Bool, incompleteCustomers: Int = 0) {
         (self.display, self.readsModel, self.incompleteCustomers) = (display, readsModel, incompleteCustomers)
     }
 
-    /// Writes the caveats as members of an object, except those whose keys are already `taken` in it.
+    /// Writes the caveats as members of a JSON object, skipping any whose key is in `taken`.
     func write(to json: JSONWriter, omitting taken: [String] = []) {
         if !taken.contains("fit") { display.write(to: json) }
         if !taken.contains("incomplete_customers") { json.number("incomplete_customers", Int64(incompleteCustomers)) }
@@ -28,15 +28,16 @@ struct Caveats: Sendable {
     var sentences: [String] {
         var sentences: [String] = []
         if readsModel, let reason = display.missingModelReason {
-            sentences.append("there is no churn model, so churn_risk and the other predictions are absent: \(reason)")
+            sentences.append(
+                "there is no churn model, so churn_risk and the other predictions are unavailable: \(reason)")
         }
         return sentences + [Caveats.sentence(incompleteCustomers: incompleteCustomers)].compactMap(\.self)
     }
 
-    /// Returns nil if no customer lacks orders.
+    /// Returns the caveat about incomplete orders, or nil if `count` is zero.
     static func sentence(incompleteCustomers count: Int) -> String? {
         if count == 0 { return nil }
-        return "a limit has rolled up orders of \(count.counted("customer")) early, "
+        return "a limit has rolled up the orders of \(count.counted("customer")) early, "
             + "so their values in long windows are too low (docs/limits.md)"
     }
 

@@ -1,5 +1,5 @@
-// Looks up the contacts (personal data such as names and email addresses) of given customers, for the sender process
-// (`rfmd deliver`) and for lists that hold only ids.
+// Looks up customers' contacts by id, for the sender process (`rfmd deliver`) and for lists that hold only ids.
+// Contacts are personal data such as names and email addresses.
 import Engine
 import HTTPServer
 import Intake
@@ -10,12 +10,13 @@ import Worker
 
 extension Cockpit {
     private static let maxContactIDs = 1_000
-    /// A customer counts as unknown only if every shard had applied the whole journal this recently, in ms.
+    /// The maximum shard lag, in ms, at which a missing customer is reported as unknown. If any shard was last caught
+    /// up with the journal longer ago than this, the customer is reported as pending.
     private static let maxContactLag: Int64 = 1_000
 
     func contacts(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
         let ids = try Cockpit.ids(in: request.body)
-        // The lag is read first, so that the shards are at least this current when they answer.
+        // Read the lag before the query, so that the results are at least as fresh as the lag indicates.
         let lags = shards.status.flatMap(\.shards).map { shard in
             shard.problem == nil ? shard.millisecondsSinceCaughtUp ?? shard.lagMilliseconds : nil
         }
@@ -46,7 +47,7 @@ extension Cockpit {
         }
     }
 
-    /// Returns the ids of a request, without repeats.
+    /// Returns the ids in a request body, with duplicates removed.
     private static func ids(in body: [UInt8]) throws(Problem) -> [[UInt8]] {
         let document = Document()
         let ids: [[UInt8]]? = body.withUnsafeBytes { bytes in
@@ -62,8 +63,8 @@ extension Cockpit {
         return ids.filter { seen.insert($0).inserted }
     }
 
-    /// Returns the names of those customers who have one. Returns nil if the user may see no contacts, or if the
-    /// configuration declares none.
+    /// Returns the display name of each customer who has one. Returns nil if the user is not allowed to see contacts,
+    /// or if the configuration declares none.
     func displayNames(of ids: [[UInt8]], _ rules: Ruleset, for principal: Principal) -> [[UInt8]: String]? {
         guard PortraitFields(rules, showsContacts: principal.canEdit).hasContacts else { return nil }
         return lookUp(ids, resolvesFormerIDs: true) { $0.displayName($1) }.found
@@ -73,9 +74,9 @@ extension Cockpit {
         let values = Mutex<[[UInt8]: Value]>([:])
     }
 
-    /// Reads the portraits (attributes and tags) of the customers with these ids, including their contacts. With
-    /// `resolvesFormerIDs`, an id that was merged away finds the customer that it was merged into. The sender must not
-    /// get those contacts, because it would send that customer the old id's outdated events.
+    /// Reads the portraits (attributes and tags) of the customers with these ids, including their contacts. If
+    /// `resolvesFormerIDs` is true, a merged id resolves to the customer that it was merged into. Lookups for the
+    /// sender must not resolve such ids, or the sender would deliver the old id's outdated events to that customer.
     private func lookUp<Value: Sendable>(
         _ ids: [[UInt8]], resolvesFormerIDs: Bool = false,
         _ read: @escaping @Sendable (PortraitFields, Portrait) -> Value?

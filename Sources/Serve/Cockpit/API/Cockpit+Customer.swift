@@ -6,8 +6,8 @@ import Synchronization
 import Worker
 
 extension Cockpit {
-    /// Responds with the customer who has exactly this id. If there is none, it tries the spellings that the import
-    /// would have given the id, such as `17850` for `17850.0`.
+    /// Responds with the customer who has exactly this id. If there is none, it tries the ways in which an import might
+    /// have normalised the id, such as `17850` for `17850.0`.
     func customer(_ id: String, _ request: HTTPRequest, _ principal: Principal) throws(Problem) -> HTTPResponse {
         for spelling in [id] + IDSpelling.alternatives(to: id) {
             if let response = try customer(exactly: spelling, request, principal) { return response }

@@ -1,4 +1,4 @@
-// Finds the route of a request, checks the request against it and calls its handler.
+// Routes a request, validates it against the route and calls the route's handler.
 import HTTPServer
 
 extension Cockpit {
@@ -25,8 +25,8 @@ extension Cockpit {
 }
 
 extension Route {
-    /// Returns the route that is responsible for a request. If only the path matches, `validate` decides whether the
-    /// route accepts the method.
+    /// Returns the route that handles a request. If only the path matches, `validate` decides whether the route accepts
+    /// the method.
     static func find(_ request: HTTPRequest, on listener: Listener) -> Route {
         let method = Method(of: request)
         let candidates = table.filter { $0.matches(request.path, on: listener) }
@@ -49,7 +49,7 @@ extension Route {
     }
 }
 
-/// A request that has passed the checks of its route, and everything that the handler needs.
+/// A request that has passed its route's checks, together with everything that the handler needs.
 struct RouteCall {
     /// How a request reached the cockpit.
     enum Transport {
@@ -75,7 +75,8 @@ struct RouteCall {
 
         var hasUsers: Bool { server?.hasUsers ?? false }
 
-        /// Returns the sender and their role. A TCP client without a session gets a principal without permissions.
+        /// Returns the client's principal and role. A TCP client without a session gets a principal with no
+        /// permissions.
         func authenticate(_ request: HTTPRequest) -> (Principal, Route.Role) {
             switch self {
             case .socket, .inProcess: return (Principal.localProcess, .administrator)
@@ -92,10 +93,12 @@ struct RouteCall {
     let request: HTTPRequest
     let transport: Transport
     let principal: Principal
-    /// The `{id}` in the route's path if it has one, and otherwise the parameter `id`. It is empty if there is neither.
+    /// The value of the `{id}` path placeholder, falling back to the `id` query parameter, or empty if there is
+    /// neither.
     let id: String
 
-    /// Returns the server. Without one, the routes that manage users and links do not exist.
+    /// Returns the server, or throws a 404 for an in-process call. The routes that manage users and links exist only on
+    /// a server.
     func requireServer() throws(Problem) -> CockpitServer {
         guard let server = transport.server else { throw Problem.unknownPath(request.path) }
         return server
@@ -106,7 +109,7 @@ struct RouteCall {
         return HTTPResponse(200, address + server.authenticator.newLink() + "\n")
     }
 
-    /// Starts a session. Local clients need none, so for them it succeeds without doing anything.
+    /// Starts a session. Local clients do not need one, so for them this is a no-op.
     func signIn() -> HTTPResponse {
         guard case .tcp(let server) = transport else { return HTTPResponse(204, "") }
         return server.signIn(request)
@@ -123,7 +126,7 @@ extension Problem {
         Problem(404, "unknown path \(path)", "the API is described in /v1/openapi.json")
     }
 
-    /// Returns the 401 error. Its JSON member `people` tells the page whether to show the sign-in form.
+    /// Returns the 401 error. Its `people` field tells the page whether to show the sign-in form.
     static func authenticationRequired(hasUsers: Bool) -> Problem {
         let advice =
             hasUsers

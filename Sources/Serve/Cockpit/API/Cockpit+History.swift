@@ -1,5 +1,5 @@
-// HTTP handlers for the past: the number of customers on each rung (segment) of a ladder (segmentation) over time, and
-// the stored changes.
+// HTTP handlers for historical data: the number of customers on each rung over time, and the stored changes. A rung is
+// one segment of a ladder, which is a customer segmentation.
 import HTTPServer
 import History
 import Model
@@ -8,8 +8,8 @@ import Rules
 extension Cockpit {
     /// Returns which days of the history were reconstructed.
     func reconstructedPast() throws(Problem) -> ReconstructedPast {
-        // Read the flag before the store. Otherwise a reconstruction that ends in between would be reported as neither
-        // running nor stored.
+        // Read the flag before reading the store. Otherwise a reconstruction that finishes between the two reads would
+        // be reported as neither running nor stored.
         let isRunning = reconstructor.isRunning
         return ReconstructedPast(
             isRunning: isRunning,
@@ -18,7 +18,7 @@ extension Cockpit {
 
     private static let maxTrendDays: Int64 = 1_100
 
-    /// Responds with the number of customers on each rung, at intervals of one week.
+    /// Responds with the number of customers on each rung, at weekly intervals.
     func trend(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
         let aggregates = try aggregatesCache.current()
         let index = try ladder(request.parameters["ladder"], aggregates)

@@ -62,8 +62,9 @@ extension Cockpit {
         }
     }
 
-    /// Returns the indices of a page's rows whose customers have been merged or erased since the list was cached. The other
-    /// rows keep their pages, so that nobody appears twice. The first page always comes from a fresh list.
+    /// Returns the indices of the rows to omit from a page because their customers were merged or erased after the list
+    /// was cached. The remaining rows stay on their pages, so that no customer appears twice. The first page always
+    /// comes from a fresh list.
     private func removedRows(on page: Page, _ ids: [[UInt8]], _ metadata: QueryMetadata) -> Set<Int> {
         guard page.number > 1, metadata.removesCustomers else { return [] }
         let indices = page.indices(among: ids.count)
@@ -71,8 +72,8 @@ extension Cockpit {
         return Set(indices.filter { !existing.contains(ids[$0]) })
     }
 
-    /// Exports customers as NDJSON. With the parameter `offsets`, the export is the initial load of another system.
-    /// With `end`, a last line confirms that it is complete.
+    /// Exports customers as NDJSON. The `offsets` parameter turns the export into an initial load for another system.
+    /// The `end` parameter appends a final line to confirm that the export is complete.
     func customerLines(_ request: HTTPRequest, _ principal: Principal) throws(Problem) -> HTTPResponse {
         let end = request.parameters["end"]
         if let end, end != "1" { throw .invalidParameter("end", end, "expected 1") }
@@ -105,13 +106,12 @@ extension Cockpit {
         return .listed(try movement.customers(history, try aggregatesCache.current()))
     }
 
-    /// Reports an export for the audit log. The tables that `rfmd query` prints are left out, because they are read on
+    /// Reports an export to the audit log. Tables printed by `rfmd query` are not reported, because they are read on
     /// this machine, where every command is logged anyway.
     func reportExport(_ request: HTTPRequest, _ principal: Principal, rows: Int) {
         if principal.isLocalProcess && request.path.hasSuffix(".txt") { return }
         var logged = request.parameters
-        // Hide the search text, because it may be a contact, a former id or an erased id, none of which may reach the
-        // log.
+        // Redact the search text. It may be a contact, a former id or an erased id, and those must never be logged.
         if logged["q"] != nil {
             let hasContacts = (try? AllShards(shards).activeRules())?.rules.schema.fields(of: .contact) != []
             if hasContacts || shards.query({ _ in }).removesCustomers { logged["q"] = "(hidden)" }
@@ -172,7 +172,7 @@ extension Cockpit {
         }
     }
 
-    /// Returns a table or NDJSON response with all of the given rows, or with the first `limit` rows.
+    /// Returns the rows as a table or as NDJSON, truncated to the request's `limit` parameter if it has one.
     private func exportResponse(
         _ format: RowFormat, _ header: [UInt8], _ rows: [[UInt8]], _ caveats: Caveats, _ request: HTTPRequest,
         _ name: String
@@ -237,7 +237,7 @@ private struct Page {
     func write(total: Int, _ rows: [[UInt8]], omitting omitted: Set<Int>, to json: JSONWriter) {
         json.number("page", Int64(number))
         json.number("pages", Int64((total + limit - 1) / limit))
-        // Pages beyond `pages_kept` are only available with a different sort order or in an export.
+        // To see the rows beyond `pages_kept`, a client must change the sort order or export the list.
         json.number("pages_kept", Int64((rows.count + limit - 1) / limit))
         json.array("rows") {
             for index in indices(among: rows.count) where !omitted.contains(index) { json.raw(nil, rows[index]) }

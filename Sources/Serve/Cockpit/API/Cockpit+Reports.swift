@@ -1,5 +1,5 @@
-// HTTP handlers for the reports of the cockpit, rfmd's web dashboard. They show aggregates over all customers and
-// stored past changes. A ladder is a segmentation of the customers, and a rung is one of its segments.
+// HTTP handlers for the reports in the cockpit, rfmd's web dashboard. The reports show aggregates over all customers,
+// and stored past changes. A ladder is a customer segmentation, and a rung is one of its segments.
 import Codec
 import HTTPServer
 import History
@@ -30,7 +30,8 @@ extension Cockpit {
         }
     }
 
-    /// Returns the aggregates of the customers whom the parameter `where` selects, or nil if it is absent or blank.
+    /// Returns the aggregates for the customers who match the `where` parameter, or nil if the parameter is absent or
+    /// blank.
     private func selection(_ request: HTTPRequest, of shop: CustomerAggregates) throws(Problem) -> CustomerAggregates? {
         let query = CustomerQuery(request.parameters.filter { $0.key == "where" })
         return query.source.condition == nil ? nil : try aggregatesCache.selection(query, opening: shop.days.opening)
@@ -146,8 +147,8 @@ extension Cockpit {
         let active = try fitter.shards.activeRules()
         let draft = try RuleDraft(request.body, of: active.version)
         var (rules, fit): (Ruleset, PreviewFit?) = (try draft.rules(), nil)
-        // If the running rules have no fit (churn model and statistics) yet, preview the draft without one too.
-        // Otherwise the moves that a fit would cause would hide those of the edit.
+        // If the running rules have no fit (churn model and statistics) yet, preview the draft without a fit as well.
+        // Otherwise the moves caused by the fit would drown out the moves caused by the edit.
         if active.version.fit != nil || !active.rules.needsFit { (rules, fit) = try fitted((draft.version, rules)) }
         let search = WhatIfSearch(rules, isDisconnected: request.isDisconnected)
         let metadata = try search.run(shards)

@@ -1,5 +1,5 @@
-// HTTP handlers that describe the query server itself: the configured names, the API and the state of its followers,
-// which keep read-only replicas of the daemon's shards.
+// HTTP handlers that describe the query server itself: the configured names, the API and the state of the followers.
+// Followers keep read-only replicas of the daemon's shards.
 import Assets
 import Codec
 import Engine

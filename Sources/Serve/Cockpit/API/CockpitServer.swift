@@ -1,5 +1,5 @@
-// The entry points of the two listeners of the cockpit, rfmd's dashboard and query server. TCP clients need a session
-// to read data. Local users who may open the Unix socket have full access.
+// The entry points for TCP and Unix socket requests to the cockpit, rfmd's dashboard and query server. TCP clients need
+// a session to read data. Any local user who can open the Unix socket has full access.
 import HTTPServer
 import Intake
 

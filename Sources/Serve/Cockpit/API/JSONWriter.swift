@@ -57,7 +57,7 @@ final class JSONWriter {
         out.appendTimestamp(value)
     }
 
-    /// Writes an amount of a single customer. The amount is a string, so that no JSON parser rounds it.
+    /// Writes a per-customer amount of money. It is encoded as a string, so that JSON parsers do not round it.
     func money(_ key: String? = nil, _ minorUnits: Int64?, exponent: Int) {
         startValue(key)
         guard let minorUnits else { return out.append(contentsOf: "null") }
@@ -81,7 +81,7 @@ final class JSONWriter {
 }
 
 extension QueryMetadata {
-    /// Writes the fields that start every response with customer data.
+    /// Writes the leading fields of every response that contains customer data.
     func write(to json: JSONWriter) {
         json.timestamp("as_of", asOf)
         json.string("rules_version", version?.short)

@@ -6,8 +6,9 @@ struct Problem: Error {
     var status: UInt32
     var title: String
     var detail: String?
-    /// The parameter that caused the error, and the zero-based byte offset of the error in its value.
+    /// The parameter that caused the error.
     var parameter: String?
+    /// The zero-based byte offset of the error within the parameter's value.
     var offset: Int?
     /// Writes additional members that are specific to this error.
     var extraMembers: (@Sendable (JSONWriter) -> Void)?
@@ -38,8 +39,8 @@ struct Problem: Error {
         return HTTPResponse(status, .whole(json.out.array), type: "application/problem+json")
     }
 
-    /// Returns the error as plain text for a terminal. If the error has an offset, a caret marks it in the parameter's
-    /// value.
+    /// Returns the error as plain text for a terminal. If the error has an offset, a caret points to that position in
+    /// the parameter's value.
     func textResponse(input parameters: [String: String]) -> HTTPResponse {
         var lines = [([title] + [detail].compactMap(\.self)).joined(separator: ": ")]
         if let parameter, let offset, let input = parameters[parameter] {

@@ -27,7 +27,8 @@ final class ResultCache<Value: Sendable>: Sendable {
     ) throws(Failure) -> Value {
         let now = TrustedClock.monotonic()
         let oldest = now - (requiresFresh ? freshAge : ResultCache.retention)
-        // Keys are compared as bytes, as the strings in a rule are. Swift treats differently composed accents as equal.
+        // Compare keys byte by byte, the way rules compare strings. `String` equality would treat composed and
+        // decomposed accents as equal.
         let key = Array(key.utf8)
         if let cached = entries.withLock({ $0.last { $0.key == key && $0.createdAt >= oldest }?.value }) {
             return cached

@@ -1,4 +1,4 @@
-// The description of one HTTP route: what it accepts, who may call it and what handles it. RouteTable.swift lists all
+// Describes an HTTP route: what it accepts, who may call it and which handler serves it. RouteTable.swift lists all
 // routes.
 import HTTPServer
 
@@ -30,29 +30,29 @@ struct Route: Sendable {
         case tcp, socket
     }
 
-    /// The requests that a route accepts beyond its declared method and parameters. Version 1 of the API promises not
-    /// to break clients, so routes that were published with looser checks keep them. New routes must be `strict`.
+    /// What a route accepts beyond its declared method and parameters. Version 1 of the API promises not to break
+    /// clients, so routes that were published with looser checks keep those checks. New routes must be `strict`.
     enum Compatibility: Sendable {
         /// Accepts only the declared method and parameters.
         case strict
-        /// Also accepts `legacyParameters`, and both GET and POST unless the other method has a route of its own.
+        /// Also accepts `legacyParameters`, and both GET and POST unless the undeclared method has its own route.
         case legacy
-        /// Also accepts `legacyParameters`. The other method gets 405.
+        /// Also accepts `legacyParameters`. An undeclared method gets a 405.
         case legacyParametersOnly
-        /// Also accepts `legacyParameters`. The other method gets 404.
+        /// Also accepts `legacyParameters`. An undeclared method gets a 404.
         case legacyParametersOr404
-        /// Also accepts any parameter, and both GET and POST unless the other method has a route of its own.
+        /// Also accepts any parameter, and both GET and POST unless the undeclared method has its own route.
         case unchecked
     }
 
-    /// The parameters that all legacy routes accept, even those that ignore them. Do not add to this set.
+    /// The parameters that every legacy route accepts, even if it ignores them. Do not add to this set.
     static let legacyParameters: Set<String> = [
         "where", "q", "sort", "sum", "page", "limit", "moved", "on", "from", "to", "offsets", "period", "compare",
         "ladder", "days", "customer", "warning", "reason", "due", "id", "as", "token",
     ]
 
     let method: Method
-    /// The exact path. It may have one `{id}`, which matches any text, including slashes.
+    /// The exact path. It may contain one `{id}` placeholder, which matches any text, including slashes.
     let path: String
     /// The names of the query parameters.
     let parameters: [String]

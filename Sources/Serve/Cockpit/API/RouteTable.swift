@@ -1,11 +1,11 @@
-// The table of the cockpit's routes. Dispatch, authorisation and the checks of methods and parameters all use it.
+// The cockpit's route table. It drives dispatch, authorisation, and method and parameter validation.
 //
 // To add a route, add it here without `compatibility`, describe it in openapi.json, and state its role in
 // Tests/CockpitTests/RouteTests.swift. The daemon serves /metrics and /readyz before a request reaches this table.
 import HTTPServer
 
 extension Route {
-    /// The first route that matches the path and the method handles a request.
+    /// A request is handled by the first route that matches its path and method.
     static let table: [Route] = [
         // Sessions.
         Route(.get, "/enter", parameters: ["token"], role: .anyone, only: .tcp, compatibility: .unchecked) {
@@ -165,13 +165,13 @@ extension Route {
         },
     ]
 
-    /// Handles the TCP requests outside /v1/ that match no route. The page's files contain no customer data, and a
-    /// browser needs them to show the sign-in form.
+    /// Handles unmatched TCP requests outside /v1/ by serving the page's files. These need no session, because they
+    /// contain no customer data and a browser needs them to show the sign-in form.
     static let pageFile = Route(.get, "/{id}", parameters: [], role: .anyone, only: .tcp, compatibility: .unchecked) {
         call in PageFiles.response(call.request)
     }
 
-    /// Handles all other requests that match no route. The session is checked first, so a client without one gets 401
+    /// Handles all other unmatched requests. Authentication comes first, so a client without a session gets a 401 even
     /// for a path that does not exist.
     static let notFound = Route(.get, "/{id}", parameters: [], role: .viewer, compatibility: .legacy) {
         call throws(Problem) in throw Problem.unknownPath(call.request.path)

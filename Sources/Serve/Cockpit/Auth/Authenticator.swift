@@ -1,5 +1,5 @@
 // Authenticates TCP requests. A user gets a session by signing in, or by opening a sign-in link that was created on
-// this machine. Requests from pages of other sites are rejected.
+// this machine. Cross-site requests are rejected.
 import HTTPServer
 import Model
 import Synchronization
@@ -26,9 +26,9 @@ package final class Authenticator: Sendable {
     private static let sessionLifetime: Int64 = 12 * 3_600_000
     private static let maxEntries = 1_000
 
-    /// Creates an authenticator that accepts `hostNames` in the Host header, in addition to the loopback names.
-    /// `acceptsIPAddresses` admits every IP address too, for a server that cannot know its address outside a container.
-    /// That is safe, because DNS rebinding needs a name.
+    /// Creates an authenticator that accepts `hostNames` and the loopback names in the `Host` header. If
+    /// `acceptsIPAddresses` is true, it also accepts any IP address. This is for a server in a container, which cannot
+    /// know its external address. It is safe because DNS rebinding requires a host name.
     package init(hostNames: [String], acceptsIPAddresses: Bool = false, cookieName: String = "rfmd") {
         (self.acceptsIPAddresses, self.cookieName) = (acceptsIPAddresses, cookieName)
         self.hostNames = Set(["localhost", "127.0.0.1", "[::1]"] + hostNames.map { $0.lowercased() })
@@ -90,7 +90,7 @@ package final class Authenticator: Sendable {
             + (isSecure ? "; Secure" : "")
     }
 
-    /// Ends the sessions that the request's cookies name.
+    /// Ends the sessions identified by the request's cookies.
     func endSession(_ request: HTTPRequest) {
         let sessions = sessionTokens(request)
         state.withLock { state in for session in sessions { state.sessions[session] = nil } }
@@ -115,7 +115,7 @@ package final class Authenticator: Sendable {
         }
         guard request.method == "POST" || request.method == "DELETE" else { return nil }
         guard let origin = request.headers["origin"], origin.lowercased().hasSuffix("://" + host) else {
-            return Problem(403, "a \(request.method) must have this server's own address as its Origin")
+            return Problem(403, "a \(request.method) request must send this server's own address as its Origin")
         }
         return nil
     }

@@ -1,4 +1,4 @@
-// Stores the users who may sign in, and their roles. Only password hashes are stored, which libsodium computes and
+// Stores the users who may sign in, and their roles. Passwords are stored only as hashes, which libsodium computes and
 // verifies.
 import CSodium
 import Glibc
@@ -17,7 +17,7 @@ package final class UserStore: Sendable {
 
     private struct State {
         var users: [String: User] = [:]
-        /// For each name, the number of consecutive failed attempts and the time in milliseconds at which its lockout
+        /// The number of consecutive failed attempts for each name, and the time in milliseconds at which the lockout
         /// ends.
         var failedAttempts: [String: (count: Int, lockedUntil: Int64)] = [:]
     }
@@ -38,8 +38,8 @@ package final class UserStore: Sendable {
     private static let maxTrackedNames = 10_000
     package static let (minPasswordLength, maxNameBytes) = (8, 64)
 
-    /// Loads the users from the file at `path`, which need not exist. The file has one line per user, and only its
-    /// owner can read it.
+    /// Loads the users from the file at `path`, which may not exist yet. The file has one line per user and is readable
+    /// only by its owner.
     package init(_ path: String) throws(Failure) {
         guard sodium_init() >= 0 else { throw Failure(text: "cannot initialise libsodium") }
         self.path = path

@@ -1,5 +1,5 @@
-// Formats the result of a backtest as JSON and as text. A backtest learns from the orders up to a past day, the cut,
-// and checks its predictions on the days that follow, the horizon.
+// Formats the result of a backtest as JSON or text. A backtest trains on the orders up to a cutoff day, called the cut.
+// It then checks its predictions against the period that follows, called the horizon.
 import Analysis
 import Codec
 import Model

@@ -7,15 +7,15 @@ import Rules
 import Synchronization
 import Worker
 
-/// Runs one analysis of the past at a time, so that concurrent requests multiply neither its memory nor its work.
+/// Runs one historical analysis at a time, to limit memory and CPU use.
 final class Backtester: Sendable {
     fileprivate let running = Mutex(())
     fileprivate let cache = ResultCache<[UInt8]>()
 }
 
 extension Cockpit {
-    /// Responds with a backtest. GET may return a result that is a few minutes old. POST never does, and may carry a
-    /// configuration to test.
+    /// Responds with a backtest. A GET may return a cached result that is a few minutes old. A POST always computes a
+    /// new result, and its body may contain a configuration to test.
     func backtest(_ request: HTTPRequest) throws(Problem) -> HTTPResponse { try analyse(request, .backtest) }
 
     func suggest(_ request: HTTPRequest) throws(Problem) -> HTTPResponse { try analyse(request, .suggest) }

@@ -1,5 +1,5 @@
-// Renders the backtest report and the report of suggested segmentations, as JSON or text. Both learn from the orders up
-// to a past day, the cut, and are checked on the days that follow, the horizon.
+// Renders the backtest report and the suggested-segmentation report as JSON or text. Both train on the orders up to a
+// cutoff day, called the cut. They are then checked against the period that follows, called the horizon.
 import Analysis
 import Model
 import Rules
@@ -7,7 +7,7 @@ import Rules
 package enum HistoricalReport: String, Sendable {
     case backtest, suggest
 
-    /// Computes the report. In its text, each line is a paragraph, and tabs separate the cells of a table.
+    /// Computes the report. In the text format, each line is a paragraph, and table cells are separated by tabs.
     package func render(
         _ history: ShopHistory, cut: Int64?, horizon: Int64?, asJSON: Bool
     ) throws(TimeSplit.Refusal) -> [UInt8] {
@@ -37,11 +37,11 @@ package enum HistoricalReport: String, Sendable {
         let split = content.split
         if content.customers == 0 {
             return [
-                "There is nothing to test yet: the orders cover \(max(0, split.lastDay - split.firstDay).counted("day")), and no customer had one \(split.horizon.counted("day")) before their end. Wait for more orders, or choose a shorter horizon."
+                "There is nothing to test yet: the orders cover \(max(0, split.lastDay - split.firstDay).counted("day")), and no customer had ordered at least \(split.horizon.counted("day")) before the data ends. Wait for more orders, or choose a shorter horizon."
             ]
         }
         let sample =
-            history.sampledShare < 1 ? ", which is a sample of \(ReportText.percent(history.sampledShare))" : ""
+            history.sampledShare < 1 ? " (sampling rate: \(ReportText.percent(history.sampledShare)))" : ""
         let heading =
             "Cut: \(CivilTime.text(day: split.cut)). Horizon: \(split.horizon.counted("day")), to \(CivilTime.text(day: split.cut + split.horizon)). Customers with an order by the cut: \(content.customers)\(sample)."
         let notes = [ShopHistory.Gap.clicks, .portraits, .refundDates, .rolledUpOrders].filter(content.allGaps.contains)
@@ -54,8 +54,9 @@ package enum HistoricalReport: String, Sendable {
 protocol HistoricalReportContent {
     var split: TimeSplit { get }
     var customers: Int { get }
-    /// The data that the stored state lacks. `gaps` covers the main results, and `allGaps` covers every result.
+    /// The data that the main results need but the stored state does not have.
     var gaps: [ShopHistory.Gap] { get }
+    /// Like `gaps`, but for every result in the report.
     var allGaps: [ShopHistory.Gap] { get }
     var lines: [String] { get }
     func write(to json: JSONWriter)

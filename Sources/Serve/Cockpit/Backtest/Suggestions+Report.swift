@@ -28,7 +28,7 @@ extension Suggestions: HistoricalReportContent {
                 return ["\(method.title): none, because \(method.requirement).", ""]
             }
             let approximation = proposal.agreement.map {
-                " Rules can only approximate clusters: these give \(ReportText.percent($0)) of the customers the rung of their cluster. The results shown are those of the rules."
+                " Rules can only approximate clusters: these rules put \(ReportText.percent($0)) of the customers on the rung that matches their cluster. The results shown are for the rules."
             }
             let heading =
                 "\(method.title). Separation: \(ReportText.number(proposal.separation.value)). Stability: \(ReportText.number(proposal.stability))\(ReportText.estimateLabel(gaps)).\(approximation ?? "")"
@@ -63,7 +63,7 @@ extension Suggestions.Method {
 }
 
 extension Suggestions.Proposal {
-    /// The ladder as lines of YAML. Each alternative of a rule has a line of its own.
+    /// The ladder as lines of YAML. Each `||` alternative in a rule goes on its own line.
     fileprivate var configuration: [String] {
         ["ladders:", "  - name: \(ladder.name)", "    rungs:"]
             + ladder.rungs.flatMap { rung in

@@ -1,5 +1,5 @@
-// Measures what the members of campaigns bought, from the orders in the shards, and stores the results permanently. A
-// member is a customer in a campaign, whether they were contacted or held out as the control group.
+// Measures what campaign members bought, using the orders in the shards, and stores the results permanently. A member
+// is any customer in a campaign, whether contacted or held out as part of the control group.
 import Analysis
 import Engine
 import History
@@ -10,16 +10,16 @@ import Worker
 struct CampaignMeasurer: Sendable {
     let store: CampaignStore
     let shards: FollowedShards
-    /// The number of members that one query looks up, during which the shards apply no updates.
+    /// The number of members to look up per query. The shards apply no updates while a query runs.
     var batchSize = 10_000
 
-    /// The largest lag, in ms, at which a shard is measured. A shard that lags more may be rebuilding its state after
-    /// `rfmd recount`, and then lacks some orders from before its clock.
+    /// The maximum shard lag at which members are measured, in ms. A shard that lags further may be rebuilding its
+    /// state after `rfmd recount`, in which case it is missing some orders that predate its clock.
     private static let maxLag: Int64 = 60_000
-    /// For this long after a member's measurement, in ms, orders that are imported later still count.
+    /// The period after a measurement during which late imports can still correct it, in ms.
     static let correctionPeriod = 7 * CivilTime.millisecondsPerDay
 
-    /// Measures every member who is due. Returns false if it had to stop because the shards are not current.
+    /// Measures every member who is due. Returns false if it had to stop because the shards are not caught up.
     func measureDue(now: Int64) throws(DatabaseFailure) -> Bool {
         while true {
             guard shards.isCaughtUp(within: CampaignMeasurer.maxLag),
@@ -32,9 +32,8 @@ struct CampaignMeasurer: Sendable {
         }
     }
 
-    /// Measures the recently measured members again, because an import may still have been running at the first
-    /// measurement. An outcome is replaced only by one with more orders, so a recount that has lost orders changes
-    /// nothing.
+    /// Repeats recent measurements, because an import may still have been running the first time. An outcome is
+    /// replaced only if the new one has more orders, so a recount that has lost orders changes nothing.
     func correctRecent(now: Int64) throws(DatabaseFailure) {
         func hasGrown(_ new: WindowTotals?, _ old: WindowTotals?) -> Bool { new?.orders ?? -1 > old?.orders ?? -1 }
         var previous: MemberMeasurement?
@@ -61,7 +60,7 @@ struct CampaignMeasurer: Sendable {
         var outcomes: [(index: Int, outcome: MemberOutcome)] = []
     }
 
-    /// Returns the members with their outcomes, or nil unless every shard responded and is current.
+    /// Returns the members with their outcomes, or nil if any shard is unavailable or lagging.
     private func measure(_ members: [MemberMeasurement]) -> [MemberMeasurement]? {
         guard shards.isCaughtUp(within: CampaignMeasurer.maxLag),
             let parts = try? AllShards(shards).scan({ CampaignMeasurer.read(members, $0, at: $1) }),
@@ -70,8 +69,8 @@ struct CampaignMeasurer: Sendable {
         else { return nil }
         var outcomes = members.map { _ in MemberOutcome(after: WindowTotals(), before: WindowTotals()) }
         for (index, outcome) in parts.flatMap(\.outcomes) { outcomes[index] = outcome }
-        // A window that starts before the oldest retained orders gets no outcome for any member. Otherwise only the
-        // members who did not buy would be measured, which would bias the result.
+        // If a window starts before the oldest retained orders, leave its outcome unknown for every member. Otherwise
+        // only the members who did not buy would be measured, which would bias the result.
         let keptFrom = parts.map(\.keptFrom).max() ?? .min
         return zip(members, outcomes).map { member, outcome in
             var member = member
@@ -82,7 +81,7 @@ struct CampaignMeasurer: Sendable {
         }
     }
 
-    /// Returns the earliest time from which a shard certainly still keeps all orders individually. Older orders may be
+    /// Returns the time since which a shard is guaranteed to have every individual order. Older orders may have been
     /// rolled up into totals.
     static func keptFrom(_ engine: Engine, at clock: Int64?) -> Int64 {
         // When the data comes from files, an archive keeps all orders.

@@ -1,5 +1,5 @@
-// Keeps the campaign store up to date with the configuration, the delivery counts of the sender (`rfmd deliver`) and
-// the orders in the shards. It also caches the campaigns' summaries.
+// Keeps the campaign store in sync with the configuration, the orders in the shards, and the delivery counts reported
+// by the sender (`rfmd deliver`). It also caches the campaign summaries.
 import Analysis
 import Codec
 import History
@@ -13,7 +13,7 @@ package final class CampaignRecorder: Sendable {
     private struct State {
         var settings: CampaignSettings
         var isUpdating = false
-        /// These times are on the monotonic clock, in ms.
+        /// All times in this struct are on the monotonic clock, in ms.
         var nextUpdateAt = Int64.min
         var nextCorrectionAt = Int64.min
         var nextMergeAt = Int64.min
@@ -36,8 +36,8 @@ package final class CampaignRecorder: Sendable {
 
     private static let updateInterval: Int64 = 2_000
     private static let correctionInterval: Int64 = 600_000
-    /// Summaries that took longer than this, in ms, are kept for ten times as long as they took.
-    private static let slowSummary: Int64 = 500
+    /// If computing the summaries takes longer than this many ms, they are cached for ten times the computation time.
+    private static let slowSummaryThreshold: Int64 = 500
 
     /// Opens the store at `path`, and applies the configured margins and costs to the stored campaigns.
     package init(
@@ -56,10 +56,11 @@ package final class CampaignRecorder: Sendable {
         invalidateSummaries()
     }
 
-    /// Whether the daemon's running rules have a playbook or read feedback. A reload of the daemon can change that.
+    /// Whether the daemon's running rules have a playbook or read feedback. This can change when the daemon reloads.
     package var expectsEvents: Bool { state.withLock { $0.expectsEvents } }
 
-    /// Returns true if an update that began after `time`, on the monotonic clock, has measured everyone who was due.
+    /// Returns true if an update that started after `time` has measured every member who was due. `time` is on the
+    /// monotonic clock.
     package func hasUpdated(after time: Int64) -> Bool { state.withLock { $0.lastCompleteUpdate ?? .min > time } }
 
     func report(_ failure: DatabaseFailure) { reportProblem("\(store.path): \(failure.text)") }
@@ -73,12 +74,12 @@ package final class CampaignRecorder: Sendable {
     // MARK: Updates
 
     func updateInBackgroundIfDue(_ shards: FollowedShards, _ options: Cockpit.Options) {
-        let starts = state.withLock { state in
+        let shouldStart = state.withLock { state in
             if state.isUpdating || TrustedClock.monotonic() < state.nextUpdateAt { return false }
             state.isUpdating = true
             return true
         }
-        guard starts else { return }
+        guard shouldStart else { return }
         SystemThread.detached("campaigns") { [self] in
             SystemThread.lowerPriority()
             do throws(DatabaseFailure) { try update(shards, options) } catch { report(error) }
@@ -101,17 +102,17 @@ package final class CampaignRecorder: Sendable {
         if state.withLock({ startedAt >= $0.nextMergeAt }) { try applyMerges(shards, now: options.now()) }
         let measurer = CampaignMeasurer(store: store, shards: shards)
         guard try measurer.measureDue(now: options.now()) else { return }
-        let corrects = state.withLock { state in
+        let shouldCorrect = state.withLock { state in
             state.lastCompleteUpdate = startedAt
             if startedAt < state.nextCorrectionAt { return false }
             state.nextCorrectionAt = startedAt + CampaignRecorder.correctionInterval
             return true
         }
-        if corrects { try measurer.correctRecent(now: options.now()) }
+        if shouldCorrect { try measurer.correctRecent(now: options.now()) }
     }
 
-    /// Combines the members of a campaign whose ids have been merged, so that each person counts once. Updates spend at
-    /// most a twentieth of the time on this.
+    /// Combines campaign members whose ids have been merged, so that each person counts once. Periodic updates spend at
+    /// most 5% of the elapsed time on this.
     func applyMerges(_ shards: FollowedShards, now: Int64) throws(DatabaseFailure) {
         guard store.exists, (try? AllShards(shards).activeRules())?.version.mergesCustomers == true else { return }
         let startedAt = TrustedClock.monotonic()
@@ -137,8 +138,8 @@ package final class CampaignRecorder: Sendable {
         }
     }
 
-    /// Saves how many actions the sender has delivered for each arm (variant) of each playbook. The counts of all
-    /// destinations are added up, because an arm's destination can change while it is being measured.
+    /// Saves how many actions the sender has delivered for each arm (variant) of each playbook. The counts are summed
+    /// across destinations, because an arm's destination can change during the measurement.
     private func saveDelivered(_ senderStatus: String) throws(DatabaseFailure) {
         let document = Document()
         var counts: [[String]: Int] = [:]
@@ -164,7 +165,7 @@ package final class CampaignRecorder: Sendable {
             if let cache, cache.revision == revision || startedAt < cache.keptUntil { return cache.summaries }
             let summaries = try CampaignSummary.all(in: store, defaultMargin: settings.margin)
             let duration = TrustedClock.monotonic() - startedAt
-            let keptUntil = duration > CampaignRecorder.slowSummary ? startedAt + 10 * duration : .min
+            let keptUntil = duration > CampaignRecorder.slowSummaryThreshold ? startedAt + 10 * duration : .min
             cache = Cache(summaries: summaries, revision: revision, keptUntil: keptUntil)
             return summaries
         }

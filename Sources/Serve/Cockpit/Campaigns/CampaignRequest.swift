@@ -1,4 +1,4 @@
-// Parses and checks the parameters and the body of the requests that create or change a campaign.
+// Parses and validates the parameters and body of a request that creates or changes a campaign.
 import HTTPServer
 import History
 import Intake
@@ -8,19 +8,19 @@ import Rules
 struct CampaignRequest {
     let request: HTTPRequest
 
-    /// The accepted times of sending, in ms, from 1973 to 2286. A Unix time given by mistake in seconds lies below this
-    /// range, and one in microseconds above it.
-    private static let sendingTimes: Range<Int64> = 100_000_000_000..<10_000_000_000_000
+    /// The range of valid send times, in ms, from 1973 to 2286. A timestamp mistakenly given in seconds falls below
+    /// this range, and one in microseconds falls above it.
+    private static let validSendTimes: Range<Int64> = 100_000_000_000..<10_000_000_000_000
     private static let maxCost = 1e9
 
-    /// Throws unless the campaign's name can be part of a URL path, from which browsers remove `.` and `..`.
+    /// Checks that a campaign name is usable in a URL path. `.` and `..` are not, because browsers remove them.
     static func check(name: String) throws(Problem) {
         let hasControls = name.unicodeScalars.contains { $0.properties.generalCategory == .control }
         if (1...Limits.campaignNameBytes).contains(name.utf8.count), !hasControls, name != ".", name != ".." { return }
         throw .invalidParameter("name", name, "give the campaign a name of at most \(Limits.campaignNameBytes) bytes")
     }
 
-    /// Refuses any body but `{}`, because ignoring a selection in it would enrol every customer.
+    /// Requires the body to be empty or `{}`. Silently ignoring a selection in the body would enrol every customer.
     func requireEmptyBody() throws(Problem) {
         let bytes = request.body.filter { $0 > 0x20 }
         if bytes.isEmpty || bytes.elementsEqual("{}".utf8) { return }
@@ -36,10 +36,11 @@ struct CampaignRequest {
         return value
     }
 
-    /// Returns the size of the holdout (the control group), as a number out of `Assignment.buckets`.
+    /// Returns the size of the holdout (the control group) in buckets, out of a total of `Assignment.buckets`.
     func holdout() throws(Problem) -> Int {
         let most = Double(PlaybookSource.holdouts.upperBound) / Double(Assignment.buckets)
-        let share = try number("holdout", in: 0...most, "expected a share from 0 to below 1, such as 0.2") ?? 0.2
+        let share =
+            try number("holdout", in: 0...most, "expected a share of at least 0 and less than 1, such as 0.2") ?? 0.2
         return Int((share * Double(Assignment.buckets)).rounded())
     }
 
@@ -61,7 +62,7 @@ struct CampaignRequest {
         return changes
     }
 
-    /// Returns the recipients in the body, which may be empty.
+    /// Returns the recipients listed in the body. An empty body means no recipients.
     func recipients() throws(Problem) -> [CampaignMember] {
         if request.body.isEmpty { return [] }
         let document = Document()
@@ -99,7 +100,7 @@ struct CampaignRequest {
                 .init(text: "the arm must be null or a string of at most \(Limits.campaignNameBytes) bytes"))
         }
         guard time.isNumber, let sentAt = Int64(String(decoding: time.bytes, as: UTF8.self)),
-            sendingTimes.contains(sentAt)
+            validSendTimes.contains(sentAt)
         else { return .failure(.init(text: "the time must be a whole number of milliseconds since 1970")) }
         let name =
             arm.isNull || arm.bytes.isEmpty

@@ -46,8 +46,8 @@ extension CampaignResult {
     }
 }
 
-/// Writes a campaign's arms (the variants that were sent) and the baseline that they are compared with. A number that
-/// is not finite, or too large to write, becomes null.
+/// Writes a campaign's arms (the variants that were sent) and the baseline that they are compared with. Numbers that
+/// are non-finite or too large are written as null.
 private struct GroupWriter {
     let json: JSONWriter
     let exponent: Int

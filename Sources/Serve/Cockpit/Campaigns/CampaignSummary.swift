@@ -1,6 +1,6 @@
-// Adds up the stored members of a campaign into the counts and sums from which its results are computed. An arm is one
-// variant of a campaign, and the holdout is its control group. A playbook (an automated campaign) is measured in
-// phases, and a new phase begins when its experiment's settings change.
+// Aggregates a campaign's stored members into the counts and sums from which its results are computed. An arm is one
+// variant of a campaign, and the holdout is the control group. A playbook (an automated campaign) is measured in
+// phases. A new phase begins whenever the experiment settings change.
 import Analysis
 import History
 import Model
@@ -8,7 +8,8 @@ import Rules
 
 struct CampaignSummary: Sendable {
     var campaign: Campaign
-    /// The members who can never be measured, because the orders of their window were already rolled up into totals.
+    /// The number of members who can never be measured, because the orders in their window were already rolled up into
+    /// totals.
     var unmeasurable = 0
 
     /// Summarises every stored campaign.
@@ -17,8 +18,8 @@ struct CampaignSummary: Sendable {
         for record in try store.campaigns() {
             summaries.append(try CampaignSummary(record, store, defaultMargin: defaultMargin))
         }
-        // A skipped customer is stored without a phase. Each skip is assigned to the latest phase that had begun, or
-        // else to the first.
+        // Skips are stored without a phase. Assign each one to the latest phase that had begun at the time, or to the
+        // first phase if none had.
         let playbooks = summaries.indices.filter { summaries[$0].campaign.kind == .playbook }
         for phases in Dictionary(grouping: playbooks, by: { summaries[$0].campaign.name }).values {
             let starts = phases.map { (summaries[$0].campaign.firstEntryAt ?? Int64.min, $0) }.sorted(by: <)
@@ -32,7 +33,7 @@ struct CampaignSummary: Sendable {
         return summaries
     }
 
-    /// Describes a playbook's phase that nobody has entered yet.
+    /// Creates an empty summary for a playbook phase that no customer has entered yet.
     init(_ playbook: PlaybookSource, _ economics: CampaignEconomics) {
         campaign = Campaign(name: playbook.name, kind: .playbook, phase: playbook.phase, window: playbook.window)
         campaign.shares = Assignment.shares(
@@ -71,8 +72,8 @@ struct CampaignSummary: Sendable {
         for (arm, tally) in tallies {
             var group = tally.group
             unmeasurable += tally.withoutOutcome
-            // A before-and-after comparison needs each customer's orders both before and after their entry. A
-            // comparison with a holdout needs only those after it.
+            // A before-and-after comparison needs each customer's orders from both before and after they entered. A
+            // holdout comparison needs only the later orders.
             for (rung, sums) in tally.withoutBefore {
                 if hasHoldout {
                     group.outcomes[rung, default: OutcomeSums()].add(sums)
@@ -80,7 +81,7 @@ struct CampaignSummary: Sendable {
                     unmeasurable += sums.customers
                 }
             }
-            // The sender also counts a customer's later entries, which the results leave out.
+            // The sender's count includes customers who re-entered, but the results count only the first entry.
             let reported = [record.delivered[arm].map { min($0, group.entered) }, tally.sent > 0 ? tally.sent : nil]
             if arm != Assignment.holdoutName { group.delivered = reported.compactMap(\.self).max() }
             group.isDeliveredPartial = record.delivered[arm] == nil
@@ -89,12 +90,12 @@ struct CampaignSummary: Sendable {
         (self.campaign, self.unmeasurable) = (campaign, unmeasurable)
     }
 
-    /// The sums of one group.
+    /// The running totals for one group.
     private struct Tally {
         var group = CampaignGroup()
         var sent = 0
         var withoutOutcome = 0
-        /// The outcomes, by rung, of the members whose window before the entry is unknown.
+        /// The outcomes of members whose pre-entry orders are unknown, by rung.
         var withoutBefore: [String: OutcomeSums] = [:]
 
         mutating func add(_ member: CampaignStore.MemberRow, limit: Int64?) {

@@ -1,6 +1,6 @@
-// HTTP handlers that list, create, export, change and delete campaigns. A campaign is a playbook (automated by rules),
-// a one-off campaign (drawn once from a selection of customers), or an external campaign (whose recipients are
-// uploaded).
+// HTTP handlers that list, create, export, change and delete campaigns. There are three kinds of campaign. A playbook
+// is automated by rules, a one-off campaign is drawn once from a selection of customers, and an external campaign has
+// an uploaded recipient list.
 import Analysis
 import Codec
 import HTTPServer
@@ -91,12 +91,13 @@ extension Cockpit {
         }
     }
 
-    /// Returns the customers of the follow-up list if the parameter `list` names it, because no rule can select them.
+    /// Returns the customers that a one-off campaign is drawn from. With `list=follow-up`, these are the customers on
+    /// the follow-up list, which cannot be expressed as a rule.
     private func campaignCandidates(_ request: HTTPRequest, _ principal: Principal) throws(Problem) -> Candidates {
         let (parameters, movement) = (request.parameters, try MovementQuery(request.parameters))
         guard let list = parameters["list"] else {
             for name in ["reason", "due"] {
-                if let value = parameters[name] { throw .invalidParameter(name, value, "it needs list=follow-up") }
+                if let value = parameters[name] { throw .invalidParameter(name, value, "it requires list=follow-up") }
             }
             return try candidates(movement)
         }
@@ -166,7 +167,7 @@ extension Cockpit {
         }
     }
 
-    /// Throws if the orders that a new measurement window needs are no longer kept. Changing the window discards the
+    /// Throws if a new measurement window needs orders that are no longer retained. Changing the window discards the
     /// campaign's results, so its members must be measured again.
     private func requireOrders(toMeasure name: String, for window: Int64, _ recorder: CampaignRecorder) throws(Problem)
     {
@@ -177,7 +178,7 @@ extension Cockpit {
         guard let needed, try AllShards(shards).scan(CampaignMeasurer.keptFrom).contains(where: { $0 > needed })
         else { return }
         throw Problem(
-            409, "the window of '\(name)' can no longer change",
+            409, "the window of '\(name)' can no longer be changed",
             "its orders are no longer kept: measure an export with 'rfmd campaigns measure'", parameter: "days")
     }
 
@@ -229,6 +230,6 @@ extension Problem {
     }
 
     fileprivate static func unknownCampaign(_ name: String) -> Problem {
-        Problem(404, "nothing is stored about a campaign '\(name)'")
+        Problem(404, "there is no stored campaign named '\(name)'")
     }
 }

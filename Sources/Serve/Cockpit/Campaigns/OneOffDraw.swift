@@ -1,4 +1,4 @@
-// Divides a selection of customers at random into the recipients and the holdout (control group) of a one-off campaign.
+// Randomly splits a selection of customers into the recipients and the holdout (control group) of a one-off campaign.
 import Codec
 import Engine
 import History
@@ -10,7 +10,7 @@ import Worker
 final class OneOffDraw: Sendable {
     struct Outcome {
         var members: [CampaignMember] = []
-        /// The selected customers who may not be contacted. They are in neither group.
+        /// The number of selected customers who must not be contacted. They are in neither group.
         var leftOut = 0
     }
 
@@ -21,7 +21,7 @@ final class OneOffDraw: Sendable {
     private let display: DisplayFit
     private let result = Mutex((outcome: Outcome(), problem: Problem?.none))
 
-    /// `holdout` is the size of the control group, as a number out of `Assignment.buckets`.
+    /// `holdout` is the size of the control group in buckets, out of a total of `Assignment.buckets`.
     init(name: String, holdout: Int, _ criteria: CustomerQuery, of candidates: Candidates, _ display: DisplayFit) {
         (self.name, self.holdout, self.criteria, self.candidates) = (name, holdout, criteria, candidates)
         self.display = display
@@ -41,13 +41,13 @@ final class OneOffDraw: Sendable {
             return result.withLock { $0.problem = error }
         }
         let reader = CustomerReader(shard, query)
-        let (isFound, consent) = (criteria.searchFilter(reader), ContactConsent(shard))
-        // Members enter 1 ms after the shard's current time, so that an order at that time counts as before the
-        // campaign.
+        let (matchesSearch, consent) = (criteria.searchFilter(reader), ContactConsent(shard))
+        // Members enter 1 ms after the shard's current time, so that an order placed at the current time counts as a
+        // pre-campaign order.
         let enteredAt = (shard.asOf ?? 0) + 1
         var drawn = Outcome()
         for index in 0..<candidates.count(reader) {
-            guard let ordinal = candidates.ordinal(index, reader), isFound?(ordinal) != false else { continue }
+            guard let ordinal = candidates.ordinal(index, reader), matchesSearch?(ordinal) != false else { continue }
             if let orders = criteria.orders, orders.matches(ordinal, reader) != true { continue }
             if !query.matches(reader.features(ordinal)) { continue }
             guard consent.allows(ordinal) else {
@@ -71,15 +71,15 @@ final class OneOffDraw: Sendable {
 }
 
 extension QueryMetadata {
-    /// Throws if a shard is unavailable or lags, because it may not have applied the latest opt-outs.
+    /// Throws if a shard is unavailable or lagging, because that shard may not have applied the latest opt-outs.
     func requireCurrentConsents() throws(Problem) {
         if respondingShards == shardCount && staleShards.isEmpty { return }
         throw Problem(503, "the customers are not up to date", "a shard is unavailable or catching up: try again")
     }
 }
 
-/// Decides whether a shard's customers may be contacted. Like a playbook, it follows the configuration's `contact`
-/// section. It is valid only while the shard is being queried.
+/// Decides whether a shard's customers may be contacted, using the same `contact` configuration section as playbooks.
+/// An instance is valid only while the shard is being queried.
 struct ContactConsent {
     private let reader: CustomerReader
     private let fields: [Int]

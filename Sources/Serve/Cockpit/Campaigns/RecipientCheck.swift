@@ -1,12 +1,12 @@
-// Checks an external campaign's uploaded recipients against the known customers and their earliest order. This reveals
-// a list for which the measurement would find no orders at all.
+// Checks an external campaign's uploaded recipients against the known customers and the shop's earliest order. This
+// detects lists for which a measurement would find no orders at all.
 import Engine
 import History
 import Rules
 import Worker
 
 struct RecipientCheck {
-    /// The number of recipients who are customers.
+    /// The number of recipients who are known customers.
     private(set) var known = 0
     /// The time of the shop's earliest order, in ms.
     private(set) var firstOrderAt: Int64?

@@ -1,5 +1,5 @@
-// Streams the recipients of a one-off campaign as CSV. It leaves out those who have opted out since the recipients were
-// chosen, and lists a person once even if their ids are merged meanwhile.
+// Streams the recipients of a one-off campaign as CSV. It skips anyone who has opted out since the campaign was
+// created, and lists each person only once, even if their ids are merged in the meantime.
 import Engine
 import HTTPServer
 import History
@@ -8,15 +8,14 @@ import Rules
 import Synchronization
 import Worker
 
-/// A stream is used by one thread at a time, which is the thread that sends the response.
+/// A stream is used by only one thread at a time: the one that is sending the response.
 final class RecipientStream: @unchecked Sendable {
     private let name: String
     private let store: CampaignStore
     private let shards: FollowedShards
     private let display: DisplayFit
     private let format: RowFormat
-    /// The ids that remain to be sent. They are all read at the start, because a merge changes their order in the
-    /// store.
+    /// The ids that have not been sent yet. They are all read up front, because a merge reorders them in the store.
     private var remaining: ArraySlice<[UInt8]>?
     private let sent = Mutex(Set<[UInt8]>())
     private var hasSentHeader = false

@@ -1,5 +1,5 @@
-// Parses the events of the trials topic (docs/events.md) into what the campaign store records. A trial event says that
-// a customer entered a playbook (an automated campaign) or was skipped by it, or carries feedback such as "opened".
+// Parses events from the trials topic (docs/events.md) for the campaign store. A trial event either reports that a
+// customer entered or was skipped by a playbook (an automated campaign), or carries feedback such as "opened".
 import History
 import Intake
 import Model
@@ -8,9 +8,9 @@ import Worker
 
 final class TrialEventParser {
     private let document = Document()
-    /// A feedback event carries the customer's rung (segment) at the time when the daemon read the feedback. If that
-    /// was more than this many ms after it occurred, the rung is ignored. The campaign itself may have changed the rung
-    /// by then, which would bias the results by rung.
+    /// A feedback event carries the rung (segment) that the customer had when the daemon read the feedback. The rung is
+    /// ignored if the feedback was already more than this many ms old. By then the campaign itself may have changed the
+    /// rung, which would bias the per-rung results.
     private static let maxRungDelay: Int64 = 3_600_000
 
     /// Returns nil if the record is not one of the daemon's trial events.
@@ -65,7 +65,7 @@ final class TrialEventParser {
 }
 
 extension Assignment {
-    /// Returns the planned share of each arm, and that of the holdout if there is one.
+    /// Returns the planned share of each arm, and of the holdout if there is one.
     static func shares(holdout: Double, weights: [(arm: String, weight: Double)]) -> [String: Double] {
         let total = max(1, weights.reduce(0) { $0 + $1.weight })
         var shares = holdout > 0 ? [holdoutName: holdout] : [:]

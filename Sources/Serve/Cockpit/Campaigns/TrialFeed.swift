@@ -1,5 +1,5 @@
-// Consumes the trials topic, which holds the entries, skips and feedback of campaigns, into the campaign store. It has
-// its own thread and its own Kafka client, which joins no consumer group.
+// Consumes the trials topic, which holds campaign entries, skips and feedback, and writes the events to the campaign
+// store. The feed has its own thread and its own Kafka client, which does not join a consumer group.
 import Glibc
 import History
 import Model
@@ -8,11 +8,11 @@ import Worker
 
 package final class TrialFeed: Sendable {
     package struct Ports: Sendable {
-        /// Returns the number of the topic's partitions, which is 0 until the daemon has created it.
+        /// Returns the topic's partition count, or 0 if the daemon has not created the topic yet.
         package var partitionCount: @Sendable () throws(TransportFailure) -> Int32
         package var source: @Sendable (_ partitions: Int32) throws(TransportFailure) -> any RecordSource
         package var reader: @Sendable () throws(TransportFailure) -> any LogReader
-        /// Reports how many offsets of a partition were deleted before they were read.
+        /// Reports how many offsets in a partition were deleted before the feed could read them.
         package var reportLoss: @Sendable (TopicPartition, Int64) -> Void
         /// The list of erased customer ids, or nil if erasure is not configured.
         package var erased: ErasedIDs?
@@ -36,7 +36,7 @@ package final class TrialFeed: Sendable {
     private let hasReachedEnd = Atomic(false)
     private let thread = Mutex<SystemThread?>(nil)
 
-    /// The interval between two database transactions, in ms.
+    /// The interval between database transactions, in ms.
     private static let writeInterval: Int64 = 1_000
     private static let maxEventsPerWrite = 20_000
 
@@ -51,7 +51,7 @@ package final class TrialFeed: Sendable {
         thread.withLock { $0.take() }?.join()
     }
 
-    /// Whether the store has every event up to the topic's last known end.
+    /// Whether the store has every event up to the topic's last known end offsets.
     package var isCaughtUp: Bool { hasReachedEnd.load(ordering: .relaxed) }
 
     private func run() {
@@ -104,7 +104,8 @@ package final class TrialFeed: Sendable {
         }
     }
 
-    /// Returns the stored offset of each partition if it is still valid, and otherwise its log start offset.
+    /// Returns the offset at which to start each partition: the stored offset if it is still valid, and otherwise the
+    /// log start offset.
     private func startOffsets(_ count: Int32) throws -> [TopicPartition: Int64] {
         let stored = try recorder.store.offsets(of: topic)
         let reader = try ports.reader()
@@ -113,7 +114,7 @@ package final class TrialFeed: Sendable {
         for index in 0..<count {
             let partition = TopicPartition(topic: topic, partition: index)
             let range = try reader.range(of: partition)
-            // An offset beyond the end means that the topic was created again.
+            // An offset beyond the end means that the topic was recreated.
             let next = stored[index].flatMap { $0 <= range.end ? $0 : nil } ?? 0
             offsets[partition] = max(next, range.first)
             guard next < range.first else { continue }

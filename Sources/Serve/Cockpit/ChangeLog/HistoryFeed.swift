@@ -1,5 +1,5 @@
-// Consumes the daemon's output topics into the history store, the SQLite database of past changes behind the dashboard.
-// It has its own thread and its own Kafka client, which joins no consumer group.
+// Consumes the daemon's output topics and writes the events to the history store, the dashboard's SQLite database of
+// past changes. The feed has its own thread and its own Kafka client, which does not join a consumer group.
 import Glibc
 import History
 import Model
@@ -8,7 +8,7 @@ import Worker
 
 package final class HistoryFeed: Sendable {
     package struct Options: Sendable {
-        /// The partitions that hold the events of all ladders and warnings, and those of merged and erased ids.
+        /// The partitions that hold ladder, warning, merge and erasure events.
         package var events: [TopicPartition]
         package var deadLetters: [TopicPartition]
         /// The time zone that determines the day of each change.
@@ -37,7 +37,7 @@ package final class HistoryFeed: Sendable {
         }
     }
 
-    /// A customer's change of rung (segment) that this process's replicas of the shards may not have applied yet.
+    /// A change in a customer's rung (segment) that the local shard replicas may not have applied yet.
     struct RecentChange: Sendable {
         var shard: Int32
         var batch: UInt64
@@ -48,7 +48,7 @@ package final class HistoryFeed: Sendable {
     }
 
     private struct State {
-        /// Every event that was committed before this time has been written to the store, in milliseconds.
+        /// A time in milliseconds. Every event committed before it has been written to the store.
         var caughtUpAt: Int64?
         var firstCaughtUpAt: Int64?
         var recent: [RecentChange] = []
@@ -61,7 +61,7 @@ package final class HistoryFeed: Sendable {
     private let isStopping = Atomic(false)
     private let thread = Mutex<SystemThread?>(nil)
 
-    /// The interval between two database transactions, in milliseconds.
+    /// The interval between database transactions, in milliseconds.
     private static let writeInterval: Int64 = 1_000
     private static let maxChangesPerWrite = 50_000
     /// How long a change counts as recent, in milliseconds.
@@ -82,13 +82,13 @@ package final class HistoryFeed: Sendable {
         thread?.join()
     }
 
-    /// The latest time up to which all committed events are in the store, and the first time at which the feed was
-    /// caught up, in milliseconds. It is nil until the feed has caught up, and again after a failure.
+    /// All events committed before `at` are in the store. `first` is when the feed first caught up. Both times are in
+    /// milliseconds. The value is nil until the feed has caught up, and is reset to nil by a failure.
     var caughtUp: (at: Int64, first: Int64)? {
         state.withLock { state in state.caughtUpAt.map { ($0, state.firstCaughtUpAt ?? $0) } }
     }
 
-    /// Returns the recent changes that come from later batches than the given batch of each shard.
+    /// Returns the recent changes that are newer than their shard's batch number in `batches`.
     func recent(after batches: [Int32: UInt64]) -> [RecentChange] {
         state.withLock { $0.recent.filter { $0.batch > batches[$0.shard] ?? .max } }
     }
@@ -121,8 +121,8 @@ package final class HistoryFeed: Sendable {
         var offsets: [TopicPartition: Int64]
         do throws(TransportFailure) { source = try ports.source() } catch { throw FeedError(error) }
         defer { source.close() }
-        // Older records of these partitions have been deleted, so their first record shows when the complete history
-        // starts.
+        // These partitions have had older records deleted, so the history is complete only from their first remaining
+        // record onwards.
         var truncated: Set<TopicPartition> = []
         (offsets, truncated) = try startOffsets()
         do throws(TransportFailure) { try source.assign(offsets) } catch { throw FeedError(error) }
@@ -160,8 +160,8 @@ package final class HistoryFeed: Sendable {
         }
     }
 
-    /// Returns the offset at which to start each partition, which is the stored offset if it is still valid and the log
-    /// start offset otherwise. Also returns the event partitions that lost records before the feed could read them.
+    /// Returns the offset at which to start each partition: the stored offset if it is still valid, and otherwise the
+    /// log start offset. Also returns the event partitions that lost records before the feed could read them.
     private func startOffsets() throws(FeedError) -> ([TopicPartition: Int64], Set<TopicPartition>) {
         let stored: [HistoryBatch.Partition: Int64]
         do throws(DatabaseFailure) { stored = try store.offsets() } catch { throw FeedError(error) }
@@ -195,7 +195,8 @@ package final class HistoryFeed: Sendable {
         } catch { throw FeedError(error) }
     }
 
-    /// The key of the first day for which all changes are known. It is only stored if some events are missing.
+    /// The metadata key for the first day whose changes are all known. The key is present only if some events are
+    /// missing.
     static let firstDayKey = "first day"
 
     private func process(
@@ -204,7 +205,7 @@ package final class HistoryFeed: Sendable {
     ) {
         let timestamp = record.timestamp ?? ports.clock.now()
         if options.deadLetters.contains(partition) {
-            // Records without a reason header only mark a dead letter as replayed.
+            // A record without a reason header is just a marker that a dead letter was replayed.
             let reason = source.headers(of: record).last { $0.name == HistoryFeed.reasonHeader }?.value
             if let reason {
                 pending.count(String(decoding: reason, as: UTF8.self), isDeadLetterReason: true, at: timestamp)

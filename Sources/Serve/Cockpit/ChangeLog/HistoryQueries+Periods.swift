@@ -1,5 +1,5 @@
-// Saves the aggregates of past days and periods in the history store, so that they outlast the orders and the changes
-// from which they were computed.
+// Saves the aggregates for past days and periods in the history store, so that they outlive the orders and changes that
+// they were computed from.
 import History
 import Model
 import Rules
@@ -22,7 +22,7 @@ extension HistoryQueries {
         try store.setDailyValues(
             HistoryQueries.atRiskKey(aggregates.currency),
             [aggregates.today: Int64(clamping: aggregates.followUp.value)])
-        // The buyers by the length of a period, and then by its last day.
+        // Buyer counts, keyed by period length and then by the period's last day.
         var buyers: [Int64: [Int64: OrderDays.Buyers]] = [:]
         for period in Period.allCurrent(lastWholeDay: aggregates.lastWholeDay) {
             let ranges: [DayRange] =
@@ -42,7 +42,8 @@ extension HistoryQueries {
         }
     }
 
-    /// Returns the days that the overview of a current period reads, and the earlier calendar periods in full.
+    /// Returns the day ranges that the overview reads for a current period. For a calendar period, the result also
+    /// includes each earlier period in full.
     private static func ranges(toSaveFor period: Period) -> [DayRange] {
         let ranges = period.series + Period.Comparison.allCases.map(period.days(comparedBy:))
         guard case .calendar(let unit) = period.kind else { return ranges }
@@ -51,14 +52,14 @@ extension HistoryQueries {
 
     // MARK: Arrivals and departures
 
-    /// Returns true if all changes of these days are stored.
+    /// Returns true if the store has every change in `days`.
     func hasMoves(on ladder: String, in days: DayRange) throws(DatabaseFailure) -> Bool {
         try firstDayWithMoves(on: ladder).map { $0 < days.lowerBound } ?? false
     }
 
-    /// Returns the number of customers who made a crossing (a net move into or out of a group of segments) in each
-    /// period for which that number is known. The count of a period that has ended is saved, so it is computed only
-    /// once.
+    /// Returns the number of customers who made a crossing in each period, omitting periods whose count is unknown. A
+    /// crossing is a net move into or out of a group of segments. Counts for finished periods are saved, so they are
+    /// computed only once.
     func count(
         _ crossing: HistoryStore.Crossing, in periods: [DayRange], _ zone: ZoneTable
     ) throws(DatabaseFailure) -> [DayRange: Int64] {
@@ -83,7 +84,7 @@ extension HistoryQueries {
         return counts
     }
 
-    /// Saves the arrivals and departures of the periods that have ended, before their changes are pruned.
+    /// Saves the arrival and departure counts for finished periods, before the underlying changes are pruned.
     func saveMoveCounts(_ aggregates: CustomerAggregates) throws(DatabaseFailure) {
         // When the data comes from files, the history lasts only as long as the process, so its counts are computed on
         // demand.
@@ -108,14 +109,15 @@ extension HistoryStore.Crossing {
 
     static func departures(from top: TopRung) -> Self { Self(ladder: top.ladder, rungs: [top.name], isArrival: false) }
 
-    /// Returns the name of the stored series whose value on a day is the count of the `length` days that end with it.
+    /// Returns the name of the stored daily series for periods of `length` days. Each period's count is stored under
+    /// its last day.
     func key(_ length: Int64) -> String {
         "\(isArrival ? "to" : "from") \(ladder)/\(rungs.joined(separator: ",")) \(length)d"
     }
 }
 
 extension ZoneTable {
-    /// Returns the last millisecond before some days, and their own last millisecond.
+    /// Returns the last millisecond before `days` and the last millisecond within `days`.
     func bounds(of days: DayRange) -> (after: Int64, until: Int64) {
         (end(of: days.lowerBound - 1), end(of: days.upperBound))
     }

@@ -1,5 +1,5 @@
 // Computes daily aggregates, such as revenue and the number of customers on each rung (segment), and saves them in the
-// SQLite history store. They come from the stored changes and from periodic scans of all customers.
+// SQLite history store. The aggregates are derived from the stored changes and from periodic scans of all customers.
 import Glibc
 import History
 import Model
@@ -9,12 +9,12 @@ import Worker
 
 package final class HistoryQueries: Sendable {
     let store: HistoryStore
-    /// The source of new changes. It is nil if the store is complete, as it is for files.
+    /// The source of new changes, or nil if the store is already complete, as it is when the data comes from files.
     private let feed: HistoryFeed?
     private struct State {
-        /// The day whose starting rung counts have been saved, and the hour in which the order aggregates of all days
-        /// were last written.
+        /// The latest day whose starting rung counts have been saved.
         var day: Int64 = .min
+        /// The hour in which the order aggregates were last rewritten for all days.
         var hour: Int64 = .min
         var prunedDay: Int64 = .min
         var problem: String?
@@ -26,16 +26,15 @@ package final class HistoryQueries: Sendable {
     private let cachedCounts = Mutex<[String: (value: Int64, until: Int64)]>([:])
     let reportProblem: @Sendable (String) -> Void
 
-    /// Aggregates are not saved if the followers, which replicate the shards, lag the daemon by this many milliseconds
-    /// or more.
+    /// Aggregates are not saved if the shard replicas lag behind the daemon by at least this many milliseconds.
     private static let maxLag: Int64 = 2_000
 
     package init(_ store: HistoryStore, _ feed: HistoryFeed?, reportProblem: @escaping @Sendable (String) -> Void) {
         (self.store, self.feed, self.reportProblem) = (store, feed, reportProblem)
     }
 
-    /// Whether it is time for another scan. Scans are frequent until today's starting counts are saved, and then run a
-    /// few times an hour. Each time that it returns true, the interval restarts.
+    /// Whether it is time for another scan. Scans run frequently until today's starting counts are saved, and a few
+    /// times an hour after that. The interval restarts whenever this property returns true.
     var isDue: Bool {
         let now = TrustedClock.monotonic()
         return state.withLock { state in
@@ -46,8 +45,8 @@ package final class HistoryQueries: Sendable {
         }
     }
 
-    /// Returns counts that are expensive to compute, by name. `count` receives the names that are not cached, and
-    /// returns their counts in the same order. They are cached for ten times as long as it took to compute them.
+    /// Returns expensive counts by name, using a cache. `count` receives the names that are not cached, and returns
+    /// their counts in the same order. New counts are cached for ten times as long as they took to compute.
     func cached(
         _ names: [String], _ count: ([String]) throws(DatabaseFailure) -> [Int64]
     ) throws(DatabaseFailure) -> [String: Int64] {
@@ -67,7 +66,7 @@ package final class HistoryQueries: Sendable {
         return counts
     }
 
-    /// Whether the store has every event that was committed before `time`, in milliseconds on the wall clock.
+    /// Returns true if the store has every event committed before `time`, a wall-clock time in milliseconds.
     func hasEvents(before time: Int64) -> Bool { feed.map { ($0.caughtUp?.at ?? .min) >= time } ?? true }
 
     /// Whether the rung counts have been saved up to the start of `today`.
@@ -79,8 +78,7 @@ package final class HistoryQueries: Sendable {
         cachedCounts.withLock { $0 = [:] }
     }
 
-    /// Saves the aggregates of today and of earlier days from a scan. Anything that fails is retried after the next
-    /// scan.
+    /// Saves a scan's aggregates for today and earlier days. Anything that fails is retried after the next scan.
     func save(_ aggregates: CustomerAggregates) {
         // A follower that is still catching up has outdated state.
         guard aggregates.metadata.respondingShards == aggregates.metadata.shardCount,
@@ -146,7 +144,8 @@ package final class HistoryQueries: Sendable {
                 if !change.move.isRemoval { counts[change.move.to, default: 0] += 1 }
             }
             var firstChange = try store.firstDayWithChanges(on: name) ?? aggregates.today
-            // A reconstruction ends with the first recorded change of any kind, and its ladders continue from there.
+            // A reconstruction ends at the first recorded change of any kind, so the rung counts of a reconstructed
+            // ladder continue from that day.
             if let lastReconstructedDay, let firstRecordedDay,
                 try !store.rungCounts(on: name, [lastReconstructedDay]).isEmpty
             {
@@ -158,8 +157,8 @@ package final class HistoryQueries: Sendable {
         state.withLock { $0.day = aggregates.today }
     }
 
-    /// Returns the first day that has rung counts and after whose end all changes are still stored. The moves of a period
-    /// are known if the day before the period is this day or a later one.
+    /// Returns the earliest day that has rung counts and for which all later changes are still stored. Moves are known
+    /// for any period that starts after this day.
     func firstDayWithMoves(on ladder: String) throws(DatabaseFailure) -> Int64? {
         guard let first = try store.firstDayWithRungCounts(on: ladder) else { return nil }
         return max(first, try store.firstRetainedDay().map { $0 - 1 } ?? .min)

@@ -48,7 +48,8 @@ final class OutputEventParser {
 }
 
 extension Document {
-    /// Parses an output event in either mode. Its data is valid until the next document is read.
+    /// Parses an output event in structured or binary mode. The returned `data` is valid until the next document is
+    /// read.
     func readEvent(_ record: RawRecord, _ headers: () -> [RecordHeader]) -> (
         data: Intake.Node, type: String, id: String
     )? {
@@ -64,7 +65,7 @@ extension Document {
 }
 
 extension Intake.Node {
-    /// Returns the timestamp called `name` in ms, or nil if it is missing or invalid.
+    /// Returns the member called `name` as a timestamp in ms, or nil if it is missing or invalid.
     func time(_ name: StaticString) -> Int64? { member(name).flatMap { $0.isString ? CivilTime.parse($0.bytes) : nil } }
 
     /// Returns the string member called `name`, or nil if it is missing or not a string.

@@ -1,4 +1,4 @@
-// Writes table rows. Customer data is escaped, so that it can neither end a cell early nor be run as a formula.
+// Writes table rows. Customer data is escaped, so that it cannot end a cell early or be run as a formula.
 import Codec
 import Model
 
@@ -6,7 +6,8 @@ struct CellWriter {
     enum Cell {
         case id(UnsafeRawBufferPointer)
         case text(String)
-        /// A date, a decimal number or a boolean that rfmd has formatted, and which a spreadsheet should interpret.
+        /// A date, decimal number or boolean formatted by rfmd. A spreadsheet should parse it rather than keep it as
+        /// text.
         case formatted(String)
         case number(Int64?)
         /// An amount in minor units, and its number of decimal places.
@@ -14,7 +15,7 @@ struct CellWriter {
         case timestamp(Int64?)
     }
 
-    /// A CSV format is written as in RFC 4180. In any other format, cells are separated by tabs.
+    /// CSV formats follow RFC 4180. All other formats are tab-separated.
     let format: RowFormat
     /// The time zone of timestamps, which are written in a format that spreadsheets recognise.
     let zone: ZoneTable
@@ -22,7 +23,7 @@ struct CellWriter {
     private static let (comma, semicolon, quote) = (UInt8(ascii: ","), UInt8(ascii: ";"), UInt8(ascii: "\""))
     /// A spreadsheet would run a cell that starts with one of these characters as a formula.
     private static let formulaStarts = Array("=+-@\t\r".utf8)
-    /// Excel accepts the full-width forms too in Chinese and Japanese.
+    /// In Chinese and Japanese locales, Excel also accepts the full-width forms.
     private static let wideFormulaStarts = ["＝", "＋", "－", "＠"].map { Array($0.utf8) }
     private static let numberPunctuation = Array(" +-.,/:()%".utf8)
 
@@ -63,15 +64,15 @@ struct CellWriter {
             return out.append(contentsOf: text.map { $0 < 0x20 || $0 == 0x7F ? 0x20 : $0 })
         }
         var text = text
-        if format != .csv && CellWriter.mayPassForNumber(text) {
-            // Excel shows this formula as the text itself. The text contains no quote that could end the formula's
-            // string early.
+        if format != .csv && CellWriter.looksLikeNumber(text) {
+            // Wrap the text in a formula that evaluates to the text itself. This is safe because the text contains no
+            // quotes.
             text = Array("=\"".utf8) + text + [CellWriter.quote]
         } else if format == .csv && isID {
-            // Programs read the ids of a plain file, so these are changed as little as possible.
+            // Plain CSV is read by programs, so change its ids as little as possible.
             if let first = text.first, CellWriter.formulaStarts.contains(first) { text.insert(0x27, at: 0) }
         } else {
-            text = withoutFormulas(text)
+            text = escapingFormulas(text)
         }
         if !text.contains(where: { [0x22, 0x2C, 0x0A, 0x0D, 0x3B].contains($0) }) {
             return out.append(contentsOf: text)
@@ -85,16 +86,17 @@ struct CellWriter {
     }
 
     /// Returns true if Excel might turn the text into a number or a date, as it does with 007, 1E5 and SEP-01.
-    private static func mayPassForNumber(_ text: [UInt8]) -> Bool {
+    private static func looksLikeNumber(_ text: [UInt8]) -> Bool {
         func isDigit(_ byte: UInt8) -> Bool { (0x30...0x39).contains(byte) }
-        // A string in a formula has at most 255 characters.
+        // A string literal in a formula is limited to 255 characters.
         return text.count <= 255 && text.contains(where: isDigit)
             && text.allSatisfy { isDigit($0) || (0x61...0x7A).contains($0 | 0x20) || numberPunctuation.contains($0) }
     }
 
-    /// Puts an apostrophe wherever a formula could begin. A spreadsheet that expects the other separator ignores the
-    /// quotes around the text, and starts a cell after each of those separators and each line break.
-    private func withoutFormulas(_ text: [UInt8]) -> [UInt8] {
+    /// Inserts an apostrophe wherever a formula could begin, which is not only at the start of the text. A spreadsheet
+    /// that expects the other separator (comma or semicolon) ignores the enclosing quotes, and starts a new cell after
+    /// each such separator and each line break.
+    private func escapingFormulas(_ text: [UInt8]) -> [UInt8] {
         let otherSeparator = separator == CellWriter.comma ? CellWriter.semicolon : CellWriter.comma
         var (result, mayStartCell) = ([UInt8](), true)
         for (index, byte) in text.enumerated() {

@@ -50,13 +50,13 @@ extension CustomerDetails {
         arm == Assignment.holdoutName ? "the holdout" : "the arm \(arm ?? "")"
     }
 
-    /// Returns the arm that the running configuration gives the customer. An entry does not store its arm.
+    /// Returns the arm that the running configuration assigns to the customer. The arm is not stored with the entry.
     private func arm(in playbook: PlaybookSource) -> String {
         reader.withID(ordinal) { playbook.arm(of: $0) }?.name ?? Assignment.holdoutName
     }
 
-    /// Returns the customer's due action or, without one, their latest entry. If the customer has triggered the
-    /// playbook and is waiting to enter it, that status follows.
+    /// Returns a status for the customer's due action, or for their latest entry if no action is due. It is followed by
+    /// a `waiting` status if the customer has triggered the playbook and is waiting to enter it.
     private func statuses(in playbook: PlaybookSource) -> [PlaybookStatus] {
         let (state, now) = (reader.playbooks(of: ordinal), reader.timestamp)
         let steps = state.steps.filter { $0.playbook == playbook.name }
@@ -65,10 +65,10 @@ extension CustomerDetails {
             statuses.append(
                 PlaybookStatus(state: .actionDue, arm: action.arm, since: action.since, until: action.until))
         } else if let entry = state.entries.last(where: { $0.playbook == playbook.name }) {
-            let again = entry.time + playbook.again
+            let reentry = entry.time + playbook.again
             statuses.append(
                 PlaybookStatus(
-                    state: .entered, arm: arm(in: playbook), since: entry.time, until: again > now ? again : nil))
+                    state: .entered, arm: arm(in: playbook), since: entry.time, until: reentry > now ? reentry : nil))
         }
         return statuses
             + steps.filter { !$0.isAction }.map { PlaybookStatus(state: .waiting, since: $0.since, until: $0.until) }
@@ -120,7 +120,7 @@ extension CustomerDetails {
             lines += statuses.map { status in
                 let (since, until) = (day(status.since), status.until.map(day))
                 return switch status.state {
-                case .waiting: "    triggered on \(since), and waits until \(until ?? "")"
+                case .waiting: "    triggered on \(since), and waiting until \(until ?? "")"
                 case .actionDue: "    entered on \(since); the action is due, and expires on \(until ?? "")"
                 case .entered: "    entered on \(since)" + (until.map { ", and cannot enter again before \($0)" } ?? "")
                 }

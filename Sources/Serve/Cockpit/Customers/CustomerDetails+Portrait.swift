@@ -1,18 +1,18 @@
-// Adds the portrait (attributes, tags and preferences) to a customer's details: what they buy and click, when they
-// order, their percentiles among all customers, and the rules of the tags.
+// Adds the portrait (attributes, tags and preferences) to a customer's details: what the customer buys and clicks, when
+// they order, their percentiles among all customers, and each tag's rule.
 import Engine
 import Model
 import Rules
 
 extension CustomerDetails {
     private static let maxFavourites = 10
-    /// The number of favourite values that the text for a terminal shows.
+    /// The number of favourite values shown in terminal output.
     private static let maxFavouritesInText = 3
     private static let clickWindows: [Int64] = [7, 30, 90]
 
     var portrait: Portrait { reader.portrait(of: ordinal) }
 
-    /// Returns the values of a dimension that are in the most orders. Ties are broken as `top` breaks them in a rule.
+    /// Returns the dimension values that appear in the most orders. Ties are broken the same way as by `top` in a rule.
     private func favourites(_ dimension: Int) -> [(value: String, orders: Int)] {
         let portrait = portrait
         var totals: [UInt32: (orders: Int, latest: Int64)] = [:]
@@ -31,7 +31,7 @@ extension CustomerDetails {
         }
     }
 
-    /// Returns the number of orders in each hour of the day, and on each day of the week from Monday.
+    /// Returns the number of orders by hour of day and by day of week, starting with Monday.
     private func orderTimes() -> (hours: [Int64], weekdays: [Int64]) {
         let portrait = portrait
         var (hours, weekdays) = ([Int64](repeating: 0, count: 24), [Int64](repeating: 0, count: 7))
@@ -131,7 +131,7 @@ extension CustomerDetails {
         return lines.isEmpty ? [] : ["", "portrait"] + lines.map { "  " + CustomerDetails.printable($0) }
     }
 
-    /// Replaces control characters, so that a customer's text can neither add a line nor send commands to the terminal.
+    /// Replaces control characters with spaces, so that customer data cannot inject line breaks or terminal commands.
     static func printable(_ text: String) -> String {
         String(
             String.UnicodeScalarView(text.unicodeScalars.map { $0.properties.generalCategory == .control ? " " : $0 }))

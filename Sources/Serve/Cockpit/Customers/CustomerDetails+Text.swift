@@ -1,5 +1,5 @@
-// Explains in plain text, for a terminal, why a customer has their rung (segment) on each ladder (segmentation), which
-// warnings, tags and playbooks apply, and what changes if they stay inactive.
+// Explains a customer's state in plain text for a terminal: why they have their rung (segment) on each ladder
+// (segmentation), which warnings, tags and playbooks apply, and what will change if they stay inactive.
 import Codec
 import Engine
 import Model
@@ -99,7 +99,7 @@ extension CustomerDetails {
         return lines
     }
 
-    /// Returns the lines that say why the customer keeps a rung although the rules select a lower one.
+    /// Returns the lines that explain why the customer keeps their rung even though the rules select a lower one.
     private func delayLines(on ladderIndex: Int, _ features: Features) -> [String] {
         if let downgrade = PendingDowngrade(ordinal, on: ladderIndex, reader, features) {
             let outcome = downgrade.mustHold ? "holds again" : "stops holding"
@@ -143,8 +143,8 @@ extension CustomerDetails {
                 return PortraitValue.text(ofDate: date)
             }
             let actual = names.contains("today") && !comparesDates ? day(features.time) : shown(measured.value)
-            // The rule's text does not show a threshold that comes from fitted statistics, or one that the ladder's
-            // margin against downgrades has loosened.
+            // Print the threshold if it cannot be read from the rule's text, as when it comes from fitted statistics or
+            // has been loosened by the ladder's downgrade margin.
             let hidesThreshold =
                 condition.dependsOnCustomer || !names.isDisjoint(with: RuleText.fitValueNames)
                 || isLoosened && condition.unit != .text && !names.contains("today")

@@ -12,8 +12,9 @@ struct CustomerMetrics {
     /// The expressions that must come first in the query's `values`, in this order.
     static let values = ["typical_gap", "activity_trend"]
 
-    /// The typical gap is in milliseconds, and the activity trend in millionths.
+    /// The typical time between orders, in milliseconds.
     let typicalGap: Int64?
+    /// The activity trend, in millionths.
     let activityTrend: Int64?
     /// The customer's estimated spend in 90 days at their usual rate, in minor units.
     let valueAtRisk: Int64?
@@ -26,9 +27,9 @@ struct CustomerMetrics {
 
     private static let quarter: Int64 = 90 * CivilTime.millisecondsPerDay
 
-    /// Estimates what the customer would spend in 90 days at their usual rate: the average order times 90 days, divided
-    /// by the usual number of days between orders. For a customer with a single order, it is that order's amount if the
-    /// order is from the last 90 days.
+    /// Estimates what the customer would spend in 90 days at their usual rate: the average order value times 90,
+    /// divided by the usual number of days between orders. For a customer with a single order, the estimate is that
+    /// order's amount if it was placed in the last 90 days, and zero otherwise.
     static func valueAtRisk(_ features: Features) -> Int64? {
         let orders = features.ordersTotal
         if orders == 0 { return nil }
@@ -63,11 +64,11 @@ struct CustomerDetails {
     let fields: PortraitFields
     let distributions: IndexDistributions?
 
-    /// The reader for the rules in force, which made the decisions that are explained here.
+    /// The reader for the active rules, which made the decisions that are explained here.
     var reader: CustomerReader { scored.decisions }
     var rules: Ruleset { reader.query.rules }
 
-    /// Returns nil if the shard has no customer with this present or former id.
+    /// Returns nil if the shard has no customer with this current or former id.
     init?(
         _ id: [UInt8], _ shard: ShardView, _ display: DisplayFit, _ distributions: IndexDistributions?,
         showsContacts: Bool
@@ -124,8 +125,8 @@ struct CustomerDetails {
 
     private func writeOrders(to json: JSONWriter) {
         let hasDimensions = !rules.schema.dimensions.isEmpty
-        // The dimensions, such as categories, come from the portrait, which has only the orders that count. Orders of
-        // the same time and amount are interchangeable here.
+        // Dimensions such as categories come from the portrait, which holds only the counted orders. Orders with the
+        // same time and amount are interchangeable here.
         var counted = Dictionary(grouping: hasDimensions ? portrait.orders : []) { [$0.time, $0.net] }
         let newestOrders = reader.orders(of: ordinal).suffix(CustomerDetails.maxOrders).reversed()
         for (orderedAt, netAmount, isRefunded) in newestOrders {
@@ -141,14 +142,14 @@ struct CustomerDetails {
 
     // MARK: Rule evaluation
 
-    /// Returns the end of the hold that keeps the customer above the rung that the rules select, if there is one. A
-    /// hold is the time for which an unpaid, cancelled or refunded order delays downgrades and warnings.
+    /// If a hold keeps the customer above the rung that the rules select, returns the time at which it ends. A hold is
+    /// the period during which an unpaid, cancelled or refunded order delays downgrades and warnings.
     func holdEnd(on ladder: Int, _ features: Features) -> Int64? {
         rules.ladders[ladder].code.rung(withStringID: features.rungStringIDs[ladder])
             .flatMap { reader.placement(of: ordinal, on: ladder, from: $0, features).heldUntil }
     }
 
-    /// Returns the end of the hold that keeps a warning from being raised although its rule holds, if there is one.
+    /// If the warning's rule matches but a hold is delaying the warning, returns the time at which the hold ends.
     func holdEnd(ofWarning index: Int, _ features: Features) -> Int64? {
         guard rules.warnings[index].compiled.holds(features, rules.constants) else { return nil }
         return reader.holdEnd(of: ordinal, warning: index, features)
@@ -233,7 +234,7 @@ struct CustomerDetails {
 
     // MARK: Upcoming changes
 
-    /// A change of a rung, a warning or a tag, or a step of a playbook.
+    /// A rung, warning or tag change, or a playbook step.
     struct Change {
         enum Kind {
             case rung(from: String?, to: String)
@@ -250,7 +251,7 @@ struct CustomerDetails {
     }
 
     func upcomingChanges() -> [Change] {
-        // During a merge nothing can be forecast, because the other id's orders have not all arrived.
+        // Nothing can be forecast during a merge, because some of the other id's orders have not arrived yet.
         if reader.isBeingMerged(ordinal) { return [] }
         let simulation = shard.engine.isolatedCopy(ordinal)
         let end = (shard.asOf ?? 0) + CustomerDetails.horizon
@@ -266,7 +267,7 @@ struct CustomerDetails {
                 case .rungChanged: kind = .rung(from: effect.from.map(text), to: text(effect.to))
                 case .warningRaised, .warningResolved: kind = .warning(isResolved: effect.kind == .warningResolved)
                 case .tagEntered, .tagLeft: kind = .tag(isEntered: effect.kind == .tagEntered)
-                // The customer does not move until a grace period ends, and that is reported as a rung change.
+                // The customer does not move until the grace period ends, and that move is reported as a rung change.
                 case .downgradePending, .downgradeWithdrawn: continue
                 case .trialEntered: kind = .playbook(PlaybookChange(.entered, effect))
                 case .actionDue: kind = .playbook(PlaybookChange(.actionDue, effect))
@@ -281,8 +282,8 @@ struct CustomerDetails {
         return changes
     }
 
-    /// Writes the upcoming changes of rungs, warnings and tags. The steps of playbooks have a list of their own,
-    /// because clients expect only those three kinds of change here.
+    /// Writes the upcoming rung, warning and tag changes. Playbook steps go in a separate list, because clients expect
+    /// only those three kinds of change here.
     private func write(_ upcoming: [Change], to json: JSONWriter) {
         for change in upcoming where !change.isPlaybookStep {
             json.object {

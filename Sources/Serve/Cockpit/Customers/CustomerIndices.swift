@@ -1,4 +1,4 @@
-// The indices of spending power, activity and loyalty. Each is a customer's percentile among the shop's customers.
+// The spending power, activity and loyalty indices. Each is a customer's percentile among the shop's customers.
 import Engine
 import Model
 import Rules
@@ -9,8 +9,8 @@ enum CustomerIndex: String, CaseIterable, Sendable {
     case spendingPower = "spending_power"
     case activity, loyalty
 
-    /// Returns what the index ranks: the average order, the time of the latest event, or the number of days with an
-    /// order. Returns nil for a customer who has no such value.
+    /// Returns the value that the index ranks by: the average order value, the time of the latest event, or the number
+    /// of days with an order. Returns nil if the customer has no such value.
     fileprivate func value(_ ordinal: Int, _ features: Features, _ reader: CustomerReader) -> Int64? {
         let hasOrder = features.ordersTotal > 0
         switch self {
@@ -68,8 +68,8 @@ extension Cockpit {
     /// Returns the cached distributions, or nil if the configuration declares nothing for portraits.
     func indexDistributions() throws(Problem) -> IndexDistributions? {
         guard try AllShards(shards).activeRules().rules.declaresPortraits else { return nil }
-        // The distributions change abruptly after an import, or when an unavailable shard comes back. The cache key is
-        // the number of customers rounded down to three significant bits, so such a change misses the cache.
+        // The distributions change abruptly after an import, or when an unavailable shard comes back. To force a cache
+        // miss in those cases, the key is the customer count rounded down to three significant bits.
         let count = AllShards(shards).customerCount
         let shift = max(0, Int.bitWidth - count.leadingZeroBitCount - 3)
         return indexCache.value("\((count >> shift) << shift)", requiresFresh: true) { () throws(Never) in

@@ -14,7 +14,7 @@ struct CustomerList: Sendable {
     /// The number of decimal places in the sum.
     var sumDigits = 0
     var rows: [[UInt8]] = []
-    /// The customer of each row.
+    /// The customer id for each row.
     var ids: [[UInt8]] = []
     var header: [UInt8] = []
 }
@@ -51,7 +51,7 @@ final class CustomerSearch: @unchecked Sendable {
         ranking = Ranking(limit: limit, criteria.sortsByID && criteria.isDescending ? .descending : .ascending)
     }
 
-    /// The number of customers to scan between two checks for a disconnected client.
+    /// The number of customers to scan between checks for a disconnected client.
     private static let checkInterval = 8_192
 
     func run(_ shards: FollowedShards) throws(Problem) -> CustomerList {
@@ -82,11 +82,11 @@ final class CustomerSearch: @unchecked Sendable {
         let reader = CustomerReader(shard.engine, query, at: shard.asOf ?? 0)
         var (matchCount, incompleteCount, sum) = (0, 0, Int128(0))
         var top = ShardRanking(reader, limit: limit, ranking.idOrder, cutoff: ranking.cutoff)
-        let isFound = criteria.searchFilter(reader)
+        let matchesSearch = criteria.searchFilter(reader)
         for index in 0..<candidates.count(reader) {
             if index % CustomerSearch.checkInterval == CustomerSearch.checkInterval - 1 && isDisconnected() { return }
             guard let ordinal = candidates.ordinal(index, reader) else { continue }
-            if isFound?(ordinal) == false { continue }
+            if matchesSearch?(ordinal) == false { continue }
             if let orders = criteria.orders {
                 let verdict = orders.matches(ordinal, reader)
                 if verdict == nil { incompleteCount += 1 }
@@ -94,7 +94,8 @@ final class CustomerSearch: @unchecked Sendable {
             }
             let features = reader.features(ordinal)
             let matches = query.matches(features)
-            // Missing orders can also be the reason why a customer does not match. A row's scores have their own window.
+            // Count customers who do not match too, because the missing orders may be the reason. The scores in a row
+            // use their own window, so check that as well.
             if reader.hasIncompleteWindow(ordinal) || matches && limit > 0 && scored.scores.hasIncompleteWindow(ordinal)
             {
                 incompleteCount += 1

@@ -1,4 +1,4 @@
-// The parameters of a customer query: a rule, a search text, days with orders, a sort order and a sum.
+// The parameters of a customer query: a rule, a search text, an order date filter, a sort order and a sum.
 import Engine
 import HTTPServer
 import Model
@@ -8,8 +8,8 @@ import Worker
 struct CustomerQuery: Sendable, Hashable {
     var source = Query.Source()
     var search: SearchText?
-    /// Whether the search reads contacts (personal data such as names), and whether rows include them. It is part of
-    /// every cache key.
+    /// Whether contacts (personal data such as names) are searched and included in rows. This flag is part of every
+    /// cache key.
     var showsContacts = false
     var orders: OrderFilter?
     var isDescending = false
@@ -30,7 +30,7 @@ struct CustomerQuery: Sendable, Hashable {
         (source.order, sortsByID) = (order, false)
     }
 
-    /// Parses the parameters of `OrderFilter` as well.
+    /// Parses a request's query parameters, including those for `OrderFilter`.
     init(request: HTTPRequest, _ principal: Principal) throws(Problem) {
         self.init(request.parameters)
         showsContacts = principal.canEdit
@@ -65,7 +65,7 @@ struct CustomerQuery: Sendable, Hashable {
         }
     }
 
-    /// Returns a function that says whether the search text finds the customer with an ordinal, or nil if there is no
+    /// Returns a predicate that tests whether the customer at an ordinal matches the search text, or nil if there is no
     /// search text.
     func searchFilter(_ reader: CustomerReader) -> ((Int) -> Bool)? {
         guard let search else { return nil }

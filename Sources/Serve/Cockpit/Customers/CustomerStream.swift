@@ -1,28 +1,30 @@
-// Streams any number of matching customers as an HTTP response, unsorted. It reads them in chunks, so that each shard
-// can apply updates in between.
+// Streams any number of matching customers as an HTTP response, unsorted. Customers are read in chunks, so that each
+// shard can apply updates between chunks.
 import Engine
 import HTTPServer
 import Model
 import Rules
 import Worker
 
-/// A stream is used by one thread at a time, which is the thread that sends the response.
+/// A stream is used by only one thread at a time: the one that is sending the response.
 final class CustomerStream: @unchecked Sendable {
     private let shards: FollowedShards
     private let criteria: CustomerQuery
     private let candidates: Candidates
     private let display: DisplayFit
     private let format: RowFormat
-    /// Whether the client will consume the events afterwards. Such a client needs to know which warnings no event will
-    /// resolve.
+    /// Whether the client will go on to consume events. Such a client needs to know which warnings will never get a
+    /// `resolved` event.
     private let isInitialLoad: Bool
-    /// The shards that remain to be scanned, the next chunk of the first of them, and that shard's ids.
+    /// The shards that have not been fully scanned. The first one is the current shard.
     private var remainingShards: [Int32]
-    private var next = 0
+    /// The number of the current shard's next chunk.
+    private var nextChunk = 0
+    /// The customer ids in the current shard.
     private var ids: CustomerIDList?
     private var header: [UInt8]?
 
-    /// The number of customers that are scanned for one chunk.
+    /// The number of customers to scan per chunk.
     private static let chunkSize = 50_000
 
     init(
@@ -48,14 +50,14 @@ final class CustomerStream: @unchecked Sendable {
             return .bytes(header)
         }
         while let index = remainingShards.first {
-            let (chunk, number) = (Chunk(), next)
+            let (chunk, number) = (Chunk(), nextChunk)
             chunk.ids = ids
             shards.query { [self] shard in
                 guard shard.index == index else { return }
                 write(shard, number: number, to: chunk)
             }
             guard let bytes = chunk.bytes else { return .aborted }
-            next = chunk.isLast ? 0 : number + 1
+            nextChunk = chunk.isLast ? 0 : number + 1
             ids = chunk.isLast ? nil : chunk.ids
             if chunk.isLast { remainingShards.removeFirst() }
             if !bytes.isEmpty { return .bytes(bytes) }
@@ -63,8 +65,7 @@ final class CustomerStream: @unchecked Sendable {
         return .end
     }
 
-    /// Returns the ordinals of the candidates in the chunk with this number, and records in `chunk` whether it is the
-    /// last one.
+    /// Returns the ordinals of the candidates in chunk `number`, and sets `chunk.isLast`.
     private func ordinals(number: Int, of chunk: Chunk, _ reader: CustomerReader) -> [Int] {
         let size = CustomerStream.chunkSize
         if case .listed(let listed) = candidates {
@@ -83,9 +84,9 @@ final class CustomerStream: @unchecked Sendable {
         let reader = CustomerReader(shard.engine, query, at: shard.asOf ?? 0)
         let writer = RowWriter(format, ScoredReader(shard, display), showsContacts: criteria.showsContacts)
         let out = ByteBuffer(capacity: 1 << 16)
-        let isFound = criteria.searchFilter(reader)
+        let matchesSearch = criteria.searchFilter(reader)
         for ordinal in ordinals(number: number, of: chunk, reader) {
-            if isFound?(ordinal) == false { continue }
+            if matchesSearch?(ordinal) == false { continue }
             if let orders = criteria.orders, orders.matches(ordinal, reader) != true { continue }
             if !query.matches(reader.features(ordinal)) { continue }
             let muted = isInitialLoad ? reader.mutedWarnings(of: ordinal) : []

@@ -1,11 +1,11 @@
-// The optional last line of an NDJSON export. It shows that the export is complete to a reader who sees only the
-// contents, such as one at the end of a pipe.
+// The optional last line of an NDJSON export. It lets a reader verify that the export is complete from the contents
+// alone, for example at the end of a pipe.
 import HTTPServer
 import Synchronization
 
 enum EndLine {
-    /// Appends the line to a body in which every line after the first `headerLines` is a customer. A body that is
-    /// aborted gets none.
+    /// Appends the end line to `body`, unless the body is aborted. Every line after the first `headerLines` lines is
+    /// counted as a customer.
     static func append(to body: HTTPResponse.Body, headerLines: Int) -> HTTPResponse.Body {
         switch body {
         case .whole(let bytes): return .whole(bytes + line(customers: lineCount(bytes) - headerLines))

@@ -10,8 +10,8 @@ import Worker
 package struct TopicEndOffsets: Sendable {
     /// The end offsets of each event topic, by partition. Every transaction before these offsets had completed.
     package var events: [(topic: String, offsets: [Int64])]
-    /// The end offsets of the journal, by partition. They are fetched after `events`, so they cover the batch of every
-    /// event before those offsets.
+    /// The end offsets of the journal, by partition. They are fetched after `events`, so they cover every batch that
+    /// produced an event before the offsets in `events`.
     package var journal: [Int64]
 
     package init(events: [(topic: String, offsets: [Int64])], journal: [Int64]) {
@@ -43,8 +43,8 @@ struct InitialLoad {
             throw Problem(503, "cannot fetch the end offsets of the event topics", error.text)
         }
         try wait(for: endOffsets.journal)
-        // Scores from a model that was fitted only for display are left out, because no event would ever update them.
-        // Contacts (personal data such as names) are left out too, because no event contains them.
+        // Omit scores from a display-only model, because no event would ever update them. Also omit contacts (personal
+        // data such as names), because events never contain them.
         let (everyone, display) = (
             CustomerQuery([:]), DisplayFit(rules: try AllShards(shards).activeRules().rules, isDisplayOnly: false)
         )

@@ -6,7 +6,7 @@ import Rules
 
 struct MovementQuery: Hashable, Sendable {
     enum Span: Hashable, Sendable {
-        /// This many days up to now, including today.
+        /// The last N days, including today.
         case recent(Int64)
         case range(DayRange)
     }
@@ -15,10 +15,10 @@ struct MovementQuery: Hashable, Sendable {
     /// The ladder's name. If nil, the first ladder is used.
     var ladder: String?
     var from: HistoryStore.Origin
-    /// The destination rungs. A move between two of them does not match. If there are none, any rung matches.
+    /// The destination rungs, or empty to match any rung. A move from one of these rungs to another does not match.
     var to: [String]
 
-    /// The maximum number of days of a recent span.
+    /// The maximum length of a `recent` span, in days.
     private static let maxDays: Int64 = 400
     /// The values of `from` that do not name a rung.
     private static let (newCustomers, existingCustomers) = ("none", "any")
@@ -95,7 +95,7 @@ struct MovementQuery: Hashable, Sendable {
             guard let known, known < days.lowerBound else {
                 throw .invalidParameter(
                     "moved", days.text,
-                    known.map { "moves are known from \(dayText($0 + 1)) on" } ?? "no moves are known yet")
+                    known.map { "moves are known only from \(dayText($0 + 1)) onwards" } ?? "no moves are known yet")
             }
             (after, until) = aggregates.rules.zone.bounds(of: days)
         }
@@ -109,7 +109,7 @@ struct MovementQuery: Hashable, Sendable {
 typealias Link = [(name: String, value: String)]
 
 extension JSONWriter {
-    /// Writes a link as the member `moved`.
+    /// Writes a link as the `moved` member.
     func link(_ link: Link?) {
         guard let link else { return string("moved", nil) }
         object("moved") { for (name, value) in link { string(name, value) } }
@@ -129,7 +129,8 @@ enum Candidates: Sendable {
         }
     }
 
-    /// Returns the ordinal of the candidate at `index`, or nil if that customer belongs to another shard or has no rung yet.
+    /// Returns the ordinal of the candidate at `index`, or nil if that customer belongs to another shard or has no rung
+    /// yet.
     @inline(__always)
     func ordinal(_ index: Int, _ reader: CustomerReader) -> Int? {
         let found: Int?

@@ -1,13 +1,13 @@
-// Selects customers by the days of their orders. Rules cannot do that, because their windows always end today.
+// Selects customers by their order dates. Rules cannot do this, because a rule's window always ends today.
 import Engine
 import Model
 import Rules
 
 struct OrderFilter: Hashable, Sendable {
-    /// The days in which a customer must have at least `minOrders` orders. Fully refunded orders do not count.
+    /// The date range in which a customer must have at least `minOrders` orders. Fully refunded orders do not count.
     var ordered: DayRange?
     var minOrders = 1
-    /// The days in which the customer's first order must lie.
+    /// The date range in which the customer's first order must fall.
     var firstOrdered: DayRange?
 
     var link: Link {
@@ -62,8 +62,8 @@ extension OrderFilter {
 }
 
 extension CustomerReader {
-    /// Returns the days from the customer's first rolled-up order to their last, or nil if they have none. Rolled-up
-    /// orders are old orders of which only totals are kept.
+    /// Returns the date range that the customer's rolled-up orders span, or nil if there are none. Rolled-up orders are
+    /// old orders for which only totals are kept.
     func rolledUpDays(of ordinal: Int) -> DayRange? {
         guard let totals = rolledUp(of: ordinal) else { return nil }
         let (first, last) = (query.rules.zone.day(of: totals.first), query.rules.zone.day(of: totals.last))

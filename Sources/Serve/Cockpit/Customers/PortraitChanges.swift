@@ -1,5 +1,5 @@
-// Computes what a change of rules would do to portraits (customers' attributes, tags and preferences): who would gain
-// or lose each tag, and which declared attributes, dimensions and actions would differ.
+// Computes how a rule change would affect portraits (customers' attributes, tags and preferences): who would gain or
+// lose each tag, and which attribute, dimension and action declarations would change.
 import Engine
 import Model
 import Rules
@@ -18,13 +18,13 @@ struct PortraitChanges: Sendable {
         let change: String
     }
 
-    /// The new rules' tags in their order, followed by the tags that they remove.
+    /// The tags in the new rules, in order, followed by the removed tags.
     private var tags: [TagChange] = []
     private var declarations: [Declaration] = []
 
     init() {}
 
-    /// Counts the customers of one engine who would lose a removed tag. `add` counts the other changes.
+    /// Counts the customers in one engine who would lose a removed tag. `add` counts the other tag changes.
     init(_ engine: Engine, to rules: Ruleset) {
         tags = rules.tags.map { TagChange(name: $0.source.name) }
         let removed = engine.rules.tags.map(\.source.name).filter { !rules.tags.map(\.source.name).contains($0) }
@@ -45,8 +45,8 @@ struct PortraitChanges: Sendable {
         declarations += old.filter { !new.contains($0) }.map { Declaration(kind: kind, name: $0, change: "removed") }
     }
 
-    /// Decides one customer's tags under the reader's rules. A tag's rule can refer to a ladder (segmentation), so it
-    /// is evaluated with the customer's new rungs (segments).
+    /// Evaluates one customer's tags under the reader's rules. A tag's rule can refer to a ladder (segmentation), so
+    /// the evaluation uses the customer's new rungs (segments).
     mutating func add(_ ordinal: Int, _ change: CustomerReader.Change, _ reader: CustomerReader) {
         let rules = reader.query.rules
         if rules.tags.isEmpty { return }
@@ -114,7 +114,7 @@ struct PortraitChanges: Sendable {
 }
 
 extension CustomerReader {
-    /// Returns the number of customers who have each tag, by its name.
+    /// Returns the number of customers with each tag, keyed by tag name.
     func tagCounts() -> [String: Int] {
         var counts = [Int](repeating: 0, count: query.rules.tags.count)
         for ordinal in 0..<customerCount {

@@ -1,5 +1,5 @@
-// Writes a customer's attributes, consents, contacts and tags as members of a JSON object or as cells of a table.
-// Contacts are attributes with personal data, such as a name, and every response gets them from here.
+// Writes a customer's attributes, consents, contacts and tags as JSON object members or table cells. Contacts are
+// attributes that hold personal data, such as a name. All contacts in API responses come from this file.
 import Model
 import Rules
 
@@ -19,11 +19,11 @@ struct PortraitFields {
     private let tagNames: [String]
     /// The attributes that the user may see.
     private let visible: [Int]
-    /// The visible contacts, with those that make the best name first.
+    /// The visible contacts, ordered by how well they work as a display name.
     private let contacts: [Int]
     private let firstAndLastName: (first: Int, last: Int)?
-    /// The members for which the configuration declares something. A member is left out if a ladder (segmentation) has
-    /// the same name, because a row has a key for each ladder.
+    /// The members that the configuration uses. A row has a key for each ladder (segmentation), so a member is omitted
+    /// if a ladder has the same name.
     let members: [Member]
 
     init(_ rules: Ruleset, showsContacts: Bool) {
@@ -52,7 +52,7 @@ struct PortraitFields {
 
     var hasContacts: Bool { !contacts.isEmpty }
 
-    /// Returns the contact `name`, or else the first and the last name, or else another contact.
+    /// Returns the `name` contact, falling back to the first and last name, and then to any other contact.
     func displayName(_ portrait: Portrait) -> String? {
         guard let best = contacts.first(where: { portrait.attribute($0) != nil }) else { return nil }
         guard schema.attributes[best].name != "name", let fields = firstAndLastName,
@@ -83,7 +83,8 @@ struct PortraitFields {
         visible.compactMap { field in text(field, portrait).map { (schema.attributes[field].name, $0) } }
     }
 
-    /// Returns true if a visible contact, or the name that two of them make up, contains the search text.
+    /// Returns true if the search text occurs in a visible contact, or in the full name formed from the first and last
+    /// name.
     func hasContact(matching search: SearchText, _ portrait: Portrait) -> Bool {
         if contacts.contains(where: { portrait.text($0).map(search.isPart(ofContact:)) ?? false }) { return true }
         guard firstAndLastName != nil, var name = displayName(portrait) else { return false }
@@ -117,8 +118,8 @@ struct PortraitFields {
 
     // MARK: Tables
 
-    /// Returns the names of the columns. A terminal has no room for the attributes. In a file, an attribute's column is
-    /// named `customer.NAME` as in a rule, which cannot clash with a ladder's name.
+    /// Returns the column names. Terminal output omits the attributes for lack of space. In a file, an attribute's
+    /// column is named `customer.NAME`, as in a rule, so it cannot clash with a ladder name.
     func columns(isForFile: Bool) -> [String] {
         let name = members.contains(.displayName) ? [Member.displayName.rawValue] : []
         return (isForFile ? visible.map { "customer.\(schema.attributes[$0].name)" } : name)

@@ -28,8 +28,7 @@ struct ShardRanking {
     /// A customer whose key is greater than this can no longer be among the top rows.
     private var cutoff: Int64
 
-    /// Creates a ranking. `cutoff` is the greatest key that can still qualify, given the shards that were already
-    /// scanned.
+    /// Creates a ranking. `cutoff` is the largest key that can still qualify, based on the shards scanned so far.
     init(_ reader: CustomerReader, limit: Int, _ idOrder: IDOrder, cutoff: Int64) {
         (self.reader, self.limit, self.idOrder, self.cutoff) = (reader, limit, idOrder, cutoff)
     }
@@ -78,7 +77,7 @@ final class Ranking: @unchecked Sendable {
 
     init(limit: Int, _ idOrder: IDOrder = .ascending) { (self.limit, self.idOrder) = (limit, idOrder) }
 
-    /// The greatest key that can still be among the top rows.
+    /// The largest key that can still qualify for the top rows.
     var cutoff: Int64 { lock.withLock { topRows.count < limit ? .max : topRows.last?.key ?? .max } }
 
     func merge(_ rows: [Row]) {

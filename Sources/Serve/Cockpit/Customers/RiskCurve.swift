@@ -1,4 +1,4 @@
-// A customer's churn risk on each day of the last year, and on the days ahead if they do not order again.
+// A customer's daily churn risk over the last year, and its forecast on the assumption that they do not order again.
 import Analysis
 import Engine
 import Model
@@ -11,8 +11,9 @@ struct RiskCurve {
     private static let maxPastDays: Int64 = 365
 
     private let firstDay: Int64
-    /// The risk at the end of each day from `firstDay` to today, and of each day from tomorrow on.
+    /// The risk at the end of each day from `firstDay` to today.
     private let past: [Double]
+    /// The risk at the end of each day from tomorrow onwards.
     private let future: [Double]
 
     /// Returns nil if the customer has no order.
@@ -22,7 +23,7 @@ struct RiskCurve {
             model.risk(orders.history, recency: orders.recency(on: day))
         }
         let today = reader.query.rules.zone.day(of: reader.timestamp)
-        // The curve goes back only to the first order, or to the rolled-up orders, of which only totals are kept.
+        // The curve goes back only as far as the first order or the rolled-up orders, for which only totals are kept.
         let earlier = stride(from: today - 1, through: today - RiskCurve.maxPastDays, by: -1)
             .map { day in orders.asOf(day).map { risk($0, on: day) } }.prefix { $0 != nil }.compactMap(\.self)
         firstDay = today - Int64(earlier.count)

@@ -11,7 +11,7 @@ enum RowFormat: String, Sendable {
     /// CSV for Excel, in a locale whose decimal separator is a comma or a point. Ids and phone numbers stay text.
     case excelWithComma, excelWithPoint
 
-    /// Returns the CSV format that the parameter `excel` selects.
+    /// Creates the CSV format that the `excel` parameter selects.
     init(csv parameters: [String: String]) throws(Problem) {
         switch parameters["excel"] ?? "" {
         case "": self = .csv
@@ -63,8 +63,8 @@ struct RowWriter {
         rules.windows.enumerated().map { ($0.offset, $0.element) }.sorted { $0.days < $1.days }
     }
 
-    /// Returns the header row, which is empty for formats that have none. `extraColumns` follow the id, and
-    /// `lastColumns` come before the customer's attributes and tags, which end the row.
+    /// Returns the header row, or no bytes if the format has no header. The columns start with the id and
+    /// `extraColumns`, and end with `lastColumns` followed by the customer's attributes and tags.
     func header(_ extraColumns: [String] = [], last lastColumns: [String] = []) -> [UInt8] {
         guard format.isCSV || format == .table else { return [] }
         var names =
@@ -82,7 +82,8 @@ struct RowWriter {
         return out.array
     }
 
-    /// Appends a customer's row. `fields` adds members to a JSON row, and the cells add to a table row as in `header`.
+    /// Appends a customer's row. `fields` adds members to a JSON row. In a table row, `extraCells` and `lastCells` fill
+    /// the additional columns that were passed to `header`.
     func append(
         _ ordinal: Int, to out: ByteBuffer, fields: ((JSONWriter) -> Void)? = nil,
         cells extraCells: [CellWriter.Cell] = [], last lastCells: [CellWriter.Cell] = []

@@ -1,12 +1,12 @@
-// Reads a shard's customers with the segments and warnings that the daemon decided, and adds their scores. If the
-// daemon has no fit (churn model and statistics), the scores come from one that is made only for display.
+// Reads a shard's customers with the segments and warnings that the daemon assigned, and adds their scores. If the
+// daemon has no fit (churn model and statistics), the scores come from a display-only fit.
 import Engine
 import Model
 import Rules
 import Worker
 
-/// A pair of readers. A display-only fit must not change which segments, windows and conditions a customer is shown
-/// with, so scores have a reader of their own. Both readers are only valid while the shard is being queried.
+/// A pair of readers. Scores have their own reader, because a display-only fit must not affect the segments, windows
+/// and conditions shown for a customer. Both readers are valid only while the shard is being queried.
 struct ScoredReader {
     let decisions: CustomerReader
     let scores: CustomerReader

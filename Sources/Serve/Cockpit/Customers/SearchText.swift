@@ -1,11 +1,10 @@
-// The text of the parameter `q`, which finds customers by a part of their id or of a contact (such as a name), ignoring
-// case.
+// The value of the `q` parameter, a case-insensitive substring search on customer ids and contacts (such as names).
 
 struct SearchText: Sendable, Hashable {
-    /// The text with its ASCII letters in upper case.
+    /// The text with its ASCII letters uppercased.
     private let bytes: [UInt8]
-    /// The text in upper case, or nil unless it has a letter beyond ASCII that has a case. Only then does a contact
-    /// have to be decoded.
+    /// The uppercased text, set only if it contains a cased non-ASCII letter. Otherwise contacts can be matched without
+    /// decoding.
     private let uppercased: [UInt8]?
 
     init(_ text: String) {

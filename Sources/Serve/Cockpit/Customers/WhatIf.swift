@@ -22,10 +22,10 @@ final class WhatIfSearch: @unchecked Sendable {
     // The lock guards the properties below.
     private let lock = ConditionLock()
     private var moves: [Move: Int] = [:]
-    /// The amount that the customers of each move spent in the last year, in minor units.
+    /// For each move, its customers' total spend in the last year, in minor units.
     private var yearlySpend: [Move: Int128] = [:]
-    /// The moves that were altered for some customer by one of the ladder's delays for downgrades (a margin, a hold or
-    /// a grace period). No rule can select the customers of such a move.
+    /// The moves for which a margin, a hold or a grace period changed the outcome for at least one customer. No rule
+    /// can select the customers who make such a move.
     private var delayedMoves: Set<Move> = []
     private var incompleteCustomers = 0
     private var samples: [Move: [[UInt8]]] = [:]
@@ -76,7 +76,7 @@ final class WhatIfSearch: @unchecked Sendable {
             var hasMoved = false
             if reader.hasIncompleteWindow(ordinal) { incompleteCount += 1 }
             for (ladder, rungs) in change.rungs.enumerated() where rungs.before != rungs.selected {
-                // If the new rules lack the customer's current rung, use its name from the current rules.
+                // If the customer's current rung does not exist in the new rules, take its name from the current rules.
                 let before = rungs.before < 0 ? reader.rung(of: ordinal, on: ladder) : texts[Int(rungs.before)]
                 let move = Move(ladder: ladder, before: before, after: texts[Int(rungs.after)])
                 if rungs.after != rungs.selected {
@@ -124,9 +124,10 @@ final class WhatIfSearch: @unchecked Sendable {
         }
     }
 
-    /// Writes the result. If `includesConditions` is true, each move includes a rule that selects its customers. That
-    /// is only valid if the new rules have the same time zone and money settings as the current ones. If the rules read
-    /// a fitted model or statistics, `usesFitInForce` must also be true, because a query always reads the active fit.
+    /// Writes the result. If `includesConditions` is true, each move includes a rule that selects its customers. Pass
+    /// true only if the new rules have the same time zone and money settings as the current ones. If the new rules read
+    /// a fitted model or statistics, the selecting rule is written only if `usesFitInForce` is also true, because a
+    /// query always reads the active fit.
     func write(to json: JSONWriter, includesConditions: Bool = false, usesFitInForce: Bool = false) {
         let (customers, moved, events, samples) = lock.withLock {
             (self.customers, self.moved, self.events, self.samples)
@@ -156,9 +157,9 @@ final class WhatIfSearch: @unchecked Sendable {
         }
     }
 
-    /// Returns a rule that selects the customers of a move. Returns nil if one of the rules involved refers to a
+    /// Returns a rule that selects the customers who make a move. Returns nil if one of the rules involved refers to a
     /// ladder, because the customer's rung on that ladder may change too. Also returns nil if the ladder delays this
-    /// move for some customer, which its rules do not express.
+    /// move for any customer, because the rung rules do not capture delays.
     private func condition(_ move: Move) -> String? {
         if lock.withLock({ delayedMoves.contains(move) }) { return nil }
         let ladder = query.rules.ladders[move.ladder].source
@@ -191,7 +192,7 @@ final class WhatIfSearch: @unchecked Sendable {
 }
 
 extension CustomerReader {
-    /// Returns what a customer spent in the last year in minor units, whichever windows the query has.
+    /// Returns a customer's spend in the last year, in minor units, regardless of which windows the query has.
     fileprivate func yearlySpend(of ordinal: Int) -> Int64 {
         let today = query.rules.zone.day(of: timestamp)
         var spend: Int64 = 0

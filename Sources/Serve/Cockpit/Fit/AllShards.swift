@@ -1,5 +1,5 @@
-// Presents the customers of all shards as one data source for model fitting and backtests. Every shard must respond,
-// because a model that was trained on only some of them would go unnoticed.
+// Presents the customers in all shards as one data source for model fitting and backtests. Every shard must respond,
+// because otherwise a model could be trained on partial data without anyone noticing.
 import Analysis
 import Codec
 import Engine
@@ -40,13 +40,13 @@ struct AllShards: CustomerSource, Sendable {
         return parts
     }
 
-    /// Returns the running rules. While a new version is taking effect, they are those of an arbitrary shard.
+    /// Returns the running rules. While a new version is taking effect, the result may come from any shard.
     func activeRules() throws(Problem) -> (version: Version, digest: Digest, rules: Ruleset) {
         let (all, _) = collect { (version: $0.version, digest: $0.digest, rules: $0.engine.rules) }
         guard let first = all.first else { throw .noShardsAvailable(followed) }
         return first
     }
 
-    /// The number of customers, with or without an order.
+    /// The number of customers, including those who have never ordered.
     var customerCount: Int { followed.status.flatMap(\.shards).reduce(0) { $0 + $1.customers } }
 }

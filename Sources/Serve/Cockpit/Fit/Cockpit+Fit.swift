@@ -1,5 +1,5 @@
-// Handles POST /v1/fit, which computes a fit (the churn model and the statistics that rules refer to) from the live
-// state. Also chooses the fit with which changed rules are previewed.
+// Handles POST /v1/fit, which computes a fit from the live state. A fit consists of the churn model and the statistics
+// that rules refer to. This file also chooses which fit to use when previewing changed rules.
 import Analysis
 import Codec
 import HTTPServer
@@ -8,11 +8,11 @@ import Rules
 import Worker
 
 extension Cockpit {
-    /// Returns the daemon's fit or, if it has none, one that is made only for display. It must not be called from
-    /// inside a query of the shards.
+    /// Returns the daemon's fit, or a display-only fit if the daemon has none. Do not call this from inside a shard
+    /// query.
     func displayFit() throws(Problem) -> DisplayFit { try fitter.displayFit() }
 
-    /// Renews the display-only fit in the background when it is due. Call it once a second.
+    /// Refreshes the display-only fit in the background when it is due. Call it once a second.
     package func refreshDisplayFitIfDue() { fitter.refreshInBackground() }
 
     /// Compiles the configuration in a request's body.
@@ -47,11 +47,11 @@ extension Cockpit {
             : HTTPResponse(200, .whole(report.encoded), type: "application/octet-stream")
     }
 
-    /// Returns the rules with which to preview `candidate`, and where their fit comes from if they need one.
+    /// Returns the rules to use for previewing `candidate`. If they need a fit, also returns where that fit comes from.
     ///
-    /// Unchanged rules keep the daemon's fit, or its lack of one, so that their preview shows what the daemon does.
-    /// Other rules get the daemon's fit if it has all that they need, and otherwise a new one that only this preview
-    /// uses.
+    /// Unchanged rules use the daemon's fit, or no fit if the daemon has none, so that the preview matches what the
+    /// daemon does. Changed rules use the daemon's fit if it has everything that they need. Otherwise they get a new
+    /// fit just for this preview.
     func fitted(
         _ candidate: VersionCompatibility.CompiledVersion
     ) throws(Problem) -> (rules: Ruleset, fit: PreviewFit?) {
@@ -63,10 +63,10 @@ extension Cockpit {
             version.ladders == running.ladders && version.warnings == running.warnings
             && version.scores == running.scores && candidate.rules.needsModel == active.rules.needsModel
             && Set(candidate.rules.statistics).isSubset(of: active.rules.statistics)
-        let suffices = running.fit.map {
+        let isRunningFitSufficient = running.fit.map {
             candidate.rules.statistics(missingFrom: $0).isEmpty && ($0.model != nil || !candidate.rules.needsModel)
         }
-        let isPreviewOnly = !isUnchanged && suffices != true
+        let isPreviewOnly = !isUnchanged && isRunningFitSufficient != true
         let fit = isPreviewOnly ? try fitter.fit(candidate) : running.fit
         return (version.ruleset(with: fit), PreviewFit(fit: fit, isPreviewOnly: isPreviewOnly))
     }

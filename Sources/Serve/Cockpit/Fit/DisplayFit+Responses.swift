@@ -1,5 +1,5 @@
-// Describes in API responses which fit (churn model and statistics) produced the scores. It is either the daemon's,
-// which responses call "in force", or one made only for display, which they call "private".
+// Tells API clients which fit (churn model and statistics) produced the scores. Responses call the daemon's fit "in
+// force" and a display-only fit "private".
 import Analysis
 import Engine
 import Model
@@ -9,8 +9,8 @@ import Worker
 extension DisplayFit {
     var model: ChurnModel? { fit?.model }
 
-    /// Returns the rules with which to score a shard's customers. They are the shard's own unless the fit is only for
-    /// display.
+    /// Returns the rules to use for scoring a shard's customers. These are the shard's own rules, unless the fit is
+    /// display-only.
     func rules(for shard: ShardView) -> Ruleset { isDisplayOnly && fit != nil ? rules : shard.engine.rules }
 
     /// A sentence that says where the scores come from, or nil if there is no fit.

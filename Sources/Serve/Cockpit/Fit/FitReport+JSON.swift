@@ -1,5 +1,5 @@
-// Writes a fit (churn model and statistics) and the segment changes that it would cause as JSON, for POST /v1/fit and
-// `rfmd fit --json`.
+// Writes the JSON for POST /v1/fit and `rfmd fit --json`: a fit (churn model and statistics) and the segment changes
+// that it would cause.
 import Analysis
 import Codec
 import Model

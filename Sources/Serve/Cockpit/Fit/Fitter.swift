@@ -1,5 +1,5 @@
-// Computes fits (a churn model and statistics) for the query server, one at a time. While the daemon has no fit, it
-// also maintains one that is only for display, so that the dashboard can still show risks.
+// Computes fits (a churn model and statistics) for the query server, one at a time. While the daemon has no fit, the
+// fitter also maintains a display-only fit, so that the dashboard can still show risks.
 import Analysis
 import Codec
 import Model
@@ -9,28 +9,28 @@ import Worker
 
 final class Fitter: Sendable {
     private struct State {
-        /// The display-only fit, when it was made in ms, and how many customers the shards had then.
+        /// The display-only fit, its creation time in ms, and the number of customers in the shards at that time.
         var latest: (fit: Fit, madeAt: Int64, customers: Int)?
         /// The rules of one version, compiled with the display-only fit.
         var compiled: (version: Digest, rules: Ruleset)?
-        /// The times during which the need for a new fit is not checked. It covers all times while a check runs.
+        /// The interval during which background refreshes are skipped. While a refresh is running, it is unbounded.
         var pause: Range<Int64> = 0..<0
     }
 
     let shards: AllShards
     private let options: Cockpit.Options
     private let state = Mutex(State())
-    /// This lock is held during each fit, so that concurrent requests do not multiply the memory in use.
+    /// Serialises fits to limit memory use.
     private let fitLock = Mutex(())
-    /// The shortest pause between two checks, in ms. The pause is longer if fitting would otherwise take more than a
-    /// hundredth of the time.
+    /// The minimum pause between background refreshes, in ms. The pause is extended as needed to keep fitting below 1%
+    /// of the elapsed time.
     private static let minPause: Int64 = 5_000
 
     init(_ shards: FollowedShards, _ options: Cockpit.Options) {
         (self.shards, self.options) = (AllShards(shards), options)
     }
 
-    /// Makes a new fit for `rules` that also covers `others`. Without a horizon, it uses the configured one.
+    /// Makes a new fit for `rules` that also covers `others`. If `horizon` is nil, the configured horizon is used.
     func fit(
         _ rules: VersionCompatibility.CompiledVersion, covering others: [Ruleset] = [], horizon: Int64? = nil
     ) throws(Problem) -> Fit {
@@ -59,15 +59,15 @@ final class Fitter: Sendable {
         return DisplayFit(rules: rules, isDisplayOnly: true)
     }
 
-    /// Runs `refresh` on another thread, unless the shards are still loading or it ran a short while ago.
+    /// Runs `refresh` on another thread, unless the shards are still loading or a refresh ran recently.
     func refreshInBackground() {
         guard shards.followed.isCaughtUp(within: 60_000) || shards.followed.haveAppliedJournal else { return }
-        let starts = state.withLock { state in
+        let shouldStart = state.withLock { state in
             if state.pause.contains(options.now()) { return false }
             state.pause = .min ..< .max
             return true
         }
-        guard starts else { return }
+        guard shouldStart else { return }
         SystemThread.detached("fit") { [self] in
             SystemThread.lowerPriority()
             let startedAt = TrustedClock.monotonic()
@@ -80,8 +80,9 @@ final class Fitter: Sendable {
     /// Makes a display-only fit if one is due.
     func refresh() { if isDue { makeDisplayOnlyFit() } }
 
-    /// Whether a new display-only fit is needed. One lasts for a day, unless it has no model, no longer suits the
-    /// rules, or the number of customers has doubled, as it does during a backfill.
+    /// Whether a new display-only fit is needed. A fit is normally kept for a day. It is replaced sooner if it has no
+    /// model, if it no longer matches the rules, or if the number of customers has doubled, as happens during a
+    /// backfill.
     private var isDue: Bool {
         guard let active = try? shards.activeRules(), active.version.fit == nil else { return false }
         guard let (fit, madeAt, customers) = state.withLock({ $0.latest }), fit.model != nil else { return true }

@@ -1,5 +1,5 @@
-// Builds the follow-up list, which holds the at-risk customers whom the shop should contact. By default, the customer
-// with the largest product of churn risk and yearly spend comes first.
+// Builds the follow-up list, which holds the at-risk customers whom the shop should contact. By default, the list is
+// sorted by churn risk times yearly spend, highest first.
 import Codec
 import Engine
 import HTTPServer
@@ -15,7 +15,8 @@ struct FollowUpQuery: Sendable, Hashable {
     var isDueThisWeek: Bool
     /// Whether to sort by the time of the move instead of by risk and spend.
     var sortsByDue: Bool
-    /// The rule that narrows the list and all of its totals, and whether rows have contacts and notes.
+    /// A filter that applies to the list and all of its totals. It also determines whether rows include contacts and
+    /// notes.
     var selection: CustomerQuery
 
     init(_ parameters: [String: String], _ principal: Principal) throws(Problem) {
@@ -35,11 +36,12 @@ struct FollowUpQuery: Sendable, Hashable {
     }
 }
 
-/// A number of customers, what they would spend in 90 days at their usual rate, and what they spent in the last year.
+/// The totals for a group of customers on the follow-up list.
 struct FollowUpSum: Sendable {
     var customers = 0
-    /// Both amounts are in minor units.
+    /// What the customers would spend in 90 days at their usual rate, in minor units.
     var value: Int128 = 0
+    /// What the customers spent in the last year, in minor units.
     var yearlySpend: Int128 = 0
 
     init() {}
@@ -64,14 +66,14 @@ struct FollowUpList: Sendable {
     var all = FollowUpSum()
     var shown = FollowUpSum()
     var dueThisWeek = FollowUpSum()
-    /// The customers who are left out because they refused consent to be contacted. It is nil if no consent is
-    /// declared.
+    /// The totals for customers who are excluded because they refused to be contacted, or nil if the configuration
+    /// declares no consents.
     var withoutConsent: FollowUpSum?
     /// The totals by reason, in the order of `FollowUpEntries.reasons`, followed by `done`.
     var reasons: [(name: String, sum: FollowUpSum)] = []
     var exponent = 2
     var rows: [[UInt8]] = []
-    /// The customer of each row.
+    /// The customer id for each row.
     var ids: [[UInt8]] = []
     var header: [UInt8] = []
 }
@@ -175,8 +177,7 @@ final class FollowUpSearch: @unchecked Sendable {
         add(partial)
     }
 
-    /// Returns the mark that says that this occurrence of the customer's reason was followed up, or nil if there is
-    /// none.
+    /// Returns the "done" mark for the current occurrence of the customer's reason, or nil if there is none.
     private func mark(_ ordinal: Int, _ entry: FollowUpEntry, _ entries: FollowUpEntries) -> FollowUpMark? {
         marks.isEmpty ? nil : entries.marks(of: ordinal, entry, among: marks).first?.mark
     }
@@ -201,7 +202,7 @@ final class FollowUpSearch: @unchecked Sendable {
 
     private static let columns = ["reason", "due", "then", "value_at_risk", "typical_gap_days", "act_by"]
 
-    /// Only the list of follow-ups that are done has these columns.
+    /// The columns that appear only in the list of completed follow-ups.
     private var outcomeColumns: [String] { criteria.reason == FollowUpList.done ? ["done_outcome", "done_note"] : [] }
 
     private func rowBytes(of ordinal: Int, _ entry: FollowUpEntry, _ entries: FollowUpEntries, _ writer: RowWriter)

@@ -1,5 +1,5 @@
-// Decides whether a customer is on the follow-up list of at-risk customers to contact, for which reason, and since
-// when. One reason is an imminent downgrade from the top rung (segment) of the first ladder (segmentation).
+// Decides whether a customer is on the follow-up list, why, and since when. The list holds the at-risk customers to
+// contact. One reason is an imminent downgrade from the top rung (segment) of the first ladder (segmentation).
 import Engine
 import History
 import Model
@@ -19,7 +19,7 @@ struct FollowUpEntry {
     var spend: YearlySpend
 }
 
-/// A customer's spend in the last year, and its product with their churn risk. Amounts are in minor units.
+/// A customer's spend in the last year, both as is and weighted by their churn risk. Amounts are in minor units.
 struct YearlySpend {
     static let days: Int64 = 365
 
@@ -36,7 +36,7 @@ struct YearlySpend {
     /// The value by which the follow-up list is sorted.
     var priority: Int64 { riskWeighted ?? amount }
 
-    /// Returns the fields that end a row of the follow-up list, except any that has the same name as a ladder.
+    /// Returns the last fields of a follow-up row, omitting any that has the same name as a ladder.
     func fields(_ rules: Ruleset) -> [(name: String, amount: Int64?)] {
         let all: [(name: String, amount: Int64?)] = [("yearly_spend", amount), ("risk_weighted_spend", riskWeighted)]
         return all.filter { !rules.hasLadder(named: $0.name) }
@@ -49,23 +49,23 @@ struct FollowUpEntries {
     /// How far ahead to look for a customer's next move, in milliseconds.
     private static let horizon: Int64 = 180 * CivilTime.millisecondsPerDay
 
-    /// `falling` is for customers who will leave the top rung within a week. The warnings follow in configuration
-    /// order.
+    /// The reason names: `falling`, followed by the warnings in configuration order. `falling` applies to customers who
+    /// will leave the top rung within a week.
     let reasons: [String]
-    /// The reader for the rules in force. Its query has the values of `CustomerMetrics`.
+    /// The reader for the active rules. Its query computes `CustomerMetrics.values`.
     let reader: CustomerReader
-    /// The reader that supplies churn risks. Its query has the list's condition, and the yearly spend as its value.
+    /// The reader that supplies churn risks. Its query evaluates the list's condition and computes the yearly spend.
     private let scored: CustomerReader
     /// The indices of the warnings, most severe first.
     private let warnings: [Int]
     private let consentFields: [Int]
     /// The string id of the top rung.
     private let topRung: Int32?
-    /// The ladder and the string ids of the rungs whose customers are not listed.
+    /// The rungs whose customers are excluded from the list, as a ladder index and rung string ids.
     private let excluded: (ladder: Int, rungs: [Int32])?
 
-    /// `condition` is the rule that decides who may appear on the list. If it is nil, the list excludes customers who
-    /// ordered in the last week, and lost customers.
+    /// `condition` is the rule that decides who may appear on the list. If it is nil, the list excludes lost customers
+    /// and customers who ordered in the last week.
     init(_ shard: ShardView, _ condition: String?, _ display: DisplayFit) throws(Problem) {
         let rules = shard.engine.rules
         do throws(Query.Problem) {
@@ -89,8 +89,8 @@ struct FollowUpEntries {
 
     var hasConsents: Bool { !consentFields.isEmpty }
 
-    /// Returns true if the customer has refused a consent and granted none. Somebody who refuses one channel and allows
-    /// another can still be contacted.
+    /// Returns true if the customer has refused at least one consent and granted none. A customer who refuses one
+    /// channel but allows another can still be contacted.
     func refusesContact(_ ordinal: Int) -> Bool {
         guard hasConsents else { return false }
         let portrait = reader.portrait(of: ordinal)
@@ -98,17 +98,17 @@ struct FollowUpEntries {
         return !answers.isEmpty && !answers.contains(true)
     }
 
-    /// Returns the customer's entry, or nil if they are not on the list. `features` must be the most recent result of
-    /// `reader`, for this customer.
+    /// Returns the customer's entry, or nil if they are not on the list. `features` must belong to this customer and be
+    /// the most recent result from `reader`.
     ///
-    /// A caller that only counts can set `usesFullHorizon` to false to look just one week ahead. `due` is then nil for
-    /// customers who move later.
+    /// A caller that only needs counts can set `usesFullHorizon` to false to look just one week ahead. `due` is then
+    /// nil for customers who move later.
     func entry(_ ordinal: Int, _ features: Features, usesFullHorizon: Bool = true) -> FollowUpEntry? {
         let entry = entryIgnoringConsent(ordinal, features, usesFullHorizon: usesFullHorizon)
         return entry == nil || refusesContact(ordinal) ? nil : entry
     }
 
-    /// Returns the entry that the customer would have if they had refused no consent.
+    /// Returns the customer's entry, regardless of whether they have refused to be contacted.
     func entryIgnoringConsent(_ ordinal: Int, _ features: Features, usesFullHorizon: Bool) -> FollowUpEntry? {
         guard features.ordersTotal > 0 else { return nil }
         let weekEnd = reader.timestamp + FollowUpEntries.week
@@ -133,9 +133,9 @@ struct FollowUpEntries {
         return FollowUpEntry(reason: 0, episode: move.at, due: move, valueAtRisk: value, spend: spend)
     }
 
-    /// Returns the marks that apply to a customer's entry, with the ids under which they are stored. A mark says that
-    /// the customer has been followed up. The mark of the current id comes first. A merge can begin a new `episode`, so
-    /// the mark of a former id also applies until the customer orders again.
+    /// Returns the marks that apply to a customer's entry, each with the id that it is stored under. A mark records
+    /// that the customer has been followed up. The current id's mark comes first. A merge can start a new `episode`, so
+    /// a former id's mark also applies until the customer orders again.
     func marks(of ordinal: Int, _ entry: FollowUpEntry, among stored: [[UInt8]: [FollowUpMark]])
         -> [(id: [UInt8], mark: FollowUpMark)]
     {
@@ -162,8 +162,8 @@ struct FollowUpEntries {
         return YearlySpend(query.values[0].measure(features, query.constants) ?? 0, risk: features.score(.churnRisk))
     }
 
-    /// Returns the customer's next move on the first ladder if it is a downgrade. The passing of time can also cause an
-    /// upgrade.
+    /// Returns the customer's next move on the first ladder, but only if it is a downgrade. The passage of time can
+    /// also cause an upgrade.
     private func nextDowngrade(_ ordinal: Int, from stringID: Int32, before end: Int64) -> (at: Int64, rung: Int)? {
         guard let code = reader.query.rules.ladders.first?.code,
             let current = (0..<code.rungCount).first(where: { code.stringID(ofRung: $0) == stringID }),

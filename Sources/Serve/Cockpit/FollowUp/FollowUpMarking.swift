@@ -17,7 +17,7 @@ private struct MarkRequest {
 
     init(_ body: [UInt8]) throws(Problem) {
         let document = Document()
-        // Each member that is not null, with its text unless it is an object or a list.
+        // The non-null members of the body. `text` is empty for objects and arrays.
         var members: [String: (text: String, isString: Bool)] = [:]
         body.withUnsafeBytes { bytes in
             guard let root = document.read(bytes), root.isObject else { return }
@@ -82,7 +82,7 @@ extension Cockpit {
         return HTTPResponse(204, "")
     }
 
-    /// A customer on the follow-up list, with their present id and the marks that apply to their entry.
+    /// A customer on the follow-up list, with their current id and the marks that apply to their entry.
     private struct ListedCustomer: Sendable {
         var id: [UInt8]
         var reason: String
@@ -112,8 +112,8 @@ extension Cockpit {
     }
 }
 
-/// Compares how many customers ordered within two weeks in two groups: those who were marked as done, and those who had
-/// a warning but were not marked. The result is an indication and does not prove an effect.
+/// Compares the two-week reorder rates of two groups: customers who were marked as done, and customers who had a
+/// warning but were not marked. The result is only indicative and does not prove causation.
 struct FollowUpEffect: Sendable {
     struct Group: Sendable, Equatable {
         var customers = 0
@@ -121,8 +121,7 @@ struct FollowUpEffect: Sendable {
     }
 
     static let observationDays: Int64 = 14
-    /// The oldest and the newest marks to evaluate, by their age in days. The range relies on orders being retained for
-    /// at least 90 days.
+    /// The age range of the marks to evaluate, in days. It assumes that orders are retained for at least 90 days.
     private static let (maxAgeDays, minAgeDays): (Int64, Int64) = (90 - observationDays, observationDays)
     /// With fewer marks than this, the result is meaningless.
     private static let minMarks = 20
@@ -167,7 +166,7 @@ struct FollowUpEffect: Sendable {
                 }
                 return group
             }
-            // Leave out of the comparison group anyone who was marked as done under another of their ids.
+            // Also exclude customers who were marked as done under a different id.
             let comparable = unmarked.filter { entry in
                 guard let ordinal = reader.ordinal(ofAnyID: entry.customer) else { return false }
                 let ids = [reader.id(of: ordinal)] + reader.formerIDs(of: ordinal)

@@ -1,11 +1,11 @@
-// Lets a scan of a shard span several queries. An ordinal (a customer's index in the shard) is valid only during one
-// query, because the last customer takes the ordinal of one who is merged or erased. Such a scan therefore remembers
-// ids.
+// Lets a shard scan span several queries by remembering ids instead of ordinals. An ordinal is a customer's index in
+// the shard. It is valid only within one query, because the last customer takes over the ordinal of any customer who is
+// merged or erased.
 import Engine
 
-/// The ids that a shard had at one moment, in chunks.
+/// A point-in-time copy of a shard's customer ids, in chunks.
 struct CustomerIDList: Sendable {
-    /// Each chunk holds its ids back to back, each after a byte with its length.
+    /// Each chunk holds its ids back to back, each prefixed with a length byte.
     private let chunks: [[UInt8]]
 
     init(_ reader: CustomerReader, chunkSize: Int) {
@@ -23,8 +23,8 @@ struct CustomerIDList: Sendable {
 
     var chunkCount: Int { chunks.count }
 
-    /// Returns the present ordinals of a chunk's customers, without those who have been removed. A chunk beyond the last
-    /// one is empty.
+    /// Returns the current ordinals of a chunk's customers, skipping customers who have been removed. Returns an empty
+    /// array if `index` is past the last chunk.
     func ordinals(inChunk index: Int, _ reader: CustomerReader) -> [Int] {
         guard index < chunks.count else { return [] }
         return chunks[index].withUnsafeBytes { bytes -> [Int] in

@@ -1,4 +1,4 @@
-// Reads the topic of erased customer ids, and shares the list with all stores of the cockpit (rfmd's dashboard).
+// Reads the topic of erased customer ids, and shares the list with every store in the cockpit, rfmd's dashboard.
 import History
 import Intake
 import Model
@@ -22,7 +22,7 @@ package final class ErasedIDs: @unchecked Sendable {
         makeReader = reader
     }
 
-    /// A number that rises with every change of the list. It is 0 until the topic has been read.
+    /// A counter that increases whenever the list changes. It is 0 until the topic has been read.
     var revision: Int { published.withLock { $0.revision } }
 
     package var isLoaded: Bool { revision > 0 }
@@ -38,8 +38,8 @@ package final class ErasedIDs: @unchecked Sendable {
         }
     }
 
-    /// Reads the topic to its end. The consumers that fill the stores call it before each write, because an erased
-    /// customer may just have become active again.
+    /// Reads the topic to its end. The consumers that fill the stores call this method before each write, because an
+    /// erased customer may have just become active again.
     func refresh() throws(TransportFailure) {
         if let failure = lock.withLock({ read() }) { throw failure }
     }

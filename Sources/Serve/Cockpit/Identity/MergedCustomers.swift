@@ -1,18 +1,18 @@
-// Finds customers by the ids that were merged into them. The shards' state is the source, because the event of a merge
-// may never have been emitted or may have expired.
+// Finds customers by the ids that were merged into them. Lookups use the shards' state rather than merge events,
+// because an event may have expired or may never have been emitted.
 import Engine
 import Rules
 import Synchronization
 import Worker
 
 extension CustomerReader {
-    /// Returns the ordinal of the customer who has this id, or into whom it was merged.
+    /// Returns the ordinal of the customer who has this current or former id.
     func ordinal(ofAnyID id: [UInt8]) -> Int? { id.withUnsafeBytes { ordinal(of: $0) ?? ordinal(ofFormerID: $0) } }
 
     func id(of ordinal: Int) -> [UInt8] { withID(ordinal) { [UInt8]($0) } }
 
-    /// Returns true for a new customer who has no rung (segment) yet, because a merge into them is still under way.
-    /// Lists and counts leave them out.
+    /// Returns true for a new customer who has no rung (segment) yet because they are the target of an unfinished
+    /// merge. Lists and counts omit such customers.
     func awaitsFirstDecision(_ ordinal: Int) -> Bool {
         isBeingMerged(ordinal) && !query.rules.ladders.isEmpty
             && query.rules.ladders.indices.allSatisfy { rung(of: ordinal, on: $0) == nil }
@@ -24,7 +24,8 @@ extension FollowedShards {
         let values = Mutex<[[UInt8]: Value]>([:])
     }
 
-    /// Returns what `read` finds for each id in any shard. The shards apply updates between two batches of ids.
+    /// Calls `read` for each id in every shard and returns the non-nil results. The ids are processed in batches, so
+    /// that the shards can apply updates in between.
     private func lookUp<Value: Sendable>(
         _ ids: [[UInt8]], _ read: @escaping @Sendable ([UInt8], CustomerReader) -> Value?
     ) -> [[UInt8]: Value] {
@@ -41,7 +42,7 @@ extension FollowedShards {
         return matches.values.withLock { $0 }
     }
 
-    /// Returns, for each of the ids that was merged away, the id that it was merged into.
+    /// Maps each merged id in `ids` to the id that it was merged into.
     func survivors(of ids: [[UInt8]]) -> [[UInt8]: [UInt8]] {
         lookUp(ids) { id, reader -> [UInt8]? in
             guard let ordinal = id.withUnsafeBytes({ reader.ordinal(ofFormerID: $0) }) else { return nil }
@@ -49,7 +50,8 @@ extension FollowedShards {
         }
     }
 
-    /// Returns the present and the former ids of the customer whom `id` names, or only `id` if it names nobody.
+    /// Returns the current and former ids of the customer identified by `id`, or just `id` if there is no such
+    /// customer.
     func allIDs(of id: [UInt8]) -> [[UInt8]] {
         let found = lookUp([id]) { id, reader -> [[UInt8]]? in
             guard let ordinal = reader.ordinal(ofAnyID: id) else { return nil }
@@ -58,7 +60,7 @@ extension FollowedShards {
         return found[id] ?? [id]
     }
 
-    /// Returns those of the ids that a customer has now.
+    /// Returns the subset of `ids` that are current customer ids.
     func existing(_ ids: [[UInt8]]) -> Set<[UInt8]> {
         Set(lookUp(ids) { id, reader -> Int? in id.withUnsafeBytes { reader.ordinal(of: $0) } }.keys)
     }

@@ -1,6 +1,6 @@
-// Removes erased customers from the cockpit's files, after each erasure and at every start. It compares the stores with
-// the whole list of erased ids, so it does not matter for how long the cockpit was off. A sweep deletes the rows of
-// erased customers, and a compaction then removes their bytes from the files.
+// Removes erased customers from the cockpit's files, at startup and after each erasure. It checks the stores against
+// the full list of erased ids, so it does not matter how long the cockpit was down. A sweep deletes the erased
+// customers' rows, and a compaction then purges the deleted data from the files.
 import History
 import Synchronization
 import Worker
@@ -9,10 +9,11 @@ package final class StoreEraser: Sendable {
     private struct State {
         var isRunning = false
         var history: HistoryStore?
-        /// The revision of the list of erased ids at the last complete sweep, and at the last complete compaction.
+        /// The revision of the erased-id list at the last complete sweep.
         var swept = 0
+        /// The revision of the erased-id list at the last complete compaction.
         var compacted = 0
-        /// These times are on the monotonic clock, in ms.
+        /// The earliest times for the next sweep and the next compaction, in ms on the monotonic clock.
         var nextSweepAt = Int64.min
         var nextCompactionAt = Int64.min
     }
@@ -20,7 +21,7 @@ package final class StoreEraser: Sendable {
     package let erased: ErasedIDs
     private let followUps: FollowUpStore?
     private let campaigns: CampaignStore?
-    /// The longest pause between two sweeps or two compactions, in ms.
+    /// The maximum pause between sweeps or between compactions, in ms.
     private let period: Int64
     private let reportProblem: @Sendable (String) -> Void
     private let state = Mutex(State())
@@ -44,7 +45,7 @@ package final class StoreEraser: Sendable {
         state.withLock { $0.history = history }
     }
 
-    /// Runs `update` on another thread, unless it is running. Call it once a second.
+    /// Runs `update` on another thread, unless an update is already running. Call it once a second.
     package func updateInBackground() {
         if state.withLock({ exchange(&$0.isRunning, with: true) }) { return }
         SystemThread.detached("erasure") { [self] in
@@ -54,8 +55,8 @@ package final class StoreEraser: Sendable {
         }
     }
 
-    /// Sweeps and compacts the files if that is due. Sweeping takes at most a tenth of the time and compacting a
-    /// hundredth, unless `period` demands more.
+    /// Sweeps and compacts the files when due. Sweeping takes at most 10% of the elapsed time and compacting at most
+    /// 1%, unless `period` forces them to run more often.
     private func update() {
         do throws(TransportFailure) { try erased.refresh() } catch { return reportProblem(error.text) }
         if erased.isEmpty { return }
@@ -64,7 +65,7 @@ package final class StoreEraser: Sendable {
             state.withLock { ($0.swept, $0.compacted) = (0, 0) }
         }
         if state.withLock({ $0.swept != revision && TrustedClock.monotonic() >= $0.nextSweepAt }) {
-            let (isDone, next) = onEachFile(pauseFactor: 10) { file throws(DatabaseFailure) in
+            let (isDone, next) = forEachFile(pauseFactor: 10) { file throws(DatabaseFailure) in
                 switch file {
                 case .ticks: try followUps?.removeErased(erased.lookup)
                 case .campaigns: try campaigns?.removeErased()
@@ -74,7 +75,7 @@ package final class StoreEraser: Sendable {
             state.withLock { ($0.swept, $0.nextSweepAt) = (isDone ? revision : $0.swept, next) }
         }
         if state.withLock({ $0.compacted != revision && TrustedClock.monotonic() >= $0.nextCompactionAt }) {
-            let (isDone, next) = onEachFile(pauseFactor: 100) { file throws(DatabaseFailure) in
+            let (isDone, next) = forEachFile(pauseFactor: 100) { file throws(DatabaseFailure) in
                 switch file {
                 case .ticks: try followUps?.compact()
                 case .campaigns: try campaigns?.compact()
@@ -87,8 +88,9 @@ package final class StoreEraser: Sendable {
 
     private enum File: String, CaseIterable { case ticks, campaigns, history }
 
-    /// Runs `work` for every file, even if it fails for one. Returns whether it succeeded, and when it may run again.
-    private func onEachFile(pauseFactor: Int64, _ work: (File) throws(DatabaseFailure) -> Void) -> (Bool, Int64) {
+    /// Runs `work` on every file, continuing after failures. Returns whether all files succeeded, and the earliest time
+    /// for the next run.
+    private func forEachFile(pauseFactor: Int64, _ work: (File) throws(DatabaseFailure) -> Void) -> (Bool, Int64) {
         let startedAt = TrustedClock.monotonic()
         var isDone = true
         for file in File.allCases {

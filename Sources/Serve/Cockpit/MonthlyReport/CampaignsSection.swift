@@ -1,5 +1,5 @@
-// The monthly report's section on campaigns. Results run from a campaign's start until today, because a single month of
-// a campaign has no valid confidence interval of its own.
+// The campaigns section of the monthly report. Results are cumulative from a campaign's start until today, because a
+// single month of a campaign has no valid confidence interval of its own.
 import Analysis
 import Model
 import Rules
@@ -9,7 +9,7 @@ struct CampaignsSection {
     private let zone: ZoneTable
     private let words: ReportWording
 
-    /// Keeps the campaigns that were running or waiting for results on one of the `days`.
+    /// Creates a section for the campaigns that were running or awaiting results at any time during `days`.
     init(_ campaigns: [Campaign], in days: DayRange, _ zone: ZoneTable, _ words: ReportWording) {
         (self.zone, self.words) = (zone, words)
         let (after, until) = zone.bounds(of: days)
@@ -43,8 +43,8 @@ struct CampaignsSection {
         return [(words.pick("Campaigns", "营销活动"), text)]
     }
 
-    /// Returns a suffix with the campaign's first day if the report has several phases (separately measured periods) of
-    /// the same playbook, and otherwise an empty string.
+    /// Returns a suffix with the phase's start date if the report includes several phases of the same playbook, and an
+    /// empty string otherwise. A phase is a separately measured period.
     private func phase(of result: CampaignResult) -> String {
         guard results.count(where: { $0.campaign.name == result.campaign.name }) > 1,
             let start = result.campaign.firstEntryAt.map({ words.date(zone.day(of: $0)) })
@@ -130,7 +130,7 @@ struct CampaignsSection {
         case .notDelivered:
             sentences.append(words.pick("Almost none of an arm’s actions were delivered.", "有方案的消息几乎都没有送达。"))
         case .unknownCosts:
-            sentences.append(words.pick("The cockpit’s configuration lacks its costs.", "驾驶舱的配置中没有它的成本。"))
+            sentences.append(words.pick("Its costs are missing from the cockpit’s configuration.", "驾驶舱的配置中没有它的成本。"))
         case nil: break
         }
         return words.sentences(sentences)

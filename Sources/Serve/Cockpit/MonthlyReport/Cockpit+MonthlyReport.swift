@@ -39,12 +39,12 @@ extension Cockpit {
         return HTTPResponse(200, page.html, type: "text/html; charset=utf-8", headers: headers)
     }
 
-    /// Returns the name of the report's file for a month such as 2026-11.
+    /// Returns the report's file name for a month such as `2026-11`.
     package static func reportFileName(_ month: String) -> String { "rfmd-report-\(month).html" }
 
-    /// Returns the accuracy of the warnings, from a backtest that starts with the month if all of the month's warnings
-    /// are old enough to be judged, and otherwise from the backtest that the dashboard shows. It calls the backtest's
-    /// own handler, and so shares its cache and its limit of one run at a time.
+    /// Returns the accuracy of the warnings. If all of the month's warnings are old enough to be judged, it uses a
+    /// backtest that starts at the beginning of the month. Otherwise it uses the backtest that the dashboard shows.
+    /// Either way it calls the backtest handler, so it shares that handler's cache and one-run-at-a-time limit.
     private func warningAccuracy(for days: DayRange) throws(Problem) -> WarningAccuracy? {
         func run(_ parameters: [String: String]) throws(Problem) -> WarningAccuracy? {
             do throws(Problem) {

@@ -1,4 +1,4 @@
-// A piece of HTML. An interpolated string is always escaped, so that text from users stays text.
+// An HTML fragment. Interpolated strings are always escaped, so that user input cannot inject markup.
 
 struct Markup: ExpressibleByStringInterpolation {
     struct StringInterpolation: StringInterpolationProtocol {
@@ -14,8 +14,8 @@ struct Markup: ExpressibleByStringInterpolation {
 
         mutating func appendInterpolation(_ number: Int) { html += String(number) }
 
-        /// Appends escaped text. It works on Unicode scalars, because a combining mark after `<` would make both one
-        /// character.
+        /// Appends escaped text. It iterates over Unicode scalars, because `<` followed by a combining mark is a single
+        /// `Character` and would not be escaped.
         mutating func appendInterpolation(_ text: String) {
             for scalar in text.unicodeScalars {
                 switch scalar {
@@ -36,7 +36,7 @@ struct Markup: ExpressibleByStringInterpolation {
 
     init(stringInterpolation: StringInterpolation) { html = stringInterpolation.html }
 
-    /// Returns a table whose first column names the rows. It leaves out the columns that have no cell.
+    /// Returns a table whose first column holds the row headers. Columns in which every cell is nil are omitted.
     static func table(_ headings: [String], _ rows: [[Markup?]]) -> Markup {
         let columns = headings.indices.dropFirst().filter { column in rows.contains { $0[column] != nil } }
         let head = ([0] + columns).map { column -> Markup in "<th scope=\"col\">\(headings[column])</th>" }

@@ -1,5 +1,5 @@
-// The values in the monthly report (docs/report.md). They come from the same aggregates as the dashboard's. A ladder is
-// a segmentation of the customers, and a rung is one of its segments.
+// The values in the monthly report (docs/report.md). They come from the same aggregates that the dashboard uses. A
+// ladder is a customer segmentation, and a rung is one of its segments.
 import History
 import Model
 import Rules
@@ -11,38 +11,38 @@ struct MonthlyReport {
         var isRate: Bool { [.repeatRate, .conversionRate, .churnRate].contains(self) }
     }
 
-    /// How well a value that comes from the history is known, from best to worst.
+    /// How reliable a historical value is, from most to least reliable.
     enum Origin: Comparable { case recorded, reconstructed, estimated }
 
     struct Ladder {
         let source: LadderSource
-        /// The day of `counts`. It is today if the counts at the end of the month are unknown.
+        /// The day that `counts` refers to. It is today if the month-end counts are unknown.
         let day: Int64
         let counts: HistoryStore.Counts
         let countsAtStart: HistoryStore.Counts?
         let moves: [HistoryStore.Move: Int]?
-        /// The month's revenue from the customers who are on each rung today, in the order of the configuration.
-        /// It is nil if `day` is so long ago that the rungs had other members.
+        /// The month's revenue from each rung's current members, in configuration order. The elements are nil if `day`
+        /// is so long ago that the rungs had different members then.
         let revenue: [Int128?]
     }
 
-    /// A rung's revenue is that of today's members. It is reported only if the rung was counted at most this many days
-    /// ago.
+    /// A rung's revenue is computed from its current members, so it is reported only if the rung counts are at most
+    /// this many days old.
     private static let rungRevenueDays: Int64 = 35
 
     let aggregates: CustomerAggregates
     let period: Period
     let past: ReconstructedPast
-    /// The known values of each metric in the `months`. Money is in minor units.
+    /// The known values of each metric for each of `months`. Money is in minor units.
     private(set) var values: [Metric: [DayRange: Double]] = [:]
-    /// The month's revenue from customers whose first order was in it.
+    /// The month's revenue from customers who placed their first order that month.
     let newRevenue: Int128?
     private(set) var ladders: [Ladder] = []
 
     var previous: DayRange { period.days(comparedBy: .previous) }
     var yearBefore: DayRange { period.days(comparedBy: .year) }
-    /// Thirteen months that end with the report's. If the report's month is unfinished, the others are cut to the same
-    /// number of days.
+    /// The thirteen months up to and including the report's month. If that month is unfinished, the other months are
+    /// truncated to the same number of days.
     var months: [DayRange] { [yearBefore] + period.series }
     /// The month in the form 2026-11.
     var name: String { CalendarUnit.month.name(of: CalendarUnit.month.number(of: period.days.lowerBound)) }
@@ -82,8 +82,8 @@ struct MonthlyReport {
         return days.lowerBound <= stored.estimates.values.max() ?? .min ? .estimated : .reconstructed
     }
 
-    /// Returns the share of the previous month's new customers who ordered in `days`, as in the cohort report. The
-    /// shop's first cohort has none, because it may include customers from before the data.
+    /// Returns the share of the previous month's new customers who ordered in `days`, as in the cohort report. Returns
+    /// nil for the shop's first cohort, which may include customers who predate the data.
     private func conversionRate(_ days: DayRange) -> Double? {
         let cohort = CalendarUnit.month.number(of: days.lowerBound) - 1
         let cohortDays = CalendarUnit.month.days(of: cohort)
@@ -112,7 +112,8 @@ struct MonthlyReport {
 }
 
 extension Period {
-    /// Parses the parameter `month`. The default is the last whole month, or the shop's first if none has ended.
+    /// Parses the `month` parameter. The default is the last full month, or the shop's first month if no month has
+    /// ended yet.
     init(month text: String?, firstDay: Int64, lastWholeDay: Int64) throws(Problem) {
         let unit = CalendarUnit.month
         let (first, last) = (unit.number(of: min(firstDay, lastWholeDay)), unit.number(of: lastWholeDay))
