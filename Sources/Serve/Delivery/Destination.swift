@@ -1,10 +1,10 @@
-// Describes one receiver of events: an entry of `destinations` in the configuration, with its secrets read.
+// Describes one receiver of events: an entry in the configuration's `destinations` list, with its secrets loaded.
 
 package struct Destination: Sendable, Equatable {
     package enum Language: String, Sendable, CaseIterable { case en, zh }
 
-    /// An attribute of the type `contact`, such as an email address, and the socket of the cockpit (rfmd's query
-    /// server), where its values are looked up.
+    /// Names a `contact` attribute, such as an email address, and the socket at which its values are looked up. The
+    /// socket belongs to the cockpit, rfmd's query server.
     package struct Contact: Sendable, Equatable {
         package var attribute: String
         package var socket: String
@@ -18,12 +18,14 @@ package struct Destination: Sendable, Equatable {
     package var url: Secret?
     /// The secrets that sign a request. A webhook has several during a rotation, and a chat robot has at most one.
     package var secrets: [Secret] = []
-    /// The API key of a marketing system, and the site id that goes with it at Customer.io.
+    /// The marketing system's API key.
     package var key: Secret?
+    /// The Customer.io site id that goes with `key`.
     package var siteID: Secret?
-    /// Which of a marketing system's identifiers the customer id or the contact is, or nil for the kind's default.
+    /// The marketing system's identifier field in which the customer id or contact is sent, or nil for the kind's
+    /// default.
     package var identifier: String?
-    /// The contact that is looked up for each customer, or nil if nothing is looked up.
+    /// The contact to look up for each customer, or nil to skip the lookup.
     package var contact: Contact?
     /// The events that this destination receives. The filter does not apply to the actions of playbooks (automated
     /// campaigns), which `actions` selects.
@@ -32,29 +34,32 @@ package struct Destination: Sendable, Equatable {
     /// The names of all tags. A marketing system has a profile property for each.
     package var tags: [String] = []
 
-    /// The settings of a chat: the minimum interval between two digests (summary messages) in ms, their language, a
-    /// word that each of them contains, and the address of the cockpit that they link to.
+    /// The minimum interval between chat digests (summary messages), in ms.
     package var digestInterval: Int64 = 300_000
+    /// The language of the digests.
     package var language = Language.en
+    /// A word that every digest must contain.
     package var keyword: String?
+    /// The cockpit URL that digests link to.
     package var cockpitLink: String?
-    /// The display names of rungs (segments) in `language`, by ladder (segmentation) and rung, and the currency of
-    /// amounts.
+    /// The display names of rungs (segments) in `language`, keyed by ladder (segmentation) and then by rung.
     package var rungLabels: [String: [String: String]] = [:]
+    /// The currency of the amounts in a digest.
     package var currency = "USD"
 
-    /// The most requests per second, or nil for the kind's own limit.
+    /// The maximum number of requests per second, or nil for the kind's own limit.
     package var rate: Double?
-    /// The most requests in flight at once, or nil for the kind's default.
+    /// The maximum number of requests in flight, or nil for the kind's default.
     package var concurrency: Int?
     /// How long to wait for a response, in ms.
     package var timeout: Int64 = 20_000
     /// A file of CA certificates that replaces the system's.
     package var certificates: String?
     package var proxy: Secret?
-    /// The number of stored messages at which reading stops, so that Kafka keeps the rest.
+    /// Reading pauses once this many messages are stored. The remaining events wait in Kafka.
     package var queueLimit = 100_000
-    /// Whether a topic that this destination has not read before is read from its beginning instead of its end.
+    /// Whether to start at the earliest offset, rather than the latest, in a topic that this destination has not read
+    /// before.
     package var startsAtEarliest = false
 
     package init(name: String, kind: KindName) { (self.name, self.kind) = (name, kind) }
@@ -62,25 +67,25 @@ package struct Destination: Sendable, Equatable {
 
 extension Destination {
     /// Returns the number of messages that count towards `queueLimit`. If a contact is looked up, refused messages do
-    /// not count: many customers may lack that contact, and their messages must not stop the reading from Kafka.
+    /// not count: many customers may lack that contact, and their messages must not block reading from Kafka.
     package func fill(_ counts: QueueCounts) -> Int64 {
         counts.stored - (contact != nil && !kind.isChat ? counts.refused : 0)
     }
 
-    /// Whether a marketing system must not get the event. That is so if the customer has refused consent, or if the
-    /// event may be about an id that was merged away, which could create a profile there. Only a contact lookup can
-    /// distinguish such an id from the one that remains.
+    /// Whether the event must be withheld from a marketing system. An event is withheld if the customer has refused
+    /// consent. It is also withheld if it may refer to an id that was merged away, because sending it could create a
+    /// profile for that id. Only a contact lookup can distinguish such an id from the surviving one.
     func withholds(_ event: OutputEvent) -> Bool {
         (event.hasRefusedConsent || event.mayCloseFormerID && contact == nil) && kind.isMarketing
     }
 
-    /// Makes an error text from a receiver or from libcurl safe to store and to log. It removes this destination's
-    /// secrets, what `mask` hides and every control character, and keeps 256 bytes.
+    /// Makes an error message from a receiver or libcurl safe to store and log. Removes this destination's secrets,
+    /// anything that `mask` hides and all control characters, then truncates the result to 256 bytes.
     package func redacted(_ text: String, mask: ContactMask? = nil) -> String {
         let whole = ([url, key, siteID, proxy].compactMap(\.self) + secrets).map { $0.revealed() }
-        // A receiver may quote any part of a URL, and libcurl names its host.
+        // A receiver may quote any part of a URL, and libcurl's errors include the host name.
         let parts = whole.flatMap { $0.split { "/?&=:@ ".contains($0) } }.filter { $0.count >= 6 }.map(String.init)
-        // Basic authorisation sends the key in base64.
+        // Basic authentication sends the key in base64.
         let basic = key.map {
             [Signing.base64(Array("\(siteID?.revealed() ?? $0.revealed()):\(siteID == nil ? "" : $0.revealed())".utf8))]
         }

@@ -1,7 +1,7 @@
 // Selects the events that a destination receives.
 
-/// Lists of accepted values. An empty list accepts everything. Each list applies only to the events that have such a
-/// field, so `warnings` does not filter out a change of rung (segment) on a ladder (segmentation).
+/// Lists of accepted values. An empty list accepts everything. Each list applies only to events that have the
+/// corresponding field. For example, `warnings` does not filter out a rung (segment) change on a ladder (segmentation).
 package struct EventFilter: Sendable, Equatable {
     package var types: [String] = []
     package var ladders: [String] = []

@@ -1,5 +1,5 @@
-// Parses one of rfmd's own CloudEvents in structured mode (docs/events.md), for filters and for the kinds of
-// destinations. A ladder is a segmentation of the customers, and a rung is one of its segments.
+// Parses one of rfmd's own CloudEvents in structured mode (docs/events.md), for use by filters and destination kinds. A
+// ladder is a segmentation of the customers, and a rung is one of its segments.
 import Intake
 import Model
 
@@ -10,7 +10,7 @@ package struct OutputEvent: Sendable {
         case alertRaised, alertResolved
         case actionDue, actionWithdrawn
         case merged, erased
-        /// A customer's present state, from `rfmd deliver sync`. Its data is a line of `rfmd query --json`.
+        /// A customer's current state, from `rfmd deliver sync`. Its data is a line of `rfmd query --json`.
         case profile
         /// The sample event that `rfmd deliver test` sends.
         case test
@@ -19,13 +19,13 @@ package struct OutputEvent: Sendable {
     package enum Scalar: Sendable, Equatable {
         case null
         case bool(Bool)
-        /// A number as it is written in the JSON.
+        /// A number exactly as written in the JSON.
         case number(String)
         case string(String)
     }
 
-    /// What the sender needs to know about an action (a playbook's request to contact a customer), or about its
-    /// withdrawal.
+    /// What the sender needs to know about an action or its withdrawal. An action is a playbook's request to contact a
+    /// customer.
     struct Action: Sendable {
         var route: ActionPolicy.Route
         /// The id that an action and its withdrawal share.
@@ -54,12 +54,12 @@ package struct OutputEvent: Sendable {
     package let warning: String?
     package let tag: String?
     private(set) var action: Action?
-    /// Whether the customer had refused a consent, and granted none, at the time of the event.
+    /// Whether the customer had refused at least one consent and granted none at the time of the event.
     package let hasRefusedConsent: Bool
     /// What caused the event: `event`, `deadline` (a timer), `version` (new rules) or `merge`.
     package let cause: String?
-    /// Every scalar in `data` with its path, such as `["values", "spend", "90d"]`, in the order of the JSON. The elements
-    /// of an array all have the array's path. `distance` and `prevention` are left out.
+    /// Every scalar in `data` with its path, such as `["values", "spend", "90d"]`, in document order. The elements of
+    /// an array all have the array's path. `distance` and `prevention` are left out.
     package private(set) var fields: [(path: [String], value: Scalar)] = []
 
     private static let kinds: [String: Kind] = [
@@ -71,13 +71,14 @@ package struct OutputEvent: Sendable {
         "rfm.customer.merged.v1": .merged, erasedType: .erased,
     ]
 
-    /// Returns nil if the JSON is not one of rfmd's events. Without `readsFields`, which is faster, `fields` is empty.
+    /// Returns nil if the JSON is not one of rfmd's events. Passing false for `readsFields` is faster, but leaves
+    /// `fields` empty.
     package init?(_ json: UnsafeRawBufferPointer, _ document: Document, readsFields: Bool = true) {
         guard let root = document.read(json), let data = root.member("data"), let id = root.string("id"),
             let type = root.string("type"), let time = root.member("time").flatMap({ CivilTime.parse($0.bytes) }),
             let kind = OutputEvent.kinds[type]
                 ?? (type.hasPrefix("rfm.") && type.hasSuffix(".changed.v1") ? .rungChanged : nil),
-            // The id goes into a header and is signed, so a dot or a control character must not be in it.
+            // The id goes into a header and is signed, so it must not contain dots or control characters.
             !id.isEmpty, id.utf8.allSatisfy({ (0x21...0x7E).contains($0) && $0 != UInt8(ascii: ".") })
         else { return nil }
         (self.id, self.type, self.kind, self.time) = (id, type, kind, time)
@@ -108,8 +109,8 @@ package struct OutputEvent: Sendable {
         body.withUnsafeBytes { OutputEvent($0, document, readsFields: false)?.time }
     }
 
-    /// Whether a merge of two ids ended a warning, a pending downgrade, a tag or an action. Such an event may be about
-    /// the id that was merged away, but does not say so.
+    /// Whether the event ends a warning, pending downgrade, tag or action because two ids were merged. Such an event
+    /// may refer to the id that was merged away, but nothing in the event indicates this.
     var mayCloseFormerID: Bool {
         cause == "merge" && [.warningResolved, .downgradeWithdrawn, .tagLeft, .actionWithdrawn].contains(kind)
     }
@@ -129,7 +130,7 @@ package struct OutputEvent: Sendable {
         }
     }
 
-    /// The members of an action's `with`.
+    /// The members of an action's `with` object.
     var parameters: [(name: String, value: String)] {
         fields.compactMap { field in
             guard field.path.count == 2, field.path[0] == "with", case .string(let text) = field.value else {
@@ -144,7 +145,8 @@ package struct OutputEvent: Sendable {
 }
 
 extension Node {
-    /// Whether the member `consents` has a refusal and no grant. The cockpit's follow-up list has the same rule.
+    /// Whether the `consents` member contains at least one refusal and no grants. The cockpit's follow-up list uses the
+    /// same rule.
     var hasRefusedConsent: Bool {
         guard let consents = member("consents"), consents.isObject else { return false }
         func has(_ value: String) -> Bool {

@@ -1,6 +1,6 @@
 // Runs one destination (a webhook, chat or marketing system) on two threads. The feed reads its Kafka topics into its
-// queue, and the sender delivers the queued messages. Destinations share nothing, so a slow or dead receiver holds up
-// no other.
+// queue, and the sender delivers the queued messages. Destinations share nothing, so a slow or dead receiver does not
+// hold up the others.
 import HTTPClient
 import History
 import Model
@@ -9,11 +9,11 @@ import Worker
 
 /// Something that an operator may want to know. No string in it contains a secret or a customer's contact details.
 package enum DeliveryEvent: Sendable {
-    /// The destination has no offsets for this topic. It skips the events that are there already if `atEnd` is set.
+    /// The destination has no offsets for this topic. If `atEnd` is set, it skips the existing events.
     case beginsTopic(String, atEnd: Bool)
     /// Retention deleted this many offsets before they were read.
     case lost(TopicPartition, count: Int64)
-    /// The partition ends before the stored offset.
+    /// The stored offset is beyond the partition's end offset.
     case topicReplaced(TopicPartition)
     case unreadable(String, offset: Int64)
     case response(Verdict)
@@ -21,7 +21,7 @@ package enum DeliveryEvent: Sendable {
     case resumed
     case refused(count: Int, reason: String)
     case inDoubt(count: Int, reason: String)
-    /// A message is refused without being sent, because of what the lookup of its customer found.
+    /// A message was refused without being sent, because of the result of its contact lookup.
     case setAside(reason: String)
     case contactsUnavailable(String)
     /// Kafka cannot be read, or the queue cannot be written. The destination tries again.
@@ -34,15 +34,17 @@ package final class RunningDestination: Sendable {
         package var deliveredActions: [DeliveredActions] = []
         package var pause: Pause?
         package var retryReason: String?
-        /// When the oldest undelivered message was queued, and when events were last lost to retention, in ms.
+        /// When the oldest undelivered message was queued, in ms.
         package var oldestQueuedAt: Int64?
+        /// When events were last lost to retention, in ms.
         package var lostAt: Int64?
-        /// The offsets that are still in Kafka, or nil until the topics have been reached.
+        /// The consumer lag in offsets, or nil until the feed has connected to the topics.
         package var lag: Int64?
-        /// Why Kafka cannot be read, and why the queue cannot be used.
+        /// Why Kafka cannot be read.
         package var readingProblem: String?
+        /// Why the queue cannot be used.
         package var queueProblem: String?
-        /// Why messages are waiting for the lookup of their customers' contact details.
+        /// Why messages are waiting for a contact lookup.
         package var lookupProblem: String?
     }
 
@@ -53,18 +55,18 @@ package final class RunningDestination: Sendable {
     private let clock = TrustedClock()
     private let report: @Sendable (DeliveryEvent) -> Void
     private let state = Mutex(Status())
-    /// The time up to which the feed has read the topic of actions. The feed sets it, and the sender reads it.
+    /// The time up to which the feed has read the actions topic. The feed sets it, and the sender reads it.
     private let actionsReadAt = Mutex<Int64?>(nil)
     private let wakeSender = Mutex<@Sendable () -> Void>({})
     private let isStopping = Atomic(false)
     private let isFeedDone = Atomic(false)
     private let isSenderDone = Atomic(false)
 
-    /// How long a stop waits for the requests in flight, in ms.
+    /// How long to wait for in-flight requests when stopping, in ms.
     private static let drainTime: Int64 = 5_000
 
-    /// Starts both threads. They call `report`. `erasures` returns the list of erased customers, and is nil if erasure
-    /// is not configured.
+    /// Starts both threads. `report` is called from either of them. `erasures` returns the list of erased customers,
+    /// and is nil if erasure is not configured.
     package init(
         _ destination: Destination, _ topics: DestinationTopics, _ queue: DeliveryQueue, _ ports: FeedPorts,
         erasures: (@Sendable () -> KnownErasures)? = nil, report: @escaping @Sendable (DeliveryEvent) -> Void
@@ -91,8 +93,8 @@ package final class RunningDestination: Sendable {
         return status
     }
 
-    /// Asks both threads to end. The sender first waits a few seconds for its requests, and the feed may be waiting for a
-    /// broker for up to a minute.
+    /// Asks both threads to stop. The sender first waits a few seconds for in-flight requests, and the feed may be
+    /// blocked on a broker for up to a minute.
     package func requestStop() {
         isStopping.store(true, ordering: .relaxed)
         wakeSender.withLock { $0 }()

@@ -1,7 +1,7 @@
 // Reads the topics of a destination (a webhook, chat or marketing system) into its delivery queue, with
 // `read_committed` and without a consumer group.
 //
-// An action is an event of a playbook (an automated campaign), and a later record can withdraw it. A sync sends the
+// An action is an event from a playbook (an automated campaign), and a later record can withdraw it. A sync sends the
 // current profile of every customer to the destination.
 import Codec
 import History
@@ -13,10 +13,9 @@ import Worker
 package struct DestinationTopics: Sendable, Equatable {
     /// The topics whose events the destination receives.
     package var events: [String]
-    /// The topics of all ladders (segmentations) and of the tags. After a sync, their events keep the profiles up to
-    /// date.
+    /// The topics for all ladders (segmentations) and tags. After a sync, their events keep the profiles up to date.
     package var ladders: [String]
-    /// The topic of actions, if an arm (a variant) of a playbook names the destination.
+    /// The actions topic, if any playbook arm (variant) is routed to this destination.
     package var actions: String?
 
     package init(events: [String], ladders: [String], actions: String? = nil) {
@@ -27,7 +26,8 @@ package struct DestinationTopics: Sendable, Equatable {
 package struct FeedPorts: Sendable {
     /// Creates a consumer for this many partitions.
     package var source: @Sendable (Int) throws(TransportFailure) -> any RecordSource
-    /// Returns the log start offset and the last stable offset of every partition of those topics that exist.
+    /// Returns the log start offset and last stable offset of every partition of the given topics. Topics that do not
+    /// exist are omitted.
     package var ranges: @Sendable ([String]) throws(TransportFailure) -> [TopicPartition: (first: Int64, end: Int64)]
 
     package init(
@@ -36,7 +36,7 @@ package struct FeedPorts: Sendable {
     ) { (self.source, self.ranges) = (source, ranges) }
 }
 
-/// Only one thread may use a feed. After an error it must be replaced, and the new one resumes from the queue.
+/// Only one thread may use a feed. After an error, the feed must be replaced, and the new one resumes from the queue.
 final class TopicFeed {
     enum Failure: Error {
         case kafka(TransportFailure)
@@ -50,17 +50,18 @@ final class TopicFeed {
     private let clock: TrustedClock
     private let report: (DeliveryEvent) -> Void
     private let document = Document()
-    /// The consumer, or nil until there is something to read. While the queue is full, it holds only what it has
-    /// fetched ahead.
+    /// The consumer, or nil until there is something to read. While the queue is full, the consumer buffers only its
+    /// prefetched records.
     private var source: (any RecordSource)?
-    /// The next offset of each partition, as it is stored.
+    /// The next offset to read in each partition, as stored in the queue.
     private var offsets: [TopicPartition: Int64] = [:]
     private var ends: [TopicPartition: Int64] = [:]
-    /// For each partition of the topic of actions, the time of the latest end offset that the feed has reached.
+    /// For each partition of the actions topic, when the most recently reached end offset was requested from the
+    /// broker.
     private var endsReadAt: [TopicPartition: Int64] = [:]
-    /// Whether the records that are being read include one on the topic of actions that was decided long ago.
+    /// Whether the current read includes a late record from the actions topic. See `ActionHold.lateness`.
     private var hasLateRecord = false
-    /// The last sync, if the destination keeps profiles and has had one.
+    /// The last sync, or nil if the destination does not keep profiles or has never been synced.
     private var sync: (at: Int64, offsets: [TopicPartition: Int64])?
     private var topicsCheckedAt: Int64?
     /// When the feed last read a record, or had none to read.
@@ -68,15 +69,15 @@ final class TopicFeed {
     /// Whether the feed has read a record yet, or found that there is none. While it is still connecting, an earlier
     /// problem cannot be considered solved.
     private(set) var isHealthy = false
-    /// A counter that rotates the partition that is read first in a step, so that a full queue starves none.
+    /// Rotates which partition is read first in each step, so that no partition starves when the queue is full.
     private var rotation = 0
 
-    /// The most records that one read queues. A larger transaction would keep the sender waiting for the queue.
+    /// The maximum number of records queued per read. A larger transaction would keep the sender waiting for the queue.
     private static let recordsPerStep = 500
     /// How often the topics are checked for new partitions and for deleted records, in ms.
     private static let topicCheckInterval: Int64 = 10_000
-    /// How long the feed may lag without receiving a record before it fails, in ms. This is longer than a transaction
-    /// of the daemon may stay open by default.
+    /// How long the feed may lag without receiving a record before it fails, in ms. This exceeds the daemon's default
+    /// transaction timeout.
     private static let stallLimit: Int64 = 120_000
 
     init(
@@ -94,8 +95,8 @@ final class TopicFeed {
         offsets.reduce(0) { $0 + max(0, (source?.endOffset(of: $1.key)?.offset ?? ends[$1.key] ?? 0) - $1.value) }
     }
 
-    /// The time up to which the topic of actions has been read completely, or nil until each partition has been read to
-    /// its end once.
+    /// The time up to which the actions topic has been fully read, or nil until every partition has been read to the
+    /// end at least once.
     var actionsReadAt: Int64? {
         let times = offsets.keys.filter { $0.topic == topics.actions }.map { endsReadAt[$0] }
         return times.contains(nil) ? nil : times.compactMap(\.self).min()
@@ -127,7 +128,7 @@ final class TopicFeed {
                 while let event = source.poll(timeout: 0) { if case .failed(let failure) = event { throw failure } }
             }
             let room = destination.queueLimit - Int(destination.fill(counts))
-            // Actions are read even if the queue is full. The actions in a full queue could otherwise never be sent,
+            // Actions are read even if the queue is full. Otherwise, the actions in a full queue could never be sent,
             // because a withdrawal might be among the unread records.
             rotation += 1
             let actions = try read(source, isActions: true, limit: TopicFeed.recordsPerStep)
@@ -150,7 +151,8 @@ final class TopicFeed {
         if !result.isIdle || lag == 0 {
             (progressAt, isHealthy) = (clock.elapsed(), true)
         } else if clock.elapsed() - progressAt > TopicFeed.stallLimit {
-            throw .kafka(.retriable("a topic has unread records, but none arrives: check that this user may read it"))
+            throw .kafka(
+                .retriable("a topic has unread records, but none are arriving: check that this user may read it"))
         }
         if result.isIdle { source?.wait(timeout: 200) }
         return result.queued > 0
@@ -164,7 +166,8 @@ final class TopicFeed {
         let knownTopics = Set(known.keys.map(\.topic))
         var (next, lost) = ([TopicPartition: Int64](), Int64(0))
         for (partition, range) in ranges {
-            // If an arm has been moved to this destination, its earlier actions went to another one and are skipped.
+            // If an arm has been moved to this destination, skip its earlier actions, because they went to another
+            // destination.
             let hasGainedArm = partition.topic == topics.actions && !known.isEmpty
             let startsAtEnd = (!destination.startsAtEarliest || hasGainedArm) && !knownTopics.contains(partition.topic)
             var offset = known[partition] ?? (startsAtEnd ? range.end : range.first)
@@ -192,7 +195,7 @@ final class TopicFeed {
                 .beginsTopic(topic, atEnd: !destination.startsAtEarliest && ranges.keys.contains { $0.topic == topic }))
         }
         try stored { () throws(DatabaseFailure) in
-            // An action must not be sent if its withdrawal may be among records that the feed passes over.
+            // An action must not be sent if its withdrawal may be among records that the feed skips.
             if changed.contains(where: { $0.key.topic == topics.actions && $0.value != known[$0.key] ?? 0 }) {
                 try queue.expireActions()
             }
@@ -261,7 +264,7 @@ final class TopicFeed {
         }
         if destination.withholds(event) { return nil }
         let sendsEvent = topics.events.contains(partition.topic) && destination.filter.accepts(event)
-        // An event from before the last sync must not undo it.
+        // An event from before the last sync must not overwrite the synced profile.
         let updatesProfile =
             destination.kind.implementation.traits.keepsProfiles && record.offset >= sync?.offsets[partition] ?? 0
         let changesProfile = event.kind == .rungChanged || event.tag != nil
@@ -269,7 +272,7 @@ final class TopicFeed {
         return DeliveryQueue.Entry(event, body: body, sendsEvent: sendsEvent, updatesProfile: updatesProfile)
     }
 
-    /// Turns a CloudEvent in binary mode into the same bytes as in structured mode.
+    /// Converts a binary-mode CloudEvent into the bytes that it would have in structured mode.
     static func structured(data: UnsafeRawBufferPointer, headers: [RecordHeader]) -> [UInt8] {
         let json = ByteBuffer(capacity: data.count + 512)
         json.append(contentsOf: "{")

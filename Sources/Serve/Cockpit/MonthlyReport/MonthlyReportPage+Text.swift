@@ -20,7 +20,7 @@ extension MonthlyReportPage {
 
     private var revenueSentence: String {
         guard let revenue = report.value(.revenue, in: days) else {
-            return words.pick("The revenue of this month is not known in full.", "本月的收入数据不完整。")
+            return words.pick("Revenue data for this month is incomplete.", "本月的收入数据不完整。")
         }
         let comparisons = [report.previous, report.yearBefore].compactMap { other -> String? in
             guard let earlier = report.value(.revenue, in: other), earlier > 0 else { return nil }
@@ -57,7 +57,8 @@ extension MonthlyReportPage {
         guard let before = report.value(metric, in: report.previous).map({ words.percent($0) }) else {
             return words.pick("The \(name) was \(now).", "\(name)为 \(now)。")
         }
-        return words.pick("The \(name) was \(now), after \(before) a month earlier.", "\(name)为 \(now)，上月为 \(before)。")
+        return words.pick(
+            "The \(name) was \(now), compared with \(before) a month earlier.", "\(name)为 \(now)，上月为 \(before)。")
     }
 
     // MARK: Rules to review
@@ -70,11 +71,11 @@ extension MonthlyReportPage {
         switch finding {
         case .emptyRung(let ladder, let rung):
             return words.pick(
-                "\(subject(ladder, rung)) has no customers today. Its rule may be too strict, or an earlier rule may take them all.",
+                "\(subject(ladder, rung)) has no customers today. Its rule may be too strict, or an earlier rule may match them all first.",
                 "\(subject(ladder, rung))目前没有客户。它的规则可能过严，或者客户都被前面的规则选走了。")
         case .crowdedRung(let ladder, let rung, let share):
             return words.pick(
-                "\(subject(ladder, rung)) holds \(words.percent(share)) of the customers today, so it hardly tells them apart. Consider other thresholds.",
+                "\(subject(ladder, rung)) holds \(words.percent(share)) of the customers today, so it does little to tell them apart. Consider adjusting the thresholds.",
                 "\(subject(ladder, rung))目前占全部客户的 \(words.percent(share))，几乎起不到区分作用。建议调整门槛。")
         case .flappingRung(let ladder, let rung, let departures, let returns):
             let (left, back, limit) = (words.count(departures), words.count(returns), RuleFinding.flappingDays)
@@ -92,7 +93,7 @@ extension MonthlyReportPage {
                 "规则用到根据本店订单拟合的数值，但还没有生效的拟合，所以用的是备用值。")
         case .staleFit(let days):
             return words.pick(
-                "The values that are fitted to the shop’s orders are \(days) days old. An administrator can renew them with rfmd fit --apply.",
+                "The values fitted to the shop’s orders are \(days) days old. An administrator can refresh them with rfmd fit --apply.",
                 "根据本店订单拟合的数值已有 \(days) 天没有更新。管理员可以运行 rfmd fit --apply。")
         case .heldBackRefit(let share):
             return words.pick(
@@ -120,11 +121,12 @@ extension MonthlyReportPage {
         case .revenue:
             words.pick(
                 "What the month’s orders brought after refunds. A later refund lowers it.", "本月订单扣除退款后的金额。之后发生的退款也会扣除。")
-        case .orders: words.pick("The month’s orders, without those that were fully refunded.", "本月的订单，不含全额退款的订单。")
+        case .orders: words.pick("The month’s orders, excluding fully refunded ones.", "本月的订单，不含全额退款的订单。")
         case .buyers: words.pick("The customers who ordered in the month.", "本月下过单的客户。")
         case .newCustomers: words.pick("The customers whose first known order was in the month.", "已知的第一单在本月的客户。")
         case .repeatRate:
-            words.pick("The share of the month’s buyers who ordered at least twice in it.", "本月下单客户中，在本月至少下过两单的比例。")
+            words.pick(
+                "The share of the month’s buyers who ordered at least twice that month.", "本月下单客户中，在本月至少下过两单的比例。")
         case .conversionRate:
             words.pick(
                 "The share of the previous month’s new customers who ordered again in this month.",
@@ -140,10 +142,10 @@ extension MonthlyReportPage {
         var terms = knownMetrics.map { (name(of: $0), definition(of: $0)) }
         if !report.ladders.isEmpty {
             let moves = words.pick(
-                "Moves compare where a customer was when the month began and when it ended, and new customers count as entering.",
+                "Moves compare each customer’s tier at the start and end of the month. New customers count as entering.",
                 "变动比较的是客户在月初和月末所在的分层，新客户计为进入。")
             let revenue = words.pick(
-                "A tier’s revenue is what the customers who are in it today spent in the month.",
+                "A tier’s revenue is what its current customers spent during the month.",
                 "各分层的收入是目前属于该分层的客户在本月的消费。")
             let hasRevenue = report.ladders.contains { ladder in ladder.revenue.contains { $0 != nil } }
             terms.append((words.pick("Tiers", "分层"), words.sentences([moves, hasRevenue ? revenue : nil])))

@@ -1,4 +1,5 @@
-// Draws the monthly report's charts as inline SVG. Some mail programs drop SVG, so the tables hold all that matters.
+// Draws the monthly report's charts as inline SVG. Some email clients strip SVG, so the tables contain all essential
+// information.
 
 enum ReportCharts {
     struct Bar {
@@ -8,7 +9,7 @@ enum ReportCharts {
         var year: String?
     }
 
-    /// Returns a bar chart whose last bar stands out. A bar without a positive value has no height.
+    /// Returns a bar chart with the last bar highlighted. A bar without a positive value has no height.
     static func bars(_ bars: [Bar], title: String) -> Markup {
         let (width, baseline, maxHeight) = (680, 130, 110.0)
         let (step, highest) = (width / max(1, bars.count), bars.compactMap(\.value).max() ?? 0)
@@ -32,8 +33,8 @@ enum ReportCharts {
             """
     }
 
-    /// Returns a small line from the lowest to the highest value, with gaps for unknown ones. It is nil for fewer than
-    /// three values.
+    /// Returns a sparkline scaled to the range of the values, with gaps where a value is unknown. Returns nil if fewer
+    /// than three values are known.
     static func sparkline(_ values: [Double?]) -> Markup? {
         let known = values.compactMap(\.self)
         guard known.count >= 3, let low = known.min(), let high = known.max() else { return nil }
@@ -48,7 +49,7 @@ enum ReportCharts {
             """
     }
 
-    /// Returns a bar for a share from 0 to 1. It is drawn as a CSS border, which printers and mail programs keep.
+    /// Returns a bar for a share from 0 to 1. It is drawn as a CSS border, which survives printing and email clients.
     static func shareBar(_ share: Double) -> Markup {
         "<span class=\"bar\" style=\"width:\(Int((share * 70).rounded()))px\"></span>"
     }

@@ -23,7 +23,7 @@ struct ReportWording {
     let language: Language
     let currency: String
     private let rules: Ruleset
-    /// The texts of the page, by key.
+    /// The page's translated strings, by key.
     private var catalog: [String: String] = [:]
 
     private static let monthNames = [
@@ -44,7 +44,7 @@ struct ReportWording {
 
     func pick(_ english: String, _ chinese: String) -> String { language == .chinese ? chinese : english }
 
-    /// Returns a text of the page, with values for its placeholders.
+    /// Returns the page's string for `key`, with its placeholders filled in from `values`.
     func pageText(_ key: String, _ values: [String: String] = [:]) -> String {
         values.reduce(catalog[key] ?? key) {
             $0.split(separator: "{\($1.key)}", omittingEmptySubsequences: false).joined(separator: $1.value)
@@ -55,18 +55,18 @@ struct ReportWording {
 
     // MARK: Names
 
-    private func known(_ kind: String, _ name: String) -> String {
+    private func displayName(_ kind: String, _ name: String) -> String {
         catalog["\(kind).\(name)"] ?? name.prefix(1).uppercased()
             + String(name.dropFirst().map { $0 == "_" ? " " : $0 })
     }
 
-    func ladder(_ name: String) -> String { known("ladder", name) }
+    func ladder(_ name: String) -> String { displayName("ladder", name) }
 
-    func warning(_ name: String) -> String { known("warning", name) }
+    func warning(_ name: String) -> String { displayName("warning", name) }
 
     func rung(_ name: String, of ladder: String) -> String {
         let labels = rules.ladders.first { $0.source.name == ladder }?.source.rungs.first { $0.name == name }?.labels
-        return labels?[language.rawValue] ?? labels?[pick("en", "zh")] ?? known("rung", name)
+        return labels?[language.rawValue] ?? labels?[pick("en", "zh")] ?? displayName("rung", name)
     }
 
     // MARK: Dates
@@ -88,7 +88,7 @@ struct ReportWording {
 
     // MARK: Numbers
 
-    /// Formats `units` × 10^-`digits` with commas between the thousands.
+    /// Formats `units` × 10^-`digits` with commas as thousands separators.
     private func fixed(_ units: Double, digits: Int, isSigned: Bool = false) -> String {
         let rounded = Int128(exactly: units.rounded()) ?? 0
         let magnitude = String(rounded.magnitude)
@@ -118,7 +118,7 @@ struct ReportWording {
 
     func money(_ minorUnits: Double) -> String { "\(amount(minorUnits)) \(currency)" }
 
-    /// Formats minor units with about three digits, such as 12.3k or 1.2万.
+    /// Formats minor units to about three significant digits, such as 12.3k or 1.2万.
     func shortAmount(_ minorUnits: Double) -> String {
         let major = (0..<rules.currencyExponent).reduce(minorUnits) { value, _ in value / 10 }
         let scales: [(size: Double, suffix: String)] =

@@ -1,5 +1,5 @@
-// Finds the rules that the monthly report proposes for review. A ladder is a segmentation of the customers, and a rung
-// is one of its segments. A fit is the churn model and the statistics that are learnt from the shop's orders.
+// Finds the rules that the monthly report flags for review. A ladder is a segmentation of the customers, and a rung is
+// one of its segments. A fit consists of the churn model and the statistics learnt from the shop's orders.
 import History
 import Model
 import Rules
@@ -16,14 +16,15 @@ enum RuleFinding: Equatable {
     /// With fewer customers than this, an empty or a crowded rung says little about its rule.
     private static let minCustomers = 100
     private static let crowdedShare = 0.9
-    /// A rung flaps if `flappingShare` of its departures, and at least `minReturns`, are undone within `flappingDays`.
+    /// A rung is flapping if too many departures from it are reversed within this many days. The reversals must make up
+    /// at least `flappingShare` of the departures and number at least `minReturns`.
     static let flappingDays: Int64 = 7
     private static let flappingShare = 0.25
     private static let minReturns = 10
     private static let minRaised = 30
     private static let maxFitDays: Int64 = 90
 
-    /// Judges the rungs by their sizes today, and by their moves in `days`.
+    /// Checks each rung's current size, and how often customers left it and returned during `days`.
     static func ofRungs(_ daily: DailyAggregates, in days: DayRange) throws(DatabaseFailure) -> [RuleFinding] {
         let aggregates = daily.aggregates
         let (after, until) = aggregates.rules.zone.bounds(of: days)
@@ -60,8 +61,8 @@ enum RuleFinding: Equatable {
         }
     }
 
-    /// Checks whether the fit is missing, old or held back. `rules` are the daemon's. `heldBackShare` is the share of
-    /// customers whom a held-back refit would move.
+    /// Checks whether the fit is missing, stale or held back. `rules` is the daemon's ruleset. `heldBackShare` is the
+    /// share of customers whom a held-back refit would move.
     static func ofFit(_ rules: Ruleset, today: Int64, heldBackShare: Double?) -> [RuleFinding] {
         guard rules.needsFit else { return [] }
         guard let fit = rules.fit else { return [.missingFit] }

@@ -1,4 +1,4 @@
-// What the monthly report takes from a backtest: how often each churn warning was right.
+// The backtest results that the monthly report shows: how often each churn warning was right.
 import Analysis
 import Intake
 import Model
@@ -15,8 +15,9 @@ struct WarningAccuracy {
 
     /// The days on which the warnings were raised.
     var days: DayRange
-    /// The last day that the backtest learnt from, and the number of days without an order that make a warning right.
+    /// The cutoff: the last day of the backtest's training data.
     var cut: Int64
+    /// A warning counts as right if no order follows within this many days.
     var horizon: Int64
     /// The share of all buyers who did not order within the horizon. A warning raised at random is right this often.
     var chance: Double
@@ -26,7 +27,7 @@ struct WarningAccuracy {
 }
 
 extension WarningAccuracy {
-    /// Reads a response of /v1/backtest. Returns nil if it checked no warning.
+    /// Parses a /v1/backtest response. Returns nil if the backtest evaluated no warnings.
     init?(backtest body: [UInt8]) {
         let document = Document()
         defer { withExtendedLifetime(document) {} }
@@ -48,7 +49,7 @@ extension WarningAccuracy {
 }
 
 extension Intake.Node {
-    /// Returns the text of a member that is a string or a number, and otherwise an empty string.
+    /// Returns the text of a string or number member, or an empty string for anything else.
     fileprivate func text(_ name: StaticString) -> String {
         guard let member = member(name), member.isString || member.isNumber else { return "" }
         return String(decoding: member.bytes, as: UTF8.self)

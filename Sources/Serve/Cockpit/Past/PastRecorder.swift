@@ -1,5 +1,5 @@
-// Turns the decisions of engines that replay the past into changes and daily rung counts, and writes them to the
-// history store. A ladder is a segmentation of the customers, and a rung is one of its segments.
+// Collects the decisions that engines make while replaying the past, and writes them to the history store as changes
+// and daily rung counts. A ladder is a segmentation of the customers, and a rung is one of its segments.
 import Glibc
 import History
 import Model
@@ -9,18 +9,19 @@ import Rules
 package final class PastRecorder {
     private let rules: Ruleset
     private let days: ClosedRange<Int64>
-    /// The changes from this time on are kept, in ms. Earlier ones only affect the counts.
+    /// The time from which changes are stored, in ms. Earlier changes only affect the counts.
     private let changesFrom: Int64
     /// The names of all ladders, rungs and warnings.
     private let names: [[UInt8]]
     private(set) var changes = ReconstructedChanges()
     private var customerIndices: [[UInt8]: Int32] = [:]
-    /// How each rung's count changed on each day, by the index of the ladder's name and then by `day * names.count + rung`.
-    /// The first day includes everything before it. An array is empty until its ladder has a change.
+    /// The daily change in each rung's count. The outer index is the ladder's index in `names`, and the inner index is
+    /// `day * names.count + rung`. The first day includes everything before it. An array is empty until its ladder has
+    /// a change.
     private var deltas: [[Int32]]
     private var firstChangeDay = Int64.max
 
-    /// Creates a recorder for the rung counts of `days`, and for the changes from `firstDayWithChanges` on.
+    /// Creates a recorder that counts rungs for `days` and stores changes from `firstDayWithChanges` onwards.
     package init(_ rules: Ruleset, days: ClosedRange<Int64>, firstDayWithChanges: Int64) {
         (self.rules, self.days, changesFrom) = (rules, days, rules.zone.start(of: firstDayWithChanges))
         let ladders = rules.ladders.flatMap { [$0.source.name] + $0.source.rungs.map(\.name) }
@@ -70,16 +71,18 @@ package final class PastRecorder {
         return Int32(changes.customers.count - 1)
     }
 
-    /// The number of changes that have not been written.
+    /// The number of changes that have not been written yet.
     package var pendingCount: Int { changes.rows.count }
 
     /// Writes the changes recorded since the last call.
     package func flush(to store: HistoryStore) throws(DatabaseFailure) { try store.add(&changes) }
 
-    /// Frees the memory of the customers so far. Call it after `flush`, if they will have no more changes.
+    /// Frees the memory used for the customers seen so far. Call it after `flush`, once those customers will have no
+    /// further changes.
     func forgetCustomers() { (changes.customers, changes.customerIDs, customerIndices) = ([], [], [:]) }
 
-    /// Adds the rung counts of a recorder that was created with the same arguments and has seen other customers.
+    /// Adds the rung counts from another recorder, which must have been created with the same arguments and have seen
+    /// different customers.
     package func addCounts(of other: PastRecorder) {
         firstChangeDay = min(firstChangeDay, other.firstChangeDay)
         for (ladder, theirs) in other.deltas.enumerated() where !theirs.isEmpty {

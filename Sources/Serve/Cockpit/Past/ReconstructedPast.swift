@@ -31,7 +31,7 @@ struct ReconstructedPast {
         write(isReconstructed: stored.map { $0.firstDay <= day && day <= $0.lastDay } ?? false, day: day, to: json)
     }
 
-    /// Writes the same for a change.
+    /// Writes whether a change is reconstructed, and whether it is an estimate.
     func writeMarks(_ change: HistoryStore.StoredChange, _ zone: ZoneTable, to json: JSONWriter) {
         write(
             isReconstructed: change.isReconstructed, day: min(zone.day(of: change.at), stored?.lastDay ?? .max),

@@ -1,5 +1,5 @@
-// Decides when the days before the recorded history need to be reconstructed from the daemon's state, which is mainly
-// after an import, and runs the reconstruction in the background.
+// Decides when to reconstruct the days before the recorded history from the daemon's state, and runs the reconstruction
+// in the background. This is mainly needed after an import.
 import Analysis
 import Codec
 import Engine
@@ -11,11 +11,11 @@ import Worker
 
 final class Reconstructor: Sendable {
     private struct State {
-        /// When the next check may start, in ms on the monotonic clock. It is `.max` while one is under way.
+        /// When the next check may start, in ms on the monotonic clock. It is `.max` while a check is running.
         var nextCheckAt: Int64 = 0
-        /// The orders of the sampled customers at the previous check, and the orders of all customers once that number
-        /// has stopped changing.
+        /// The number of orders that the sampled customers had at the previous check.
         var sampledOrders: Int64?
+        /// The number of orders across all customers. It is counted once `sampledOrders` has stopped changing.
         var orders: Int64?
         var isRunning = false
     }
@@ -25,18 +25,18 @@ final class Reconstructor: Sendable {
     let reachReplays = ReachReplays()
     private let shards: AllShards
     private let state = Mutex(State())
-    /// The shortest pause between two checks, in ms. It is longer if checks would take more than a hundredth of the time.
+    /// The minimum pause between checks, in ms. The pause is extended so that checks take at most 1% of the time.
     private static let minPause: Int64 = 2_000
-    /// The most customers of a shard whose orders a check counts.
+    /// The maximum number of customers per shard that a check samples.
     private static let sampleSize = 1_024
-    /// For this many days after recording began, a change of the rules is applied to the reconstructed days too. This
-    /// covers the first fitted model and the first adjustments of the rules. After that, too many orders have been
-    /// rolled up into totals for a good result.
+    /// For this many days after recording began, a rule change is applied to the reconstructed days too. This covers
+    /// the first fitted model and the first adjustments to the rules. After that, too many orders have been rolled up
+    /// into totals for a good result.
     private static let tuningDays: Int64 = 30
 
     init(_ shards: FollowedShards) { self.shards = AllShards(shards) }
 
-    /// Whether a reconstruction is under way, or waits for an import to end.
+    /// Whether a reconstruction is running or is waiting for an import to finish.
     var isRunning: Bool { state.withLock { $0.isRunning } }
 
     func checkInBackground(_ history: HistoryQueries) {
@@ -54,13 +54,13 @@ final class Reconstructor: Sendable {
         }
     }
 
-    /// Reconstructs the past if it is out of date and no more orders for it are arriving. Returns the pause before the
+    /// Reconstructs the past if it is out of date and past orders have stopped arriving. Returns the pause before the
     /// next check, in ms.
     @discardableResult
     func check(_ history: HistoryQueries) -> Int64 {
         do throws(Problem) { return try reconstructIfDue(history) } catch {
-            // The threads that replicate the shards already report those that are unavailable, and the work starts
-            // again when they are back.
+            // The replication threads already report unavailable shards, and the reconstruction restarts once the
+            // shards are back.
             if error.status == 503 { return Reconstructor.minPause }
             state.withLock { $0.isRunning = false }
             history.reportProblem("the past cannot be reconstructed: \(error.detail ?? error.title)")
@@ -70,7 +70,7 @@ final class Reconstructor: Sendable {
 
     private func reconstructIfDue(_ history: HistoryQueries) throws(Problem) -> Int64 {
         let startedAt = TrustedClock.monotonic()
-        // Until the history's consumer has caught up, it is not known where the recorded history begins.
+        // The start of the recorded history is unknown until the history consumer has caught up.
         guard history.hasEvents(before: TrustedClock.systemClocks().real - 10_000),
             let work = try StateReconstruction(shards, history.store)
         else {
@@ -92,10 +92,11 @@ final class Reconstructor: Sendable {
         if previous.orders == nil { orders = try countOrders(until: work.days.upperBound, among: .max) }
         let rulesHash = Int64(truncatingIfNeeded: work.version.digest.high)
         let isOutOfDate = stored.map { stored in
-            // A single late order or refund is not worth the work. Far fewer orders mean that the state was deleted.
+            // A single late order or refund does not justify a new reconstruction. Far fewer orders mean that the state
+            // was deleted.
             orders * 200 > stored.orders * 201 || orders * 2 < stored.orders
                 || rulesHash != stored.rulesHash && work.today - stored.lastDay <= Reconstructor.tuningDays
-                // Days have passed, and there has been nothing to record yet.
+                // More days have passed with nothing to record.
                 || work.days.upperBound > stored.lastDay
         }
         let isDue = orders > 0 && isOutOfDate != false
@@ -107,8 +108,8 @@ final class Reconstructor: Sendable {
         return pause
     }
 
-    /// Counts the orders up to `lastDay` of at most `limit` customers in each shard. The step between those is a power
-    /// of two, so that new customers rarely change the selection.
+    /// Counts the orders up to `lastDay`, sampling at most `limit` customers per shard. The sampling stride is a power
+    /// of two, so that new customers rarely change the sample.
     private func countOrders(until lastDay: Int64, among limit: Int) throws(Problem) -> Int64 {
         let counts = try shards.scan { engine, _ -> Int64 in
             let reader = CustomerReader(engine)

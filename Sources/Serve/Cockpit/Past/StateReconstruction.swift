@@ -1,6 +1,6 @@
 // Reconstructs the days before the recorded history from the orders in the daemon's state. It replays a few thousand
-// customers at a time through an engine of its own, so it needs little memory and emits no events. The result is the
-// daily number of customers on each rung (segment), and their changes.
+// customers at a time through a separate engine, so it needs little memory and emits no events. The result is the daily
+// number of customers on each rung (segment), along with each customer's changes.
 import Analysis
 import Codec
 import Engine
@@ -12,22 +12,23 @@ import Worker
 struct StateReconstruction {
     private let shards: AllShards
     private let store: HistoryStore
-    /// The running rules without their playbooks, so that a changed playbook causes no new reconstruction.
+    /// The running rules without their playbooks, so that editing a playbook does not trigger a new reconstruction.
     let version: Version
     let today: Int64
-    /// The days that get rung counts.
+    /// The days for which rung counts are reconstructed.
     let days: ClosedRange<Int64>
     /// The time at which the recorded changes take over, in ms.
     private let end: Int64
 
-    /// The number of customers in one replay, over all shards.
+    /// The number of customers replayed at a time, across all shards.
     private static let chunkSize = 20_000
-    /// The number of customers on which the reconstruction is tried first.
+    /// The number of customers in the trial run that precedes the full reconstruction.
     private static let sampleSize = 2_000
     /// The size of one change in the store, including its index entry and the unused space in the database pages.
     private static let bytesPerChange: Int64 = 70
 
-    /// Returns nil if there is no customer, or if the recorded history reaches back as far as the state's orders do.
+    /// Returns nil if there are no customers, or if the recorded history already goes back as far as the orders in the
+    /// state.
     init?(_ shards: AllShards, _ store: HistoryStore) throws(Problem) {
         (self.shards, self.store, version) = (shards, store, try shards.activeRules().version.withoutPlaybooks)
         guard let now = try shards.scan({ _, time in time }).compactMap(\.self).min() else { return nil }
@@ -36,7 +37,7 @@ struct StateReconstruction {
         let firstRecordedDay: Int64
         do throws(DatabaseFailure) {
             let (day, change) = try store.startOfRecording()
-            // If the topics had lost events, counts can only be recorded from the first day that has all of them.
+            // If the topics had lost events, counts can only be recorded from the first day whose events are complete.
             let firstCompleteDay = try store.metadataValue(HistoryFeed.firstDayKey) ?? .min
             firstRecordedDay = min(today, day ?? max(firstCompleteDay, zone.day(of: change ?? now)))
             end = min(change ?? now, zone.start(of: firstRecordedDay + 1))
@@ -46,7 +47,7 @@ struct StateReconstruction {
         days = firstDay...firstRecordedDay - 1
     }
 
-    /// Replaces the reconstructed past in the store. `describe` adds to its description.
+    /// Replaces the reconstructed past in the store. `describe` may add details to the stored `Reconstruction`.
     func run(describe: (inout Reconstruction) -> Void) throws(Problem) {
         let sample = try takeSample()
         let rules = try chooseRules(sample)
@@ -93,7 +94,7 @@ struct StateReconstruction {
         return engine
     }
 
-    /// Returns, for each kind of data that the state lacks, the last day that is therefore an estimate.
+    /// Returns the last estimated day for each kind of data that is missing from the state.
     private func estimates(_ gaps: RebuiltEvents.Gaps) -> [Reconstruction.Estimate: Int64] {
         let rules = version.ruleset(with: version.fit)
         let inputs = rules.ladders.map(rules.inputs) + rules.warnings.map(rules.inputs)
@@ -110,10 +111,10 @@ struct StateReconstruction {
 
     private struct Sample {
         var events: [EventLog] = []
-        /// Each customer's present rung on each ladder.
+        /// Each customer's current rung on each ladder.
         var rungs: [[UInt8]: [String?]] = [:]
         var hasClicks = false
-        /// The number of customers that each sampled one stands for.
+        /// The number of customers that each sampled customer represents.
         var step = 1
         var shardCount = 0
     }
@@ -141,19 +142,19 @@ struct StateReconstruction {
         return sample
     }
 
-    /// Returns the rules under which the reconstructed days lead up to the recorded ones.
+    /// Returns the rules that make the reconstructed days line up best with the recorded ones.
     ///
-    /// A daemon that receives a year of orders at once has not delayed their downgrades with a grace period or a
-    /// margin. A past that is replayed with those delays would end with a month of pending downgrades that never take
-    /// place, and the trend would jump. So the sample is replayed with and without the delays, and the variant that
-    /// leaves more customers on their real rungs wins.
+    /// When the daemon receives a year of orders at once, no grace period or margin delays the resulting downgrades.
+    /// Replaying the past with those delays would end with a month of pending downgrades that never happen, and the
+    /// trend would jump. So the sample is replayed both with and without the delays, and the variant that puts more
+    /// customers on their actual rungs wins.
     private func chooseRules(_ sample: Sample) throws(Problem) -> Ruleset {
         var delayed = version
         // The history has no tags.
         delayed.tags = []
-        // Leave out warnings that read clicks. Past clicks are not kept, so these would be raised for customers who
-        // never stopped clicking. Also leave out warnings that read portraits (attributes and preferences), because the
-        // replayed events have none.
+        // Leave out warnings that read clicks. Past clicks are not kept, so such warnings would be raised for customers
+        // who never stopped clicking. Also leave out warnings that read portraits (attributes and preferences), because
+        // the replayed events have none.
         let running = version.ruleset(with: version.fit)
         delayed.warnings = running.warnings.filter { warning in
             let inputs = running.inputs(of: warning)
@@ -188,8 +189,8 @@ struct StateReconstruction {
         return matches[1] > matches[0] ? candidates[1] : candidates[0]
     }
 
-    /// Returns the first day whose changes are stored. They must be within the store's limit on age, and may take half
-    /// of its size.
+    /// Returns the first day whose changes are stored. The changes must be within the store's retention period and may
+    /// use up to half of its size limit.
     private func firstDayWithChanges(_ sample: Sample, _ rules: Ruleset) -> Int64 {
         let oldest = max(days.lowerBound, today - store.limits.days)
         let recorder = PastRecorder(rules, days: days, firstDayWithChanges: oldest)

@@ -5,14 +5,14 @@ import Codec
 import HTTPServer
 import Synchronization
 
-/// Replays the past for one request at a time, so that concurrent requests multiply neither its memory nor its work.
+/// Lets only one request at a time replay the past, to limit memory and CPU use.
 final class ReachReplays: Sendable {
     fileprivate let running = Mutex(())
     fileprivate let cache = ResultCache<PlaybookReach>()
 }
 
 extension Cockpit {
-    /// Responds with the reach of the running playbooks. It may be a few minutes old.
+    /// Responds with the reach of the running playbooks. The result may be a few minutes old.
     func playbookReach() throws(Problem) -> HTTPResponse {
         let (active, replays) = (try fitter.shards.activeRules(), reconstructor.reachReplays)
         let reach = try replays.running.withLock { _ throws(Problem) in
@@ -23,7 +23,7 @@ extension Cockpit {
         return HTTPResponse(200, .whole(reach.json), type: RowFormat.json.contentType)
     }
 
-    /// Returns the reach of the playbooks of a valid version, or nil if it has none.
+    /// Returns the reach of the playbooks in `version`, or nil if it has none. The version must be valid.
     func reach(of version: Version) throws(Problem) -> PlaybookReach? {
         if version.playbooks.isEmpty { return nil }
         return try reconstructor.reachReplays.running.withLock { _ throws(Problem) in try replay(version) }

@@ -63,7 +63,7 @@ extension PlaybookReach.Counts {
             }
             lines.append(liftLine("half", holdout: 0.5))
         } else if entered > 0 {
-            lines.append("  no entry is old enough to tell how many order within \(within) anyway")
+            lines.append("  no entry is old enough to show how many customers order within \(within) anyway")
         }
         return lines + estimates.map { "  this is an estimate, because \($0.explanation)" }
     }

@@ -21,16 +21,17 @@ struct Distribution: Mergeable {
     let attribute: PortraitSchema.Attribute
     private let field: Int
     private var texts = TextTable(emptyRow: 0)
-    /// The customers by flag (0 or 1), by whole years since a date, or by rounded number.
+    /// Customer counts, keyed by flag value (0 or 1), whole years since a date, or rounded number.
     private var buckets: [Int64: Int] = [:]
     private var known = 0
 
     private static let (maxTexts, maxNumberBands) = (12, 8)
-    /// The maximum size of the list of shown values, which the rule for the "other" bar contains. Half of a rule's
-    /// maximum length is left for the request's filter.
+    /// The rule for the "other" bar lists all the values shown, and this is the maximum size of that list. It leaves
+    /// half of the maximum rule length for the request's filter.
     private static let maxListBytes = Limits.expressionBytes / 2
-    /// The first year of each band, for birth dates and for more recent dates such as that of a registration.
+    /// The lower bound of each band for birth dates, in years.
     private static let ageBands: [Int64] = [0, 18, 25, 35, 45, 55, 65]
+    /// The lower bound of each band for more recent dates, such as a registration date, in years.
     private static let recentBands: [Int64] = [0, 1, 2, 3, 5, 10]
 
     init(_ schema: PortraitSchema, field: Int) { (attribute, self.field) = (schema.attributes[field], field) }
@@ -64,13 +65,14 @@ struct Distribution: Mergeable {
 
     private var name: String { "customer.\(attribute.name)" }
 
-    /// The number of different values of a text attribute.
+    /// The number of distinct values of a text attribute.
     var distinctTexts: Int? { attribute.type == .text ? texts.entries.count : nil }
 
-    /// Divides `total` customers into those in a bar, those with another value, and those without a value.
+    /// Splits `total` customers into the bars shown, an "other" bar for the remaining values, and an "unknown" bar for
+    /// customers with no value.
     func bars(total: Int) -> (values: [Bar], other: Bar?, unknown: Bar) {
         var values: [Bar] = []
-        // A rule for the customers in `values`, if those can be fewer than all who have a value.
+        // A rule that selects the customers in `values`. It is set only if those bars may not cover every value.
         var shown: String?
         switch attribute.type {
         case .text, .contact:
@@ -103,13 +105,13 @@ struct Distribution: Mergeable {
         buckets.reduce(0) { $1.key >= from && $1.key < to ?? .max ? $0 + $1.value : $0 }
     }
 
-    /// The first number of each band. The bands hold equal numbers of customers, as closely as the buckets allow.
+    /// The lower bound of each band. The bands hold equal numbers of customers, as closely as the buckets allow.
     private var numberEdges: [Int64] {
         let sorted = buckets.sorted { $0.key < $1.key }
         if sorted.count <= Distribution.maxNumberBands { return sorted.map(\.key) }
         var (edges, inBand, remaining) = ([Int64](), 0, known)
         for (bucket, count) in sorted {
-            // A band is full when it has its share of the customers that the earlier bands have left.
+            // A band is full once it holds its share of the customers who are not in an earlier band.
             if edges.isEmpty || inBand * (Distribution.maxNumberBands - edges.count + 1) >= remaining {
                 edges.append(bucket)
                 (remaining, inBand) = (remaining - inBand, 0)

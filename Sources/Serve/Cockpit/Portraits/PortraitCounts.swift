@@ -4,17 +4,17 @@ import Model
 import Rules
 
 struct PortraitCounts: Mergeable {
-    /// The orders that have some property, and the customers who placed them.
+    /// The number of orders that share some property, and the number of customers who placed them.
     struct Cell: Mergeable {
         private(set) var orders = 0
         private(set) var customers = 0
-        /// For a value of the heat map's dimension, the customers on each rung (segment).
+        /// The number of customers on each rung (segment). Only cells in the heat map's dimension use it.
         private(set) var byRung: [Int]
         private var lastCustomer = -1
 
         init(rungs: Int = 0) { byRung = Array(repeating: 0, count: rungs) }
 
-        /// Counts an order. The orders of one customer must follow each other.
+        /// Counts an order. Each customer's orders must be counted consecutively.
         mutating func count(orderOf customer: Int, rung: Int? = nil) {
             orders += 1
             if customer == lastCustomer { return }
@@ -33,7 +33,7 @@ struct PortraitCounts: Mergeable {
         var (customers, buyers, repeatBuyers, orders) = (0, 0, 0, 0)
         /// The revenue after refunds, in minor units.
         var revenue: Int128 = 0
-        /// The customers who have a churn risk, and the sum of their risks in millionths.
+        /// The number of customers who have a churn risk, and the sum of their risks in millionths.
         var (scored, riskSum) = (0, 0)
 
         mutating func add(_ other: Region) {
@@ -53,7 +53,7 @@ struct PortraitCounts: Mergeable {
     private(set) var tags: [Int]
     private(set) var rungs: [Int]
     private(set) var dimensions: [TextTable<Cell>]
-    /// The hours of the week, from Monday at midnight.
+    /// One cell for each hour of the week, starting on Monday at 00:00.
     private(set) var hours = [Cell](repeating: Cell(), count: 7 * 24)
     private(set) var regions = TextTable(emptyRow: Region())
     private(set) var unknownRegion = Region()

@@ -10,13 +10,14 @@ struct PortraitLayout: Sendable, Equatable {
     let schema: PortraitSchema
     let tags: [String]
     let currencyExponent: Int
-    /// The length of the window of orders, which ends today.
+    /// The length of the order window, in days. The window ends today.
     let days: Int64
-    /// The two axes of the heat map: a ladder (segmentation) and a dimension.
+    /// The index of the ladder (segmentation) on one axis of the heat map.
     let ladder: Int?
     let ladderSource: LadderSource?
+    /// The index of the dimension on the heat map's other axis.
     let dimension: Int?
-    /// The field of the attribute by which regions are compared.
+    /// The field index of the attribute that defines the regions to compare.
     let region: Int?
 
     init(_ parameters: [String: String], _ rules: Ruleset) throws(Problem) {
@@ -28,25 +29,26 @@ struct PortraitLayout: Sendable, Equatable {
         }
         self.days = Int64(days)
 
-        func chosen(_ parameter: String, among names: [String], _ noun: String) throws(Problem) -> Int? {
+        func chosenIndex(_ parameter: String, among names: [String], _ noun: String) throws(Problem) -> Int? {
             guard let name = parameters[parameter], !name.isEmpty else { return nil }
             if let index = names.firstIndex(of: name) { return index }
             let hint = names.isEmpty ? "no \(noun) is configured" : "expected one of \(names.joined(separator: ", "))"
             throw .invalidParameter(parameter, name, hint)
         }
-        ladder = try chosen("ladder", among: rules.ladders.map(\.source.name), "ladder") ?? rules.ladders.indices.first
+        ladder =
+            try chosenIndex("ladder", among: rules.ladders.map(\.source.name), "ladder") ?? rules.ladders.indices.first
         ladderSource = ladder.map { rules.ladders[$0].source }
         dimension =
-            try chosen("dimension", among: schema.dimensions, "dimension")
+            try chosenIndex("dimension", among: schema.dimensions, "dimension")
             ?? schema.dimensions.firstIndex(of: "category") ?? schema.dimensions.indices.first
         let texts = schema.fields(of: .text)
-        let region = try chosen("region", among: texts.map { schema.attributes[$0].name }, "text attribute")
+        let region = try chosenIndex("region", among: texts.map { schema.attributes[$0].name }, "text attribute")
         self.region = region.map { texts[$0] } ?? schema.regionField ?? texts.first
     }
 }
 
 extension PortraitSchema {
-    /// The field of the text attribute whose name says that it holds a place, if there is one.
+    /// The field index of the text attribute named `region`, `country` or `city`, in that order of preference.
     var regionField: Int? {
         ["region", "country", "city"].compactMap { attributes.firstIndex(of: Attribute($0, .text)) }.first
     }

@@ -19,7 +19,7 @@ final class PortraitScan: @unchecked Sendable {
     private var incompleteCustomers = 0
     private var problem: Problem?
 
-    /// The number of customers to scan between two checks for a disconnected client.
+    /// The number of customers to scan between checks for a disconnected client.
     private static let checkInterval = 8_192
 
     init(_ criteria: CustomerQuery, of candidates: Candidates, _ display: DisplayFit, _ request: HTTPRequest) {
@@ -41,11 +41,11 @@ final class PortraitScan: @unchecked Sendable {
             counts: result, currency: currency, filter: criteria.source.condition)
     }
 
-    /// Scans one shard. It runs on the thread of the shard's follower.
+    /// Scans one shard. It runs on the shard's follower thread.
     private func scan(_ shard: ShardView) throws(Problem) {
         let layout = try PortraitLayout(parameters, shard.engine.rules)
         var criteria = criteria
-        // With this window in the query, the reader can tell whose orders are incomplete in it.
+        // Adding this window to the query lets the reader detect customers whose orders in the window are incomplete.
         criteria.source.values = ["orders(\(layout.days)d)"]
         let query = try criteria.compiled(for: shard, display)
         let reader = CustomerReader(shard, query)
@@ -53,7 +53,7 @@ final class PortraitScan: @unchecked Sendable {
         let needsScorer = layout.region != nil && display.model != nil && scoringRules !== query.rules
         let scorer = needsScorer ? CustomerReader(shard, Query(against: scoringRules)) : nil
         let rungIndices = layout.ladder.map(query.rules.rungIndices) ?? []
-        let isFound = criteria.searchFilter(reader)
+        let matchesSearch = criteria.searchFilter(reader)
         var (partial, incomplete) = (PortraitCounts(layout), 0)
         for index in 0..<candidates.count(reader) {
             // A scan that is cut short must fail, so that its counts are not cached.
@@ -61,7 +61,7 @@ final class PortraitScan: @unchecked Sendable {
                 throw Problem(503, "the client has disconnected")
             }
             guard let ordinal = candidates.ordinal(index, reader) else { continue }
-            if isFound?(ordinal) == false { continue }
+            if matchesSearch?(ordinal) == false { continue }
             if let orders = criteria.orders {
                 let verdict = orders.matches(ordinal, reader)
                 if verdict == nil { incomplete += 1 }
@@ -70,9 +70,10 @@ final class PortraitScan: @unchecked Sendable {
             if reader.hasIncompleteWindow(ordinal) { incomplete += 1 }
             let features = reader.features(ordinal)
             guard query.matches(features) else { continue }
-            let rungText = layout.ladder.map { Int(features.rungStringIDs[$0]) } ?? -1
+            let rungStringID = layout.ladder.map { Int(features.rungStringIDs[$0]) } ?? -1
             let risk = layout.region == nil ? nil : (scorer?.features(ordinal) ?? features).score(.churnRisk)
-            partial.count(reader.portrait(of: ordinal), rung: rungText < 0 ? nil : rungIndices[rungText], risk: risk)
+            partial.count(
+                reader.portrait(of: ordinal), rung: rungStringID < 0 ? nil : rungIndices[rungStringID], risk: risk)
         }
         lock.withLock {
             incompleteCustomers += incomplete

@@ -1,5 +1,5 @@
-// The dashboard's portraits report: who the selected customers are, what they buy, and when. Each count of customers
-// comes with the rule that selects them.
+// The dashboard's portraits report: who the selected customers are, what they buy, and when. Each count comes with the
+// rule that selects those customers.
 import Model
 import Rules
 
@@ -8,7 +8,7 @@ struct PortraitsReport {
     let caveats: Caveats
     let counts: PortraitCounts
     let currency: String
-    /// The request's `where`, which every rule in the report includes.
+    /// The request's `where` parameter, which every rule in the report includes.
     let filter: String?
 
     private static let (maxValues, maxHeatMapRows, maxRegions) = (20, 12, 300)

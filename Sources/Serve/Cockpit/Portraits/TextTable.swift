@@ -1,8 +1,9 @@
-// A table with one row for each text, such as each region or product. A shard finds a row by the text's numeric code,
-// so it copies each text only once. Codes differ between shards, so tables are merged by the texts themselves.
+// A table with one row per distinct string, such as each region or product. A shard finds a row by the string's numeric
+// code, so each string is copied only once. Codes differ between shards, so tables are merged by comparing the strings
+// themselves.
 import Rules
 
-/// Totals that can be computed for each shard and then added.
+/// Totals that can be computed for each shard and then summed.
 protocol Mergeable: Sendable {
     mutating func add(_ other: Self)
 }
@@ -17,8 +18,8 @@ extension Array: Mergeable where Element: Mergeable {
 }
 
 struct TextTable<Row: Mergeable>: Mergeable {
-    /// A text and its row. The text is kept as bytes, as rules compare it, because Swift treats differently composed
-    /// accents as equal.
+    /// A text and its row. The text is stored as bytes, which is how rules compare it. Swift strings would treat
+    /// differently composed accents as equal.
     typealias Entry = (text: [UInt8], row: Row)
 
     private(set) var entries: [Entry] = []
@@ -29,7 +30,7 @@ struct TextTable<Row: Mergeable>: Mergeable {
 
     init(emptyRow: Row) { self.emptyRow = emptyRow }
 
-    /// Updates the row of a text. All calls must be for the same shard, and must precede `add`.
+    /// Updates the row for the text with this code. All calls must be for the same shard, and must precede `add`.
     mutating func update(code: UInt32, _ portrait: Portrait, _ body: (inout Row) -> Void) {
         if let index = indexByCode[code] { return body(&entries[index].row) }
         indexByCode[code] = entries.count
@@ -50,7 +51,7 @@ struct TextTable<Row: Mergeable>: Mergeable {
         }
     }
 
-    /// Returns the entries with the highest rank. Ties are in byte order.
+    /// Returns the `limit` highest-ranked entries. Ties are broken by byte order.
     func top<Rank: Comparable>(_ limit: Int, by rank: (Row) -> Rank) -> [Entry] {
         func precedes(_ one: Entry, _ other: Entry) -> Bool {
             let (first, second) = (rank(one.row), rank(other.row))

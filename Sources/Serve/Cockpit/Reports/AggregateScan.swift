@@ -34,7 +34,7 @@ final class AggregateScan: @unchecked Sendable {
         return aggregates
     }
 
-    /// Scans one shard. It runs on the thread of the shard's follower.
+    /// Scans one shard. It runs on the shard's follower thread.
     private func scan(_ shard: ShardView) {
         let rules = shard.engine.rules
         let followUps: FollowUpEntries
@@ -57,7 +57,7 @@ final class AggregateScan: @unchecked Sendable {
         partial.emitFrom = shard.emitFrom
         lock.withLock {
             // Shards can disagree while a new rules version takes effect or a new day starts. The first shard wins, and
-            // those that differ are counted by the next scan.
+            // shards that differ from it are counted by the next scan.
             guard let combined = aggregates else {
                 aggregates = partial
                 return
@@ -77,7 +77,8 @@ extension Ruleset {
             && retentionDays == other.retentionDays && schema.attributes == other.schema.attributes
     }
 
-    /// Returns an array that maps the number of a rung's name in `texts` to the rung's index on a ladder.
+    /// Returns an array that maps each rung's string id to the rung's index on `ladder`. The string id is the index of
+    /// the rung's name in `texts`.
     func rungIndices(on ladder: Int) -> [Int?] {
         var indices = [Int?](repeating: nil, count: texts.count)
         for (index, rung) in ladders[ladder].source.rungs.enumerated() {
@@ -170,7 +171,8 @@ extension CustomerAggregates {
 }
 
 extension [OrderDays.Order] {
-    /// Returns the number of counted orders on some recent days. The orders must be sorted by day.
+    /// Returns the number of counted orders within `days`, searching backwards from the newest. The orders must be
+    /// sorted by day.
     fileprivate func count(in days: DayRange) -> Int {
         var count = 0
         for order in reversed() {

@@ -1,5 +1,6 @@
 // Decides which alerts to raise and which to resolve, and encodes their CloudEvents (docs/events.md). An alert reports
-// an unusual value for the whole shop, such as a rise in churn. An episode lasts from its raise until it is resolved.
+// an unusual value for the whole shop, such as a rise in churn. An episode lasts from when an alert is raised until it
+// is resolved.
 import Codec
 import History
 import Model
@@ -23,8 +24,8 @@ package struct AlertDecision {
             let current = OpenAlert(name: alert.id, raisedAt: now, ladder: alert.ladder, rung: alert.rung)
             if let index = open.firstIndex(where: { $0.name == alert.id }) {
                 // An open episode keeps the rung (segment) or region that it was raised for, even if another one is now
-                // more unusual. The episode has no reading of its own if, for example, new rules have made another rung
-                // the best one.
+                // more unusual. The episode has no reading of its own if, for example, new rules have made a different
+                // rung the top one.
                 let episode = open[index]
                 let own = ([reading] + reading.groups).first {
                     $0.alert.ladder == episode.ladder && $0.alert.rung == episode.rung
@@ -71,9 +72,9 @@ package struct AlertDecision {
 }
 
 extension Cockpit {
-    /// Measures the alerts. Returns nil while the shards or the history are incomplete, because a value that is too low
-    /// for that reason would resolve an alert. `hasLoadedFits` is false until the published fits (churn models) have been
-    /// read. Until then, the alert about a held-back refit has no reading.
+    /// Measures the alerts. Returns nil while the shards or the history are incomplete, because missing data could
+    /// lower a value and wrongly resolve an alert. `hasLoadedFits` is false until the published fits (churn models)
+    /// have been read. Until then, the alert about a held-back refit has no reading.
     package func alertReadings(hasLoadedFits: Bool) throws(DatabaseFailure) -> AlertReadings? {
         guard let history, shards.isCaughtUp(within: 5_000), history.hasEvents(before: options.now() - 10_000),
             !reconstructor.isRunning, let aggregates = try? aggregatesCache.current(),

@@ -20,8 +20,8 @@ struct Alerts {
         var view = "customers"
         var condition: String?
         var link: Link?
-        /// The ladder (segmentation) and rung (segment) that the alert is about, if any. For a region, they hold the
-        /// attribute and its value.
+        /// The ladder (segmentation) and rung (segment) that the alert is about, if any. For a region alert, `ladder`
+        /// holds the attribute's name and `rung` holds its value.
         var ladder: String?
         var rung: String?
         /// The relative change in clicks per customer, for the alert about clicks.
@@ -52,7 +52,7 @@ struct Alerts {
             }
         }
 
-        /// Writes the fields that the overview and the alert's events share.
+        /// Writes the fields that appear both in the overview and in the alert's events.
         func writeMeasurement(to json: JSONWriter) {
             func write(_ key: String, _ value: Double?) {
                 json.decimal(
@@ -66,17 +66,17 @@ struct Alerts {
         }
     }
 
-    /// What was measured for an alert, whether or not that is enough to raise it.
+    /// The measurement for an alert, whether or not it is unusual enough to raise the alert.
     struct Reading {
         var alert: Alert
         var isUnusual = false
-        /// For an alert that tests several rungs or regions, the reading of each, the most significant first.
+        /// One reading per rung or region, most significant first. It is empty unless the alert tests such groups.
         var groups: [Reading] = []
     }
 
     /// The past weeks that form the baseline, and how many of them must have data.
     static let (weeks, minWeeks): (ClosedRange<Int64>, Int) = (1...8, 4)
-    /// The number of rungs, and of regions, that the overview names.
+    /// The maximum number of rungs or regions that the overview lists for one alert.
     private static let maxGroups = 3
 
     /// An alert has no reading if the history lacks its value or its baseline.
@@ -107,8 +107,8 @@ struct Alerts {
         return known.count >= minWeeks ? median(known) : nil
     }
 
-    /// Returns the alert that a newly fitted model was not applied, because this share of customers would change
-    /// segment. The result is empty if `share` is nil.
+    /// Returns an alert saying that a newly fitted model was held back because `share` of the customers would change
+    /// segment. Returns an empty array if `share` is nil.
     static func heldBackRefit(_ share: Double?) -> [Alert] {
         share == nil ? [] : [refit(heldBack: share).alert]
     }

@@ -4,7 +4,7 @@ import Model
 /// Consecutive days, counted from 1970-01-01 in the shop's time zone.
 typealias DayRange = ClosedRange<Int64>
 
-/// A kind of calendar period. The periods of one kind are numbered consecutively from the start of the year 0.
+/// A kind of calendar period. Periods of each kind are numbered consecutively from the start of year 0.
 enum CalendarUnit: String, CaseIterable, Sendable {
     case month, quarter, year
 
@@ -63,7 +63,7 @@ extension DayRange {
 
     init(length: Int64, until day: Int64) { self = day - length + 1...day }
 
-    /// Parses the form of `text`.
+    /// Parses a range in the format that the `text` property produces.
     init?(text: String) {
         guard text.dropFirst(10).hasPrefix(".."), let first = parseDay(String(text.prefix(10))),
             let last = parseDay(String(text.dropFirst(12))), first <= last
@@ -78,7 +78,7 @@ extension DayRange {
 
     func earlier(by days: Int64) -> DayRange { lowerBound - days...upperBound - days }
 
-    /// Writes the members `from` and `to`.
+    /// Writes the `from` and `to` members.
     func write(to json: JSONWriter) {
         json.string("from", dayText(lowerBound))
         json.string("to", dayText(upperBound))

@@ -1,4 +1,4 @@
-// The dashboard's report of retention by cohort. A cohort is the customers whose first order was in the same month.
+// The dashboard's cohort retention report. A cohort is the group of customers whose first order was in the same month.
 
 struct CohortReport {
     let aggregates: CustomerAggregates

@@ -1,16 +1,17 @@
-// The aggregates from one scan of all customers, which all views of the dashboard share. They include totals for each
-// rung (segment) of each ladder (segmentation), daily order totals, and a histogram of recency and spend.
+// The aggregates from one scan of all customers, shared by every dashboard view. They include totals for each rung
+// (segment) of each ladder (segmentation), daily order totals, and a histogram of recency and spend.
 import Model
 import Rules
 
 struct CustomerAggregates: Sendable {
-    /// The aggregates of the customers on one rung.
+    /// The totals for the customers on one rung.
     struct Rung: Sendable {
         var customers = 0
-        /// Their spend in the last 365 days, in minor units.
+        /// The customers' total spend in the last 365 days, in minor units.
         var yearlySpend: Int128 = 0
-        /// The number of customers who have ordered, and the sum of their days since the last order.
+        /// The number of customers who have ordered.
         var buyers = 0
+        /// The days since the last order, summed over all buyers.
         var recencySum: Int64 = 0
 
         mutating func add(_ other: Rung) {
@@ -23,7 +24,7 @@ struct CustomerAggregates: Sendable {
 
     var metadata = QueryMetadata(shardCount: 0)
     let rules: Ruleset
-    /// The day of the scan, in the time zone of the rules.
+    /// The day of the scan, in the rules' time zone.
     let today: Int64
     var ladders: [[Rung]]
     /// The number of open warnings of each kind.
@@ -33,26 +34,27 @@ struct CustomerAggregates: Sendable {
     var orderedAgain = 0
     /// The number of customers who are one order short of the top rung.
     var oneOrderShort = 0
-    /// The number of customers whose yearly spend lacks orders, because a size limit rolled them up (replaced them with
-    /// totals) early.
+    /// The number of customers whose yearly spend is incomplete, because a size limit caused some of their orders to be
+    /// rolled up into totals early.
     var customersWithIncompleteYear = 0
     var followUp = FollowUpSum()
     var days: OrderDays
     var grid: ValueGrid
     /// The clicks and recent orders of each rung of the first ladder.
     var engagement: [RungEngagement]
-    /// The orders of each region. It is empty without a region attribute.
+    /// The order counts for each region. The table is empty if there is no region attribute.
     var regions = TextTable(emptyRow: RegionOrders())
-    /// The selection of customers that was counted, or nil if all were.
+    /// The filter that selected the customers, or nil if all customers were counted.
     var filter: ReportFilter?
-    /// The last batch of each shard that the aggregates include.
+    /// For each shard, the last batch included in the aggregates.
     var batches: [Int32: UInt64] = [:]
     /// The lag of the shard that is furthest behind the daemon, in milliseconds.
     var lag: Int64 = 0
     /// No events were emitted for changes before this time, in milliseconds.
     var emitFrom: Int64 = .min
-    /// When the scan started, in milliseconds on the monotonic clock, and how long it took.
+    /// When the scan started, in milliseconds on the monotonic clock.
     var startedAt: Int64 = 0
+    /// How long the scan took, in milliseconds.
     var duration: Int64 = 0
     /// When the scan started, in milliseconds on the wall clock.
     var wallClockStart: Int64 = 0
@@ -112,14 +114,16 @@ struct ValueGrid: Sendable {
     /// The first and last day of each recency band. The last band is open-ended.
     static let recency: [(first: Int64, last: Int64?)] = [(0, 7), (8, 30), (31, 60), (61, 90), (91, nil)]
 
-    /// A bucket holds the amounts of one order of magnitude that share their first two digits.
+    /// A bucket holds amounts that have the same order of magnitude and the same first two digits.
     private static let bucketsPerDigit = 90
     private static let bucketCount = 10 + 18 * bucketsPerDigit
 
     private let rungs: Int
-    /// Indexed by band and bucket. `customersByRung` is also indexed by the rung on the first ladder.
+    /// The number of customers, indexed by band and bucket.
     private var customers: [Int32]
+    /// The total spend, indexed by band and bucket.
     private var value: [Int128]
+    /// The number of customers, indexed by band, bucket and rung on the first ladder.
     private var customersByRung: [Int32]
 
     init(rungs: Int) {
@@ -156,7 +160,7 @@ struct ValueGrid: Sendable {
         return (0..<digits).reduce(Int64(rest + 10)) { amount, _ in amount * 10 }
     }
 
-    /// Adds one customer. `rung` is nil if the rules do not have the customer's rung.
+    /// Adds one customer. `rung` is nil if the customer's rung is not in the current rules.
     mutating func add(recency: Int64, spend: Int64, rung: Int?) {
         let band = ValueGrid.recency.lastIndex { recency >= $0.first } ?? 0
         let index = band * ValueGrid.bucketCount + ValueGrid.bucket(spend)

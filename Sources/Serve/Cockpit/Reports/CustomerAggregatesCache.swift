@@ -1,5 +1,5 @@
-// Caches the aggregates over all customers that the dashboard's views share. Requests trigger a new scan, but scanning
-// never takes more than a tenth of the time.
+// Caches the customer aggregates that the dashboard's views share. Requests trigger new scans, which are spaced out so
+// that scanning takes at most 10% of the time.
 import Glibc
 import Rules
 import Synchronization
@@ -22,7 +22,7 @@ final class CustomerAggregatesCache: Sendable {
     private let save: @Sendable (CustomerAggregates) -> Void
     private let state = Mutex(State())
     private let selections = ResultCache<CustomerAggregates>()
-    /// Recent responses of the portraits report, as JSON object members without the enclosing braces.
+    /// Recent portraits report responses, as JSON object members without the enclosing braces.
     let portraits = ResultCache<[UInt8]>()
     /// The minimum interval between scans, in milliseconds.
     private static let minInterval: Int64 = 1_000
@@ -36,7 +36,7 @@ final class CustomerAggregatesCache: Sendable {
         (self.shards, self.condition, self.fitter, self.save) = (shards, condition, fitter, save)
     }
 
-    /// Returns the latest aggregates. If a new scan takes too long, it returns the previous ones.
+    /// Returns the latest aggregates. Falls back to the previous aggregates if a new scan takes too long.
     func current() throws(Problem) -> CustomerAggregates {
         let requestedAt = TrustedClock.monotonic()
         let (cached, finishedScans, startsScan) = state.withLock { state in
@@ -60,8 +60,9 @@ final class CustomerAggregatesCache: Sendable {
         }
     }
 
-    /// Returns the aggregates of the customers who match `query`. They are never saved. `opening` is the day of the whole
-    /// shop's first order: from then on, a day without orders of these customers is known to have had none.
+    /// Returns the aggregates of the customers who match `query`. The result is never saved. `opening` is the day of
+    /// the shop's first order. From that day on, a day with no orders from these customers counts as zero rather than
+    /// unknown.
     func selection(_ query: CustomerQuery, opening: Int64) throws(Problem) -> CustomerAggregates {
         var aggregates = try selections.value(query.source.condition ?? "", requiresFresh: true) { () throws(Problem) in
             try AggregateScan(followUp: condition, try fitter.displayFit(), of: query).run(shards)

@@ -1,4 +1,4 @@
-// The status that the daemon on this machine reports about itself, as the cockpit presents it to operators.
+// The local daemon's self-reported status, as the cockpit presents it to operators.
 import History
 import Model
 
@@ -30,7 +30,7 @@ package struct DaemonReport: Sendable {
     package var address = ""
     package var version = ""
     package var failedChecks: [String] = []
-    /// The daemon's metrics, under the names that they have in the response.
+    /// The daemon's metrics, with the names used in the response.
     package var metrics: [(name: String, value: Double?)] = []
     package var records: [(result: String, count: Double?)] = []
     package var shards: [Int32: Shard] = [:]

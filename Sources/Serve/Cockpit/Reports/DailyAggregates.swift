@@ -1,5 +1,5 @@
-// The values of past days and periods behind the dashboard's KPIs and charts. They come from the latest scan of all
-// customers where it reaches, and otherwise from the SQLite history store. A value that is not wholly known is nil.
+// The historical values behind the dashboard's KPIs and charts. They come from the latest customer scan for the days
+// that it covers, and from the SQLite history store for the rest. A value is nil unless it is fully known.
 import History
 import Model
 import Rules
@@ -13,9 +13,9 @@ struct DailyAggregates {
     /// The first day whose revenue is known, or tomorrow if there is none.
     let firstRevenueDay: Int64
     let firstRungCountDay: Int64?
-    /// The first day for which some value of the whole shop is known.
+    /// The first day for which any shop-wide value is known.
     private(set) var firstDay: Int64
-    /// `old_orders` if the history has revenue that a filter leaves out, and otherwise empty.
+    /// Contains `old_orders` if the filter leaves out revenue that is only in the history. Otherwise it is empty.
     private(set) var omittedOrders: [ReportFilter.Omission] = []
 
     init(_ aggregates: CustomerAggregates, _ history: HistoryQueries?) throws(DatabaseFailure) {
@@ -37,7 +37,8 @@ struct DailyAggregates {
         firstDay = min(first, max(firstRungCountDay ?? .max, days.opening))
     }
 
-    /// Returns the values of a filtered scan. They have no history, and offer the same periods as the whole shop's.
+    /// Returns the values for a filtered scan. The result has no history, but offers the same periods as the unfiltered
+    /// values.
     func filtered(_ selection: CustomerAggregates) throws(DatabaseFailure) -> DailyAggregates {
         var daily = try DailyAggregates(selection, nil)
         daily.firstDay = firstDay
@@ -45,9 +46,9 @@ struct DailyAggregates {
         return daily
     }
 
-    /// Returns these values for a report on `period`. If the shop's first order falls into it, the period's values
-    /// cover the days since that order, so that a young shop sees its revenue. Any other period that begins before the
-    /// first order stays unknown, because a comparison with it would mislead.
+    /// Returns a copy for a report on `period`. If the shop's first order falls within the period, the period's values
+    /// cover the days since that order, so that a new shop can see its revenue. Any other period that begins before the
+    /// first order stays unknown, because comparing with it would be misleading.
     func showing(_ period: Period) -> DailyAggregates {
         var daily = self
         if period.days.lowerBound < aggregates.days.opening { daily.aggregates.days.openingPeriod = period.days }
@@ -63,7 +64,7 @@ struct DailyAggregates {
         hasRevenue(days) ? days.reduce(0) { $0 + Int128(revenue[$1] ?? 0) } : nil
     }
 
-    /// Returns the value at risk at the end of a day, or now for today.
+    /// Returns the value at risk at the end of `day`, or the current value if `day` is today.
     func atRisk(_ day: Int64) throws(DatabaseFailure) -> Double? {
         if day == aggregates.today { return Double(aggregates.followUp.value) }
         return try stored(HistoryQueries.atRiskKey(aggregates.currency), day).map { Double($0) }
@@ -82,8 +83,8 @@ struct DailyAggregates {
         return Double(buyers.repeating) / Double(buyers.all)
     }
 
-    /// Returns the number of customers on each rung (segment) of a ladder (segmentation) at the end of a day, or now
-    /// for today.
+    /// Returns the number of customers on each rung (segment) of a ladder (segmentation) at the end of `day`, or the
+    /// current counts if `day` is today.
     func rungCounts(on ladder: Int, _ day: Int64) throws(DatabaseFailure) -> HistoryStore.Counts? {
         if day == aggregates.today { return aggregates.counts(ladder) }
         return try history?.store.rungCounts(on: aggregates.rules.ladders[ladder].source.name, [day])[day]
@@ -95,7 +96,8 @@ struct DailyAggregates {
         days.upperBound == aggregates.lastWholeDay ? aggregates.today : days.upperBound
     }
 
-    /// Returns how many customers made each net move on a ladder, or nil if not all changes of these days are stored.
+    /// Returns how many customers made each net move on a ladder, or nil if the stored changes do not cover all of
+    /// `days`.
     func moves(on ladder: String, in days: DayRange) throws(DatabaseFailure) -> [HistoryStore.Move: Int]? {
         guard let history, try history.hasMoves(on: ladder, in: days) else { return nil }
         let (after, until) = aggregates.rules.zone.bounds(of: days)
@@ -110,7 +112,8 @@ struct DailyAggregates {
         return (day - opening + 1) * 4 < min(aggregates.today - opening, 365)
     }
 
-    /// Returns, for each period, the share of the customers who were not lost at its start and are lost at its end.
+    /// Returns each period's churn rate: the share of customers who became lost during the period, out of those who
+    /// were not lost at its start.
     func churnRates(_ periods: [DayRange]) throws(DatabaseFailure) -> [DayRange: Double] {
         guard let history, let lost = LostRungs(aggregates.rules) else { return [:] }
         var rates: [DayRange: Double] = [:]
@@ -122,14 +125,14 @@ struct DailyAggregates {
         return rates
     }
 
-    /// Returns the parameters of a query, or nil if the changes that it needs are not stored.
+    /// Returns the link parameters for `query`, or nil if the changes that it needs are not stored.
     func link(_ query: MovementQuery) throws(DatabaseFailure) -> Link? {
         guard case .range(let days) = query.span, let ladder = query.ladder else { return query.link }
         return try history?.hasMoves(on: ladder, in: days) == true ? query.link : nil
     }
 
-    /// Returns the parameters that select the customers who ordered in `days`, or nil if those orders are not known one
-    /// by one.
+    /// Returns the link parameters that select the customers who ordered in `days`, or nil if the individual orders are
+    /// not available.
     func link(orderedIn days: DayRange, minOrders: Int = 1) -> Link? {
         aggregates.days.covers(days) ? aggregates.narrowed(OrderFilter(ordered: days, minOrders: minOrders).link) : nil
     }

@@ -1,15 +1,16 @@
-// The state of the destinations, as the sender (`rfmd deliver`) reports it at /status, for the operations view.
+// The destination status shown in the operations view. The sender (`rfmd deliver`) reports it at /status.
 import Intake
 
 struct DestinationsReport {
-    /// The body of the sender's response, or the reason why there is none.
+    /// The body of the sender's response, or the reason why the request failed.
     let status: Result<String, Cockpit.Options.Failure>
 
     private static let counts: [StaticString] = [
         "read", "skipped", "waiting", "sending", "done", "refused", "in_doubt", "discarded", "lost",
     ]
 
-    /// Writes the member `delivery`. It copies field by field, because another program may be listening at the address.
+    /// Writes the `delivery` member. Fields are copied one by one, because the response may come from another program
+    /// listening at that address.
     func write(to json: JSONWriter) {
         let (document, body) = (Document(), Array(((try? status.get()) ?? "").utf8))
         body.withUnsafeBytes { body in

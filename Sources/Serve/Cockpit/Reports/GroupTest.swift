@@ -1,13 +1,13 @@
-// The significance test that the alerts about rungs (customer segments) and regions share. Many groups are tested at
-// once, so the level is divided among them (the Bonferroni correction).
+// The significance test used by the alerts for rungs (customer segments) and regions. Many groups are tested at once,
+// so the significance level is divided among them (the Bonferroni correction).
 import Glibc
 
 enum GroupTest {
-    /// The chance that one evaluation finds any group unusual although nothing has changed.
+    /// The probability that an evaluation flags at least one group when nothing has actually changed.
     static let level = 0.001
     /// The smallest relative change that is reported. In a large shop, even a trivial change is significant.
     static let minChange = 0.2
-    /// The number of whole days whose orders the alerts count.
+    /// The number of full days over which the alerts count orders.
     static let days: Int64 = 14
 
     /// A rung or a region that was tested.
@@ -19,8 +19,8 @@ enum GroupTest {
         var isLarge: Bool
     }
 
-    /// Returns the reading of the most significant finding, with all findings as its `groups`. Without findings it
-    /// returns a reading of `blank`, which resolves an open alert.
+    /// Returns the reading of the most significant finding, with all findings as its `groups`. If there are no
+    /// findings, returns a reading for `blank`, which resolves any open alert.
     static func reading(_ findings: [Finding], blank: Alerts.Alert) -> Alerts.Reading {
         let groups = findings.sorted { $0.score > $1.score }.map { finding in
             let chance = erfc(finding.score / 2.0.squareRoot()) / 2

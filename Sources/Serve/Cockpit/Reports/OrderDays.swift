@@ -1,5 +1,5 @@
-// The order aggregates of each day, from which the totals of any reporting period are summed. One scan of the customers
-// therefore serves all periods.
+// Per-day order aggregates. The totals for any reporting period are summed from them, so one customer scan serves all
+// periods.
 import Model
 
 struct OrderDays: Sendable {
@@ -17,7 +17,7 @@ struct OrderDays: Sendable {
         }
     }
 
-    /// The numbers of customers with at least one order, and with at least two.
+    /// Customer counts: `all` have at least one order, and `repeating` have at least two.
     struct Buyers: Sendable, Equatable {
         var all: Int64 = 0
         var repeating: Int64 = 0
@@ -28,13 +28,14 @@ struct OrderDays: Sendable {
         }
     }
 
-    /// Reports reach back twenty years at most, so that an order with a mistyped year costs no memory.
+    /// Reports go back at most twenty years, so that an order with a mistyped year costs no memory.
     static let maxDays = 7_305
-    /// Without an archive of all orders, reports reach back 37 months. The daemon's state keeps imported orders for 400
+    /// Without an archive of all orders, reports go back 37 months. The daemon's state keeps imported orders for 400
     /// days after the import, however old they are.
     private static let stateDays = 37 * 31
-    /// The number of monthly cohorts before the current month whose later orders are counted, and the days they span.
+    /// The number of monthly cohorts to track, not counting the current month.
     static let cohorts = 25
+    /// An upper bound on the number of days that the tracked cohorts span, including the current month.
     private static let cohortDays = (cohorts + 1) * 31
 
     /// The last day that is covered.
@@ -43,37 +44,37 @@ struct OrderDays: Sendable {
     /// when the data comes from files.
     let hasArchive: Bool
     /// The day of the shop's first order, or tomorrow if it has none. Earlier days are unknown, because there may have
-    /// been orders that rfmd never received. `finish` sets it, except for a selection of customers.
+    /// been orders that rfmd never received. `finish` sets it, but a filtered scan uses the whole shop's value instead.
     var opening: Int64
-    /// A period that a report shows although it begins before `opening`. It counts the orders that are known.
+    /// A period that a report shows even though it begins before `opening`. Its values include only the known orders.
     var openingPeriod: DayRange?
-    /// The day of the newest order that is known only as part of a total.
+    /// The day of the newest order that has been rolled up into a total.
     private var newestRolledUp = Int64.min
 
-    /// The arrays below hold one or more runs of `dayCount` elements, each from the day `start` to today.
+    /// The arrays below hold one or more runs of `dayCount` elements, each covering the days from `start` to today.
     private let start: Int64
     private let dayCount: Int
-    /// The number of each day's month.
+    /// The month number of each day.
     private let months: [Int64]
     private var totals: [Totals]
     /// The revenue from customers whose first order was in the same month.
     private var newRevenue: [Int128]
     /// One run for each rung (segment) of each ladder (segmentation).
     private var rungTotals: [Totals]
-    /// One run for each of `Period.lengths`. An element is the difference between the buyers of the period that ends on
-    /// its day and those of the period that ends a day earlier.
+    /// One run for each of `Period.lengths`. Each element is a delta: the buyer count for the period that ends on that
+    /// day, minus the count for the period that ends a day earlier.
     private var rollingBuyers: [Buyers]
-    /// One run for each calendar unit. An element counts the customers who placed their first, and their second, order
-    /// of the calendar period on its day.
+    /// One run for each calendar unit. Each element counts the customers whose first order in the calendar period fell
+    /// on that day, and those whose second order did.
     private var calendarBuyers: [Buyers]
 
     /// The number of customers who placed their very first order on each day, from today backwards.
     private var firstOrders = [Int](repeating: 0, count: OrderDays.maxDays)
-    /// For each cohort from the current one backwards, and each day from today backwards, the number of its customers
-    /// who placed their first order of a later month on that day.
+    /// The number of returning customers, indexed by cohort and then by day, both newest first. A customer is counted
+    /// once in each month after their cohort's, on the day of their first order in that month.
     private var returns = [Int](repeating: 0, count: (OrderDays.cohorts + 1) * OrderDays.cohortDays)
 
-    /// `rungs` is the number of rungs on all ladders together.
+    /// `rungs` is the number of rungs across all ladders.
     init(today: Int64, retentionDays: Int, hasArchive: Bool, rungs: Int) {
         (self.today, self.hasArchive, opening) = (today, hasArchive, today + 1)
         dayCount = hasArchive ? OrderDays.maxDays : min(max(retentionDays, OrderDays.stateDays), OrderDays.maxDays)
@@ -88,8 +89,8 @@ struct OrderDays: Sendable {
 
     // MARK: Counting
 
-    /// Adds one customer, who is on the given rungs. `orders` must be sorted by day. `rolledUp` spans the customer's
-    /// orders that are known only as totals.
+    /// Adds one customer, who is on the given rungs. `orders` must be sorted by day. `rolledUp` is the date range of
+    /// the customer's rolled-up orders.
     mutating func addCustomer(_ orders: [Order], rolledUp: DayRange?, rungs: [Int]) {
         if let rolledUp { newestRolledUp = max(newestRolledUp, rolledUp.upperBound) }
         let firstDay = min(rolledUp?.lowerBound ?? .max, orders.first(where: \.isCounted)?.day ?? .max)
@@ -115,8 +116,9 @@ struct OrderDays: Sendable {
         }
     }
 
-    /// An order counts in the periods that end on its day or on one of the next `length - 1` days. This adds the
-    /// customer to those in which their earlier orders have not already made them a buyer, or a repeat buyer.
+    /// Counts the customer as a buyer or repeat buyer in each rolling period that contains this order, unless their
+    /// earlier orders already did so. An order belongs to the periods that end on its day or in the next `length - 1`
+    /// days.
     private mutating func addRollingBuyer(_ index: Int, _ previous: Int?, _ beforePrevious: Int?) {
         for (run, length) in Period.lengths.enumerated() {
             let (offset, end) = (run * dayCount, index + Int(length))
@@ -133,7 +135,7 @@ struct OrderDays: Sendable {
     private mutating func addCalendarBuyer(_ index: Int, _ previous: Int?, _ beforePrevious: Int?) {
         let (month, previousMonth) = (months[index], previous.map { months[$0] } ?? .min)
         let monthBeforePrevious = beforePrevious.map { months[$0] } ?? .min
-        // This runs for every order. Inlined, it divides by constants, which is much faster.
+        // This runs for every order. Inlining makes the divisors constant, which is much faster.
         @inline(__always) func add(_ unit: CalendarUnit) {
             let firstMonth = month - month % unit.months
             if previousMonth < firstMonth {
@@ -168,7 +170,8 @@ struct OrderDays: Sendable {
     }
 
     /// Finds the shop's first order, after all customers have been added. It skips stray orders, such as those with a
-    /// mistyped year: a single order, or up to 1 % of all, after which none follows for more than a year.
+    /// mistyped year. The oldest orders are ignored if a gap of more than a year follows them, up to a limit of one
+    /// order or 1% of all orders, whichever is more.
     mutating func finish() {
         let orders = firstOrders.indices.map {
             max(firstOrders[$0], $0 < dayCount ? totals[dayCount - 1 - $0].orders : 0)
@@ -184,10 +187,10 @@ struct OrderDays: Sendable {
 
     // MARK: Reading
 
-    /// The first day whose orders are all known one by one. It is tomorrow if there is no such day.
+    /// The first day from which every individual order is known, or tomorrow if there is no such day.
     var first: Int64 { min(max(start, opening, newestRolledUp + 1), today + 1) }
 
-    /// Returns true if all orders of these days are known one by one.
+    /// Returns true if every individual order in `days` is known.
     func covers(_ days: DayRange) -> Bool {
         if days == openingPeriod { return days.lowerBound >= max(start, newestRolledUp + 1) }
         return days.lowerBound >= first && days.upperBound <= today
@@ -203,7 +206,7 @@ struct OrderDays: Sendable {
             uniqueKeysWithValues: (first..<today + 1).map { ($0, Int64(clamping: totals[Int($0 - start)].revenue)) })
     }
 
-    /// Returns the totals of the shop, or of the customers who are on a rung today.
+    /// Returns the totals for the whole shop, or for the customers who are currently on `rung`.
     func totals(_ days: DayRange, rung: Int? = nil) -> Totals? {
         guard covers(days) else { return nil }
         return (rung == nil ? totals : rungTotals)[indices(days, run: rung ?? 0)].reduce(into: Totals()) { $0.add($1) }
@@ -212,7 +215,8 @@ struct OrderDays: Sendable {
     /// Returns the revenue from customers in the month of their first order.
     func newRevenue(_ days: DayRange) -> Int128? { covers(days) ? newRevenue[indices(days)].reduce(0, +) : nil }
 
-    /// Returns the buyers of days that have one of `Period.lengths`, or that lie in one calendar period.
+    /// Returns the buyer counts for `days`. The range must have one of `Period.lengths` or lie within one calendar
+    /// period.
     func buyers(_ days: DayRange, _ kind: Period.Kind) -> Buyers? {
         guard covers(days) else { return nil }
         let elements: ArraySlice<Buyers>
@@ -221,7 +225,8 @@ struct OrderDays: Sendable {
             guard let run = Period.lengths.firstIndex(of: days.length) else { return nil }
             elements = rollingBuyers[indices(start...days.upperBound, run: run)]
         case .calendar(let unit):
-            // Each customer is counted on their first day in the period, which must not precede `days`.
+            // Customers are counted on the day of their first order in the calendar period, so the period must have no
+            // orders before `days`.
             let periodStart = max(start, unit.days(of: unit.number(of: days.lowerBound)).lowerBound)
             guard totals[indices(periodStart...days.lowerBound)].dropLast().allSatisfy({ $0.orders == 0 })
             else { return nil }
@@ -230,13 +235,13 @@ struct OrderDays: Sendable {
         return elements.reduce(into: Buyers()) { $0.add($1) }
     }
 
-    /// Returns the number of customers whose first order was on one of these days, which must not lie after today.
+    /// Returns the number of customers whose first order falls within `days`. The range must not extend past today.
     func newCustomers(_ days: DayRange) -> Int {
         days.reduce(0) { $0 + (today - $1 < OrderDays.maxDays ? firstOrders[Int(today - $1)] : 0) }
     }
 
-    /// Returns how many customers of a cohort ordered in `days`, which start with the first day of a later month.
-    /// `cohort` is the number of the month of their first order.
+    /// Returns how many customers in a cohort ordered in `days`. `cohort` is the month number of their first order, and
+    /// `days` must start on the first day of a later month.
     func returningCustomers(of cohort: Int64, in days: DayRange) -> Int? {
         let cohortAge = Int(months[dayCount - 1] - cohort)
         guard covers(days), cohortAge <= OrderDays.cohorts else { return nil }

@@ -8,8 +8,8 @@ struct Overview {
     let daily: DailyAggregates
     let period: Period
     let comparison: Period.Comparison
-    /// The share of customers who would change rung under a newly fitted model that is being held back, or nil if there
-    /// is none.
+    /// The share of customers who would change rung if the held-back refit were applied, or nil if no refit is held
+    /// back.
     var heldBackRefit: Double?
 
     /// A KPI and its past values.
@@ -19,9 +19,9 @@ struct Overview {
         var id: String
         var unit: Unit
         var better: String
-        /// The day of a value that is a count at one moment, or nil for a value that covers the period.
+        /// The day on which a point-in-time value is measured, or nil if the value covers the whole period.
         var at: Int64?
-        /// The values of the period, of the comparison and of the series, as far as they are known.
+        /// The known values for the period, the comparison period and each point in the series.
         var values: [DayRange: Double]
         var condition: String?
         var link: Link?

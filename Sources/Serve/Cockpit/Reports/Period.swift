@@ -1,4 +1,4 @@
-// The reporting period of a view, and the earlier periods that it is compared with. A period has only whole days.
+// A view's reporting period, and the earlier periods that it is compared with. A period consists of whole days.
 import Model
 
 struct Period: Sendable {
@@ -19,7 +19,7 @@ struct Period: Sendable {
         }
     }
 
-    /// The lengths that a period of the kind `days` can have.
+    /// The allowed lengths of a `days` period.
     static let lengths: [Int64] = [7, 30, 90]
     private static let seriesLength: Int64 = 12
 
@@ -40,7 +40,7 @@ struct Period: Sendable {
         isCurrent = days.upperBound == lastWholeDay
     }
 
-    /// Parses the parameter `period`. `firstDay` is the first day with data.
+    /// Parses the `period` parameter. `firstDay` is the first day with data.
     init(parameter: String?, firstDay: Int64, lastWholeDay: Int64) throws(Problem) {
         let text = parameter.flatMap { $0.isEmpty ? nil : $0 } ?? "30d"
         if let length = Period.lengths.first(where: { "\($0)d" == text }) {
@@ -62,7 +62,7 @@ struct Period: Sendable {
         }
     }
 
-    /// Returns the current period of every length and calendar unit.
+    /// Returns the current period for each length and calendar unit.
     static func allCurrent(lastWholeDay: Int64) -> [Period] {
         lengths.map { Period(length: $0, lastWholeDay: lastWholeDay) }
             + CalendarUnit.allCases.map { Period($0, lastWholeDay: lastWholeDay) }
@@ -74,8 +74,8 @@ struct Period: Sendable {
         return days == unit.days(of: unit.number(of: days.lowerBound))
     }
 
-    /// Returns the days of the calendar period that is `count` periods earlier. If this period is unfinished, they are
-    /// as many days from the start of that period, as far as it has them.
+    /// Returns the days of the calendar period that is `count` periods earlier. If this period is unfinished, the
+    /// result is truncated to at most the same number of days.
     private func earlier(_ count: Int64, _ unit: CalendarUnit) -> DayRange {
         let whole = unit.days(of: unit.number(of: days.lowerBound) - count)
         return isComplete ? whole : whole.lowerBound...min(whole.upperBound, whole.lowerBound + days.length - 1)
@@ -98,7 +98,7 @@ struct Period: Sendable {
         }
     }
 
-    /// Writes the members `period_days` and `period`. `firstDay` is the first day with data.
+    /// Writes the `period_days` and `period` members. `firstDay` is the first day with data.
     func write(firstDay: Int64, to json: JSONWriter) {
         json.number("period_days", days.length)
         json.object("period") {

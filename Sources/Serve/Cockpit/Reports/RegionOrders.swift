@@ -1,14 +1,15 @@
-// Finds regions whose orders fell, both against their own past and against the other regions. A slow fortnight of the
-// whole shop therefore raises no alert.
+// Finds regions whose orders have fallen, compared both with their own past and with other regions. A slow fortnight
+// across the whole shop therefore raises no alert.
 import Model
 
-/// Sums over one region's customers. Each customer contributes two counts, their recent orders and all their orders in
-/// the tested days, along with the squares and the product of those counts.
+/// Sums over one region's customers. Each customer contributes two order counts: one for the recent days, and one for
+/// the recent and baseline days combined. The squares and the product of those counts are summed too.
 struct RegionOrders: Mergeable {
     static let alertID = "region_orders_fell"
     /// The length of the baseline period, which directly precedes the recent days.
     static let earlierDays: Int64 = 56
-    /// With fewer expected orders in either period, the normal approximation is poor and a region is not tested.
+    /// A region is tested only if at least this many orders are expected in both periods. Below that, the normal
+    /// approximation is poor.
     private static let minExpected = 10.0
 
     private var (recent, all) = (0.0, 0.0)
@@ -31,8 +32,8 @@ struct RegionOrders: Mergeable {
         allSquared += other.allSquared
     }
 
-    /// Returns the variance of the recent orders if they are expected to be this share of all. It is summed over
-    /// customers, because one customer's orders come in bursts.
+    /// Returns the variance of the recent order count, assuming that recent orders make up `share` of all orders. The
+    /// variance is summed over customers, because each customer's orders come in bursts.
     private func variance(share: Double) -> Double {
         max(recentSquared - 2 * share * product + share * share * allSquared, all * share * (1 - share))
     }
@@ -47,11 +48,12 @@ struct RegionOrders: Mergeable {
             let (otherRecent, otherAll) = (shop.recent - region.recent, shop.all - region.all)
             guard min(region.all, otherAll) * min(share, 1 - share) >= minExpected else { return nil }
             let (weight, own) = (region.all / shop.all, region.variance(share: share))
-            // A region with few recent orders also seems to vary little, so it gets at least the shop's variance per order.
+            // A region with few recent orders also appears to have a low variance, so use the shop's per-order variance
+            // as a floor.
             let bounded = max(own, weight * shopVariance)
             let variance = (1 - weight) * (1 - weight) * bounded + weight * weight * (shopVariance - own)
-            // The region's orders are expected to fall if those of the other regions fall, but not to grow if they
-            // grow.
+            // A decline in the other regions lowers this region's expected orders, but growth there does not raise
+            // them.
             let trend = min(otherRecent / max(1, otherAll - otherRecent), Double(GroupTest.days) / Double(earlierDays))
             let expected = (region.all - region.recent) * trend
             var alert = blank

@@ -1,5 +1,5 @@
 // Limits a report to the customers who match a rule. The history holds only totals over all customers, so a filtered
-// report leaves out what would come from it, and says so.
+// report omits the parts that depend on the history and lists those omissions.
 
 struct ReportFilter: Sendable {
     /// A part of a report that cannot be filtered.
@@ -18,13 +18,13 @@ struct ReportFilter: Sendable {
 }
 
 extension CustomerAggregates {
-    /// Returns a rule that selects those of the counted customers who meet `condition`.
+    /// Returns `condition` combined with the report's filter, if there is one.
     func narrowed(_ condition: String) -> String { RuleExpression.narrow(condition, to: filter?.condition) }
 
-    /// Returns the parameters that select those of the counted customers whom `link` selects.
+    /// Returns `link` with the report's filter added, if there is one.
     func narrowed(_ link: Link) -> Link { filter.map { link + [("where", $0.condition)] } ?? link }
 
-    /// Writes the member `filter`, unless the aggregates cover all customers.
+    /// Writes the `filter` member, unless the aggregates cover all customers.
     func writeFilter(omitting omissions: [ReportFilter.Omission], to json: JSONWriter) {
         guard let filter else { return }
         json.object("filter") {

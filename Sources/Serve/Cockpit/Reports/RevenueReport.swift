@@ -1,10 +1,10 @@
-// The dashboard's report of revenue by calendar month.
+// The dashboard's revenue report, broken down by calendar month.
 import Rules
 
 struct RevenueReport {
     let daily: DailyAggregates
 
-    /// Three years and the current month.
+    /// Three years plus the current month.
     private static let maxMonths: Int64 = 37
 
     func write(to json: JSONWriter) {

@@ -8,7 +8,7 @@ enum RuleExpression {
     /// Returns a rule that selects the customers whose text attribute has this value.
     static func has(_ attribute: String, _ text: [UInt8]) -> String { "customer.\(attribute) == \(literal(text))" }
 
-    /// Returns a string literal for any text.
+    /// Returns `text` as a quoted and escaped string literal.
     static func literal(_ text: [UInt8]) -> String {
         let (quote, backslash) = (UInt8(ascii: "\""), UInt8(ascii: "\\"))
         let escaped = text.flatMap { $0 == quote || $0 == backslash ? [backslash, $0] : [$0] }

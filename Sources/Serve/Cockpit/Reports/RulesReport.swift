@@ -1,5 +1,6 @@
-// The cockpit's rules report, which lists the rule of each rung (segment), warning and tag with the number of
-// customers that it matches, and the playbooks. Also parses the drafts with which users preview changed rules.
+// The cockpit's rules report. It lists the rule for each rung (segment), warning and tag, along with the number of
+// matching customers. Playbooks are listed too. This file also parses the drafts that users submit to preview rule
+// changes.
 import Codec
 import Engine
 import History
@@ -12,7 +13,7 @@ import Worker
 struct RulesReport {
     let aggregates: CustomerAggregates
     let version: Version
-    /// The number of customers who have each tag, by its name.
+    /// The number of customers with each tag, keyed by tag name.
     var tagCounts: [String: Int] = [:]
 
     func write(_ versions: [HistoryStore.Version], to json: JSONWriter) {
@@ -140,7 +141,7 @@ struct RuleDraft {
 
     private static let form = #"{"ladders": {LADDER: {RUNG: RULE}}, "warnings": {NAME: RULE}, "tags": {NAME: RULE}}"#
 
-    /// Parses a draft. `body` must have the `form`, in which each member is optional.
+    /// Parses a draft. `body` must have the shape shown in `form`. Every member is optional.
     init(_ body: [UInt8], of version: Version) throws(Problem) {
         self.version = version
         let document = Document()
@@ -201,9 +202,9 @@ struct RuleDraft {
                 let name = version.tags[index].name
                 throw Problem(422, "invalid rule", problem.message, offset: problem.offset) { $0.string("tag", name) }
             case .playbook(let index, let problem):
-                // A draft cannot edit a playbook, but its rules can use up the windows that a playbook needs.
+                // A draft cannot edit a playbook, but the draft's rules can use up the windows that a playbook needs.
                 let name = version.playbooks[index].name
-                let detail = "this change breaks 'when' of the playbook '\(name)': \(problem.message)"
+                let detail = "this change breaks the 'when' condition of playbook '\(name)': \(problem.message)"
                 throw Problem(422, "invalid rules", detail, extraMembers: { $0.string("playbook", name) })
             case .shape(let text): throw Problem(422, "invalid rules", text)
             }
@@ -265,7 +266,7 @@ struct RuleDraft {
 }
 
 extension Intake.Node {
-    /// The members of an object whose values are strings or objects.
+    /// This object's string-valued and object-valued members.
     fileprivate var stringOrObjectMembers: [Intake.Node] {
         isObject ? children.filter { $0.isString || $0.isObject } : []
     }

@@ -1,8 +1,8 @@
 // Finds rungs (segments) of the first ladder (segmentation) whose customers click more and order less than usual.
 //
-// Rules select a rung's customers by their orders and clicks, so the past of today's members is not a fair baseline: on
-// a rung of lapsed customers, orders have always fallen. A rung is compared with the customers who were on it in
-// earlier weeks.
+// Rules assign customers to a rung based on their orders and clicks, so the history of its current members is not a
+// fair baseline. On a rung of lapsed customers, for example, orders would always appear to have fallen. Instead, a rung
+// is compared with the customers who were on it in earlier weeks.
 import History
 import Model
 import Rules
@@ -10,7 +10,7 @@ import Rules
 /// The clicks and the recent orders of the customers on one rung.
 struct RungEngagement: Mergeable {
     static let alertID = "clicks_without_orders"
-    /// A smaller rung is not tested, because the normal approximation is poor for it.
+    /// Rungs with fewer customers are not tested, because the normal approximation would be poor.
     private static let minCustomers = 30.0
 
     private var customers = 0.0
@@ -44,8 +44,8 @@ struct RungEngagement: Mergeable {
         ]
     }
 
-    /// Returns, for each rung, the prefix of the keys under which its daily values are stored. The prefix contains a
-    /// hash (FNV-1a) of the rules and half-lives that the sums depend on, so that changing those begins a new baseline.
+    /// Returns the key prefix for each rung's daily values. The prefix contains a hash (FNV-1a) of the rules and
+    /// half-lives that the sums depend on, so that changing any of them starts a new baseline.
     private static func keys(_ rules: Ruleset) -> [String] {
         guard let ladder = rules.ladders.first?.source else { return [] }
         let definition =
@@ -55,7 +55,7 @@ struct RungEngagement: Mergeable {
         return ladder.rungs.map { "engagement \(hash) \($0.name)" }
     }
 
-    /// Saves today's sums, if the shop has clicks. Each scan overwrites them, so a day keeps the values of its last
+    /// Saves today's sums, if the shop has clicks. Each scan overwrites them, so a day keeps the values from its last
     /// scan.
     static func save(_ aggregates: CustomerAggregates, to store: HistoryStore) throws(DatabaseFailure) {
         guard aggregates.engagement.contains(where: \.hasClicks) else { return }
@@ -98,8 +98,8 @@ struct RungEngagement: Mergeable {
 
     // MARK: The test
 
-    /// Compares the means per customer with their medians in earlier weeks. The score is that of the less significant
-    /// of the two changes, so a rung is unusual only if both are significant.
+    /// Compares the mean clicks and orders per customer with their medians in earlier weeks. The less significant of
+    /// the two changes determines the score, so a rung is unusual only if both are significant.
     private func finding(_ alert: Alerts.Alert, comparedWith weeks: [RungEngagement]) -> GroupTest.Finding? {
         let weeks = weeks.filter { $0.customers >= RungEngagement.minCustomers }
         guard customers >= RungEngagement.minCustomers, weeks.count >= Alerts.minWeeks else { return nil }
@@ -112,7 +112,7 @@ struct RungEngagement: Mergeable {
                 rung[keyPath: squares] / rung.customers - mean(rung) * mean(rung)
             }
             let usual = median(mean)
-            // The variance is taken to be at least that of a Poisson count.
+            // Use the Poisson variance as a lower bound.
             let spread = max(variance(self), median(variance), usual)
             let error = (spread / customers + spread / median { $0.customers }).squareRoot()
             return (mean(self), usual, error > 0 ? (mean(self) - usual) / error : 0)
@@ -129,7 +129,7 @@ struct RungEngagement: Mergeable {
 }
 
 extension Features {
-    /// Returns the customer's decayed count of clicks, for the shorter half-life.
+    /// Returns the customer's decayed click count, using the shorter half-life.
     func recentClicks(_ constants: RuleConstants) -> Double {
         if activity0 < 0 { return 0 }
         let isFirst = constants.halfLife0 <= constants.halfLife1

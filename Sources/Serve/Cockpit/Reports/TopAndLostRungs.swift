@@ -1,9 +1,9 @@
-// Finds the rungs (customer segments) that reports treat specially: the best one, and those whose customers count as
-// lost. A ladder is an ordered list of rungs.
+// Finds the rungs (customer segments) that reports treat specially: the top rung, and the rungs whose customers count
+// as lost. A ladder is an ordered list of rungs.
 import History
 import Rules
 
-/// The rungs of one ladder whose customers are lost.
+/// The rungs of one ladder whose customers count as lost.
 struct LostRungs {
     /// The ladder's index and name.
     let index: Int
@@ -19,16 +19,16 @@ struct LostRungs {
         names = source.rungs.indices.filter(source.isLost).map { source.rungs[$0].name }
     }
 
-    /// Returns the query for the customers who became lost in these days.
+    /// Returns the query for the customers who became lost during `days`.
     func arrivals(in days: DayRange) -> MovementQuery {
         MovementQuery(span: .range(days), ladder: ladder, from: .anyRung, to: names)
     }
 }
 
-/// The rung of the first ladder that ranks highest.
+/// The highest-ranked rung of the first ladder.
 struct TopRung {
     let ladder: String
-    /// The rung's index in the order of evaluation.
+    /// The rung's index in evaluation order.
     let index: Int
     let name: String
     let rule: String?
@@ -41,7 +41,7 @@ struct TopRung {
 }
 
 extension LadderSource {
-    /// Writes the fields `rank`, where 1 is the best, and `lost` of a rung.
+    /// Writes a rung's `rank` and `lost` fields. Rank 1 is the best.
     func writeRankAndLostFlag(of rung: Int, to json: JSONWriter) {
         json.number("rank", ranking.firstIndex(of: rung).map { Int64($0 + 1) })
         json.bool("lost", isLost(rung))

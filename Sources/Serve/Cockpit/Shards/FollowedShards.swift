@@ -1,5 +1,5 @@
-// Runs a query on this process's read-only replicas of all shards, and waits for the results. Each replica is kept by a
-// follower, a thread that replays the daemon's journal topic.
+// Runs a query on this process's read-only replicas of all shards, and waits for the results. Each replica is
+// maintained by a follower, a thread that replays the daemon's journal topic.
 import Codec
 import Model
 import Synchronization
@@ -18,7 +18,7 @@ package final class FollowedShards: Sendable {
         for follower in followers { follower.start() }
     }
 
-    package func wait(for waitReason: String) { self.waitReason.withLock { $0 = waitReason } }
+    package func wait(for reason: String) { waitReason.withLock { $0 = reason } }
 
     package func stop() { for follower in followers { follower.stop() } }
 
@@ -33,7 +33,7 @@ package final class FollowedShards: Sendable {
         return status.compactMap(\.connectionProblem).first ?? status.flatMap(\.shards).compactMap(\.problem).first
     }
 
-    /// The same as `problem`, but nil if the state is merely still being restored.
+    /// Like `problem`, but nil if the only problem is that the state is still being restored.
     package var blockingProblem: String? { problem == FollowerStatus.Shard.notLoadedYet ? nil : problem }
 
     /// Returns true if every shard is available and none lags the daemon by more than `milliseconds`.
@@ -43,15 +43,15 @@ package final class FollowedShards: Sendable {
             && shards.allSatisfy { $0.problem == nil && ($0.lagMilliseconds ?? .max) <= milliseconds }
     }
 
-    /// Whether every shard has applied the whole journal. This also holds if the daemon has stopped, however long ago
-    /// that was.
+    /// Whether every shard has applied the whole journal. This remains true after the daemon stops, no matter how long
+    /// it has been down.
     package var haveAppliedJournal: Bool {
         let shards = status.flatMap(\.shards)
         return !shards.isEmpty
             && shards.allSatisfy { $0.problem == nil && ($0.millisecondsSinceCaughtUp ?? .max) <= 1_000 }
     }
 
-    /// Runs `body` for each shard on the thread of its follower, and waits until all followers have finished.
+    /// Runs `body` for each shard on its follower's thread, and waits until all followers have finished.
     @discardableResult
     package func query(_ body: @escaping @Sendable (ShardView) -> Void) -> QueryMetadata {
         let followers = followers
@@ -66,7 +66,7 @@ package final class FollowedShards: Sendable {
         return collector.wait()
     }
 
-    /// Collects the followers' responses. Its lock guards its state.
+    /// Collects the followers' responses. `lock` guards the mutable state.
     private final class Collector: @unchecked Sendable {
         private let lock = ConditionLock()
         private var metadata: QueryMetadata

@@ -10,9 +10,9 @@ package protocol ShardProvider: Sendable {
     var status: FollowerStatus { get }
     func start()
     func stop()
-    /// Calls `each` once for every available shard, and then calls `finally` with the indices of the unavailable ones.
-    /// It returns without waiting.
-    func queryShards(_ each: @escaping @Sendable (ShardView) -> Void, finally: @escaping @Sendable ([Int32]) -> Void)
+    /// Calls `visit` once for every available shard, and then calls `finally` with the indices of the unavailable ones.
+    /// Returns without waiting.
+    func queryShards(_ visit: @escaping @Sendable (ShardView) -> Void, finally: @escaping @Sendable ([Int32]) -> Void)
 }
 
 extension Follower: ShardProvider {
@@ -47,11 +47,11 @@ package final class StaticShard: ShardProvider, @unchecked Sendable {
 
     /// Runs the query on a new thread, so that several shards can be queried in parallel.
     package func queryShards(
-        _ each: @escaping @Sendable (ShardView) -> Void, finally: @escaping @Sendable ([Int32]) -> Void
+        _ visit: @escaping @Sendable (ShardView) -> Void, finally: @escaping @Sendable ([Int32]) -> Void
     ) {
         SystemThread.detached("asked-\(index)") { [self] in
             lock.withLock {
-                each(
+                visit(
                     ShardView(
                         index: index, engine: engine, version: version, digest: digest,
                         asOf: engine.clock, lagMilliseconds: 0

@@ -5,7 +5,7 @@ import Model
 import Rules
 
 package struct ActionPolicy: Sendable, Equatable {
-    /// One arm (variant) of a playbook, whose actions go to this destination.
+    /// A playbook arm (variant) whose actions go to this destination.
     package struct Route: Sendable, Hashable {
         package var playbook: String
         package var arm: String
@@ -19,8 +19,8 @@ package struct ActionPolicy: Sendable, Equatable {
 
     package init() {}
 
-    /// Returns when the quiet hours end, or nil if `now` is outside them. It steps through the minutes, because the
-    /// zone's offset may change on the way.
+    /// Returns when the quiet hours end, or nil if `now` is outside them. It advances a minute at a time, because the
+    /// time zone's offset may change in between.
     func endOfQuiet(at now: Int64) -> Int64? {
         guard let quiet, quiet.contain(now, in: zone) else { return nil }
         var end = now - now % 60_000
@@ -29,27 +29,27 @@ package struct ActionPolicy: Sendable, Equatable {
     }
 }
 
-/// Decides, for one moment, whether an action that is not stale must wait. All times are in ms.
+/// Decides whether a non-stale action must wait at a given moment. All times are in ms.
 struct ActionHold {
     var now: Int64
     var endOfQuiet: Int64?
-    /// The latest time at which the topic of actions was read to its end, or nil if that is unknown. The queue has
-    /// every withdrawal that the daemon had committed by then.
+    /// The last time the consumer reached the end of the actions topic, or nil if unknown. The queue has every
+    /// withdrawal that the daemon had committed by then.
     var readAt: Int64?
-    /// When the first and the last record of the latest run of late records were read.
+    /// The read times of the first and last record in the most recent run of late records.
     var late: (first: Int64, last: Int64)?
 
     static let quietReason = "it waits for the end of the quiet hours"
-    /// A record is late if it is read this long after its decision. A run of late records ends after a gap of the same
-    /// length.
+    /// A record is late if it is read more than this long after the daemon's decision. A run of late records ends after
+    /// a gap of the same length.
     static let lateness: Int64 = 60_000
-    /// A daemon that stays behind delays an action by no more than this.
+    /// The maximum time that an action is held while the daemon keeps lagging.
     private static let maxLateHold: Int64 = 900_000
-    /// The maximum age of `readAt` at which the topic still counts as read to its end.
+    /// The consumer counts as caught up only if `readAt` is no older than this.
     private static let maxReadAge: Int64 = 3_000
 
-    /// Returns when to look at the action again and why, or nil if it may be sent. A stored time in the future was
-    /// written before the clock was set back, so it does not delay the action.
+    /// Returns when to check the action again and why it must wait, or nil if it can be sent now. A stored time in the
+    /// future was written before the clock was set back, so it does not delay the action.
     func delay(ofActionQueuedAt queuedAt: Int64) -> (due: Int64, reason: String)? {
         if let endOfQuiet { return (endOfQuiet, Self.quietReason) }
         if let late, late.last <= now + Self.lateness {
@@ -57,8 +57,8 @@ struct ActionHold {
             if now < end { return (end, "the daemon is catching up, so a withdrawal may follow") }
         }
         if let readAt, abs(now - readAt) <= Self.maxReadAge, readAt >= queuedAt || queuedAt > now { return nil }
-        // The delay grows, so that a long outage of Kafka does not keep the queue busy.
+        // The delay grows, so that a long Kafka outage does not keep the queue busy.
         let delay = min(max((now - (readAt ?? queuedAt)) / 4, 250), readAt == nil ? 5_000 : 30_000)
-        return (now + delay, "the topic of actions has not been read to its end")
+        return (now + delay, "the actions topic has not been read to the end")
     }
 }

@@ -12,7 +12,7 @@ package struct DeliveredActions: Sendable, Equatable {
 }
 
 extension DeliveryQueue {
-    /// The SQL that migrates a queue file from format 1 to format 2. A row of `actions` outlasts its message, because a
+    /// The SQL that migrates a queue file from format 1 to format 2. A row in `actions` outlives its message, because a
     /// withdrawal may still follow.
     static let actionSchema = """
         ALTER TABLE counts ADD COLUMN expired DEFAULT 0;
@@ -37,7 +37,8 @@ extension DeliveryQueue {
         }
     }
 
-    /// Returns the oldest `limit` actions that are due. No message may be in the state `sending`.
+    /// Returns the oldest `limit` actions that are due. The caller must ensure that no message is in the `sending`
+    /// state.
     func dueActions(now: Int64, limit: Int) throws(DatabaseFailure) -> [Claimed] {
         try reading { database throws(DatabaseFailure) in
             var found: [Claimed] = []
@@ -51,8 +52,8 @@ extension DeliveryQueue {
         }
     }
 
-    /// Records that a request with these messages is about to start. If one of them is a stale action, it records
-    /// nothing and returns false. A withdrawal thus either prevents the request, or finds that there was one.
+    /// Records that a request with these messages is about to start. If any of them is a stale action, records nothing
+    /// and returns false. This way, a withdrawal either prevents the request or can see that a request was made.
     func beginRequest(with claims: [Claim], now: Int64) throws(DatabaseFailure) -> Bool {
         let actions = claims.filter(\.isAction)
         if actions.isEmpty { return true }
@@ -79,8 +80,8 @@ extension DeliveryQueue {
         }
     }
 
-    /// Removes actions that are withdrawn or have expired at `time`, and returns their numbers. Only the sender may
-    /// call it, and only after it has stored the outcomes of its finished requests.
+    /// Removes actions that have been withdrawn or have expired by `time`, and returns their message numbers. Only the
+    /// sender may call this, and only after storing the outcomes of its finished requests.
     func removeStaleActions(at time: Int64, except inFlight: Set<Int64>) throws(DatabaseFailure) -> Set<Int64> {
         try writing { database, counts throws(DatabaseFailure) in
             var stale: [(number: Int64, isWithdrawn: Bool)] = []
@@ -107,15 +108,15 @@ extension DeliveryQueue {
         }
     }
 
-    /// Makes every action expire. The topic's consumer calls it when it may have missed withdrawals.
+    /// Expires all actions. The topic's consumer calls this when it may have missed withdrawals.
     func expireActions() throws(DatabaseFailure) {
         try reading { database throws(DatabaseFailure) in
             try database.run("UPDATE actions SET expires_at = 1 WHERE expires_at > 1")
         }
     }
 
-    /// Returns when the first and the last record of the latest run of late records were read. `ActionHold.lateness`
-    /// defines when a record is late.
+    /// Returns the read times of the first and last record in the most recent run of late records.
+    /// `ActionHold.lateness` defines when a record is late.
     func lateRecords() throws(DatabaseFailure) -> (first: Int64, last: Int64)? {
         guard let last = try value(of: .lateAt) else { return nil }
         return (try value(of: .lateSince) ?? last, last)
@@ -128,7 +129,7 @@ extension DeliveryQueue {
 }
 
 extension Database {
-    /// Returns whether the entry is to be queued. An action is queued unless it is a duplicate. A withdrawal marks its
+    /// Returns whether the entry should be queued. An action is queued unless it is a duplicate. A withdrawal marks its
     /// action as withdrawn, and is queued only if the receiver may already have that action.
     func admit(_ entry: DeliveryQueue.Entry, _ action: OutputEvent.Action) throws(DatabaseFailure) -> Bool {
         let requests = try number("SELECT requests FROM actions WHERE trial = ?", .text(action.trial))
@@ -138,13 +139,13 @@ extension Database {
         return entry.message.sendsEvent && requests ?? 0 > 0
     }
 
-    /// Remembers the action of the message that was just inserted.
+    /// Records the action for the message that was just inserted.
     func remember(_ action: OutputEvent.Action) throws(DatabaseFailure) {
         guard let due = action.due else { return }
         try run(
             "INSERT INTO actions VALUES (last_insert_rowid(), ?, ?, ?, ?, ?, 0)", .text(action.trial),
             .text(action.route.playbook), .text(due.phase), .text(action.route.arm), .number(due.expiresAt))
-        // The count begins at zero, so that an arm whose requests all fail shows as undelivered.
+        // Start the count at zero, so that an arm whose requests all fail shows as undelivered.
         try run(
             "INSERT OR IGNORE INTO delivered VALUES (?, ?, ?, 0)", .text(action.route.playbook), .text(due.phase),
             .text(action.route.arm))
@@ -167,9 +168,9 @@ extension Database {
 }
 
 extension DeliveryQueue.Entry {
-    /// Creates the entry for an action or a withdrawal. Returns nil for an action whose arm has another destination. A
-    /// withdrawal always applies, because its arm may have had this destination when the action was queued. Consent is
-    /// not checked, because the daemon has done that.
+    /// Creates the entry for an action or a withdrawal. Returns nil for an action whose arm is routed to another
+    /// destination. A withdrawal always applies, because its arm may have been routed here when the action was queued.
+    /// Consent is not checked, because the daemon has already checked it.
     init?(_ event: OutputEvent, _ action: OutputEvent.Action, body: [UInt8], for destination: Destination) {
         let isDue = action.due != nil
         if isDue && !destination.actions.routes.contains(action.route) { return nil }

@@ -9,11 +9,11 @@ struct ContactLookup {
     struct Failure: Error { var text: String }
 
     struct Answer {
-        /// The cockpit's lag, in ms. The response includes everything that the daemon had committed this long before
-        /// it.
+        /// The cockpit's lag, in ms. The response reflects everything that the daemon had committed up to this long
+        /// ago.
         var behind: Int64
-        /// The customers that the cockpit has found or knows not to exist. Ids are bytes, because `String` treats
-        /// differently composed accents as equal.
+        /// The result for each customer that the cockpit either found or confirmed does not exist. Ids are bytes,
+        /// because `String` treats differently composed accents as equal.
         var customers: [[UInt8]: (contact: Secret?, hasRefused: Bool)] = [:]
         /// The ids in `customers` that do not exist.
         var unknown: Set<[UInt8]> = []
@@ -21,12 +21,13 @@ struct ContactLookup {
 
     /// The name of the contact attribute to look up, such as `email`.
     let attribute: String
-    /// Sends a request's body to the cockpit. The tests replace it.
+    /// Posts a request body to the cockpit. Tests replace this closure.
     var post: ([UInt8]) throws(Failure) -> (status: Int, body: [UInt8])
 
-    /// The timeout of a request, and the largest lag of the cockpit at which its response is still used. Both are in
-    /// ms.
-    private static let (timeout, maxLag): (Int, Int64) = (5_000, 10_000)
+    /// The request timeout, in ms.
+    private static let timeout: Int = 5_000
+    /// A response is rejected if the cockpit lags by more than this, in ms.
+    private static let maxLag: Int64 = 10_000
 
     /// Looks up at most 1,000 customers.
     func answer(for customers: [String]) throws(Failure) -> Answer {
@@ -55,7 +56,7 @@ struct ContactLookup {
                         $0.key.elementsEqual(attribute.utf8)
                     })
                 else {
-                    return .failure(Failure(text: "the cockpit knows no contact '\(attribute)': reload the daemon"))
+                    return .failure(Failure(text: "the cockpit has no contact '\(attribute)': reload the daemon"))
                 }
                 let value = contact.isString ? Secret(String(decoding: contact.bytes, as: UTF8.self)) : nil
                 answer.customers[Array(id.bytes)] = (value, customer.hasRefusedConsent)
@@ -66,7 +67,7 @@ struct ContactLookup {
 }
 
 extension ContactLookup {
-    /// Returns nil if the destination looks up nothing.
+    /// Returns nil if the destination does not use contact lookups.
     init?(for destination: Destination) {
         guard let contact = destination.contact else { return nil }
         var options = WebClient.Options(maxResponseBytes: 1 << 26)

@@ -1,9 +1,9 @@
 // Removes contacts (personal data such as email addresses and phone numbers) from a receiver's response. A receiver may
-// quote a contact in different letter case, escaped or reformatted, so the mask hides every word that could be part of
-// one.
+// quote a contact with different capitalisation, escaping or formatting, so the mask hides every word that could be
+// part of one.
 
 package struct ContactMask {
-    /// The runs of letters and digits in the contacts, in lower case.
+    /// The lowercased alphanumeric runs in the contacts.
     private var parts: Set<String> = []
     private var hasNonASCII = false
     private var hasPhoneNumber = false
@@ -20,7 +20,7 @@ package struct ContactMask {
         text.lowercased().split { !$0.isLetter && !$0.isNumber }.map(String.init)
     }
 
-    /// Replaces each word that could be part of a contact by three asterisks. The HTTP status at the start stays.
+    /// Replaces each word that could be part of a contact with three asterisks. A leading HTTP status is preserved.
     func applied(to text: String) -> String {
         let status = text.prefixMatch(of: /HTTP \d{3}:?/)?.output ?? ""
         var (masked, word) = (String(status), "")
@@ -36,7 +36,7 @@ package struct ContactMask {
     }
 
     private func hides(_ word: String) -> Bool {
-        // These characters mark an email address, or begin an escape in a URL, in JSON or in HTML.
+        // These characters mark an email address, or start a URL, JSON or HTML escape sequence.
         word.utf8.contains { "@%\\&".utf8.contains($0) || hasNonASCII && $0 >= 0x80 }
             || hasPhoneNumber && word.contains(where: \.isNumber)
             || ContactMask.parts(of: word).contains(where: parts.contains)

@@ -1,13 +1,13 @@
-// Removes the messages about erased customers from a queue, and their bytes from its files.
+// Removes messages about erased customers from a queue, and scrubs their bytes from the queue's files.
 import History
 import Intake
 
 extension DeliveryQueue {
     private static let rowsPerPage = 2_000
 
-    /// Sweeps the queue: removes every message that must not be sent because its customer is erased, apart from those
-    /// in `held`. Returns false if it left one that a later sweep may remove. While a sender runs, only that sender may
-    /// call it.
+    /// Sweeps the queue, removing the messages that must not be sent because their customer was erased. Messages in
+    /// `held` are left in place. Returns false if a later sweep may have more to remove. While a sender is running,
+    /// only that sender may call this.
     @discardableResult
     package func sweep(_ erasures: KnownErasures, now: Int64, except held: Set<Int64> = []) throws(DatabaseFailure)
         -> Bool
@@ -63,9 +63,10 @@ extension DeliveryQueue {
         }
     }
 
-    /// Removes the bytes of deleted messages from the file and its write-ahead log. `secure_delete` misses what was
-    /// deleted without it, and the copies that SQLite leaves when it moves rows between pages. The file is therefore
-    /// rewritten at the first call, and then once per `policy.period` if anybody is erased.
+    /// Removes the bytes of deleted messages from the file and its write-ahead log. `secure_delete` is not enough: it
+    /// misses rows that were deleted while it was off, and the copies that SQLite leaves behind when it moves rows
+    /// between pages. The file is therefore rewritten on the first call, and then once per `policy.period` as long as
+    /// any customer is erased.
     package func scrub(_ erasures: KnownErasures, now: Int64) throws(DatabaseFailure) {
         let last = try value(of: .vacuumedAt)
         if last.map({ !erasures.list.isEmpty && abs(now - $0) >= erasures.policy.period }) ?? true {

@@ -7,9 +7,9 @@ struct ErasureGuard {
     private let latest: () -> KnownErasures
     private(set) var known: KnownErasures
     private var sweptAt: Int64?
-    /// The revision of the list of erased ids at the last sweep, or nil if that sweep left messages to remove later.
+    /// The erased list's revision as of the last sweep, or nil if that sweep left messages to remove later.
     private var sweptRevision: Int?
-    /// The least time between two sweeps, in ms. It grows with the queue, so that sweeps take at most 5 % of the time.
+    /// The minimum time between sweeps, in ms. It grows with the queue, so that sweeps take at most 5 % of the time.
     private var minSweepPause: Int64 = 1_000
 
     /// How long a message waits for a newer list, in ms.
@@ -35,21 +35,22 @@ struct ErasureGuard {
         (sweptAt, minSweepPause) = (now(), max(1_000, 20 * (now() - start)))
     }
 
-    /// Returns the messages that may be sent, and the outcomes of those that must wait. It removes the others.
+    /// Returns the messages that can be sent, and the outcomes of those that must wait. All other messages are removed
+    /// from the queue.
     func screen(_ messages: [DeliveryQueue.Claimed], in queue: DeliveryQueue, now: Int64) throws(DatabaseFailure)
         -> ContactResolver.Resolution
     {
         var (result, erased) = (ContactResolver.Resolution(), [Int64]())
-        for each in messages {
-            let claim = each.claim
+        for item in messages {
+            let claim = item.claim
             let ruling: KnownErasures.Ruling =
                 claim.isErasedEvent
                 ? .keep
                 : known.ruling(customer: claim.customer, queuedAt: claim.queuedAt, now: now) {
-                    OutputEvent.time(of: each.message.body, Document())
+                    OutputEvent.time(of: item.message.body, Document())
                 }
             switch ruling {
-            case .keep: result.ready.append(each)
+            case .keep: result.ready.append(item)
             case .drop: erased.append(claim.number)
             case .wait:
                 let reason = "the customer was erased; checking whether they have become active again"

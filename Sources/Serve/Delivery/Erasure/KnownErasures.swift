@@ -1,11 +1,12 @@
-// What the sender knows about erased ids at one moment, and what that means for a message (docs/delivery.md).
+// A snapshot of the erased ids that the sender knows about, and the rules for applying it to a message
+// (docs/delivery.md).
 import Intake
 
 /// The list of erased ids, and how current it is. All times are in ms.
 package struct KnownErasures: Sendable {
     enum Ruling {
         case keep
-        /// The customer is erased, but the list is older than the message and may not show yet that they have become
+        /// The customer is erased, but the list is older than the message and may not yet show that they have become
         /// active again.
         case wait
         case drop
@@ -15,7 +16,7 @@ package struct KnownErasures: Sendable {
     package var list = ErasedList()
     /// A number that increases whenever the list changes.
     package var revision = 0
-    /// The list has everything that was committed at this time. It is nil until the topic has been read.
+    /// The list includes everything committed up to this time. The value is nil until the topic has been read.
     package var readAt: Int64?
     /// Why the latest attempt to read the topic failed.
     package var problem: String?
@@ -25,13 +26,13 @@ package struct KnownErasures: Sendable {
 
     package init(_ policy: ErasurePolicy) { self.policy = policy }
 
-    /// The longest time between two sweeps of a queue.
+    /// The maximum time between sweeps of a queue.
     package var sweepInterval: Int64 { min(policy.period, 60_000) }
 
     func isCurrent(at now: Int64) -> Bool { readAt.map { now - $0 <= Self.maxListAge } ?? false }
 
-    /// Decides whether a message is kept, dropped or must wait. `decidedAt` returns the event's time. It is called only
-    /// for an id that is on the list.
+    /// Decides whether to keep, drop or delay a message. `decidedAt` returns the event's time, and is called only if
+    /// the id is on the list.
     func ruling(customer: [UInt8], queuedAt: Int64, now: Int64, decidedAt: () -> Int64?) -> Ruling {
         guard let erasure = list[customer], erasure.covers(decidedAt() ?? .min) else { return .keep }
         // A message with a future timestamp was queued before the clock was set back.
@@ -39,7 +40,7 @@ package struct KnownErasures: Sendable {
     }
 
     /// Whether the sender must give up on an event that announces an erasure. The event contains the id, so it is
-    /// dropped three times `policy.period` before the erasure's deadline, which leaves time to remove it from the file.
+    /// dropped `3 * policy.period` before the erasure deadline. That leaves time to scrub it from the file.
     func isOverdue(customer: [UInt8], queuedAt: Int64, now: Int64) -> Bool {
         now - min(queuedAt, list[customer]?.erasedAt ?? .max) >= policy.within - 3 * policy.period
     }

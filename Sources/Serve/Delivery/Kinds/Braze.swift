@@ -1,4 +1,4 @@
-// The destination kind `braze`. It sends batches of attributes and custom events to Braze's /users/track, which does
+// The `braze` destination kind. It sends batches of attributes and custom events to Braze's /users/track, which does
 // not deduplicate events.
 import HTTPClient
 import Intake
@@ -11,7 +11,7 @@ package enum Braze: EventKind {
     package static func request(
         for messages: [Message], to destination: Destination, now: Int64
     ) -> (request: WebPool.Request, included: [Int]) {
-        // Most contracts allow 75 objects in a request, but some allow only 50.
+        // Most Braze contracts allow 75 objects per request, but some allow only 50.
         let batch = MarketingBatch(messages, to: destination, operationLimit: 50, byteLimit: 4_000_000) { event in
             let track = event.properties.map {
                 """
@@ -33,18 +33,18 @@ package enum Braze: EventKind {
 
     package static func verdict(on response: WebPool.Response, count: Int, now: Int64) -> Verdict {
         if response.status == 429, let reset = response.rateLimitReset {
-            // The header is in seconds since 1970. The sender shortens a wait that is too long.
+            // The header is in seconds since 1970. The sender caps excessive waits.
             return .slowDown(max(0, min(max(reset, 0), .max / 1_000) * 1_000 - now))
         }
         return Verdict(status: response) ?? response.readObject { verdict(on: $0, response.summary, count: count) }
             ?? .unknown(response.summary)
     }
 
-    /// Returns nil unless the body says what became of every message.
+    /// Returns the verdict, or nil if the body leaves the outcome of any message unclear.
     private static func verdict(on body: Node, _ summary: String, count: Int) -> Verdict? {
         guard let message = body.string("message") else { return nil }
         let errors = body.errors(indexName: "index", textNames: ["input_array", "type"])
-        // Any other message with errors is a fatal error, after which Braze has accepted nothing.
+        // Any other `message` value that comes with errors is fatal, and means that Braze accepted nothing.
         guard message == "success" || message == "queued" else { return errors.isEmpty ? nil : .refused(summary) }
         var refused: [Int: String] = [:]
         for (index, text) in errors {

@@ -1,12 +1,13 @@
 // Lists actions in a chat message. An action is a request from a playbook (an automated campaign) to contact one
-// customer. Each action has a line of its own, so that none counts as delivered without being shown.
+// customer. Each action gets its own line, so that no action counts as delivered without being shown.
 
 extension ChatDigest {
     static let maxActions = 20
-    /// The room for the lines, in bytes. With the title and the link, they fit the smallest size limit of any chat.
+    /// The space available for action lines, in bytes. Together with the title and the link, this fits within the
+    /// strictest chat's size limit.
     private static let actionBytes = 1_400
 
-    /// Lists the first action, and the following ones for as long as they fit.
+    /// Lists as many actions as fit, and always at least the first one.
     init(actions: [OutputEvent], names: [[UInt8]: Secret], for destination: Destination) {
         self.init()
         let words = ChatWording(destination: destination)

@@ -4,11 +4,11 @@
 extension ChatDigest {
     private static let (maxAlerts, maxMoves, maxOfOtherKinds, maxCustomers, maxPerCustomer) = (8, 8, 4, 10, 3)
 
-    /// The ids of the customers that the text lists.
+    /// The ids of the customers listed in the text.
     var listedCustomers: [[UInt8]] { mostValuable(Self.maxCustomers).listed.map(\.customer.id) }
 
-    /// Returns the text, whose `size` is at most `limit`. Whole lines are dropped from the end to make it fit, but the
-    /// title, which has the destination's required keyword, and the link stay.
+    /// Returns the digest's text, with a `size` of at most `limit`. Whole lines are dropped from the end to make it
+    /// fit. The title and the link are kept, and the title contains the destination's required keyword.
     func text(
         for destination: Destination, limit: Int, includesLink: Bool = true, size: (String) -> Int = { $0.utf8.count }
     ) -> String {
@@ -17,7 +17,7 @@ extension ChatDigest {
         var ending = includesLink ? destination.cockpitLink.map { "\n\n" + words.linkLine($0) } ?? "" : ""
         let notice = "\n" + words.shortened
         if size(title + notice + ending) > limit { ending = "" }
-        // A heading and its first line are one piece, so that no heading is left alone.
+        // Keep each heading together with its first line, so that truncation never leaves an orphaned heading.
         let pieces = sections(words).flatMap { heading, lines in
             lines.enumerated().map { ($0 > 0 ? "\n" : heading.map { "\n\n\($0)\n" } ?? "\n\n") + $1 }
         }

@@ -4,7 +4,7 @@
 package struct ChatDigest {
     /// A kind of change that is counted.
     struct Change: Hashable {
-        /// The cases are in the order in which a digest lists them.
+        /// A digest lists changes in the order of these cases.
         enum Kind: CaseIterable { case move, newCustomer, raised, resolved, pending, withdrawn, tagEntered, tagLeft }
 
         var kind: Kind
@@ -14,7 +14,7 @@ package struct ChatDigest {
         var to: String?
     }
 
-    /// A customer's values at their latest event.
+    /// A customer's values as of their latest event.
     struct Customer {
         /// Ids are bytes, because `String` treats differently composed accents as equal.
         var id: [UInt8]
@@ -25,12 +25,12 @@ package struct ChatDigest {
         var hasRefusedConsent = false
     }
 
-    /// One warning, ladder or pending downgrade of one customer. Both numbers are indices.
+    /// One warning, ladder or pending downgrade of one customer. Both fields are indices.
     private struct Slot: Hashable { var customer, subject: Int32 }
 
     /// A raised warning, a downgrade or a pending downgrade that no later event has ended.
     private struct Concern {
-        /// The hash of the episode id, which the events that begin and end a concern share. It is compared only within
+        /// The hash of the episode id shared by the events that begin and end the concern. It is compared only within
         /// one slot.
         var episode: Int
         /// An index into `tallies`, or nil if the cause was `version`.
@@ -39,12 +39,12 @@ package struct ChatDigest {
 
     /// The names of the listed customers by id, if the sender has looked them up.
     var names: [[UInt8]: Secret] = [:]
-    /// The lines of a digest that lists playbooks' actions. Such a digest has no other content.
+    /// The lines of an action digest, which lists playbook actions. Such a digest has no other content.
     var actionLines: [String] = []
     private(set) var isTest = false
-    /// The number of changes with the cause `version`, which means that new rules or a new model caused them.
+    /// The number of changes caused by new rules or a new model, which have the cause `version`.
     private(set) var versionChanges = 0
-    /// The count of each kind of change, in the order of first appearance. A count may have returned to 0.
+    /// The count of each kind of change, in order of first appearance. A count can drop back to 0.
     private(set) var tallies: [(change: Change, count: Int)] = []
     private var tallyIndices: [Change: Int32] = [:]
     private var customers: [Customer] = []
@@ -56,12 +56,12 @@ package struct ChatDigest {
 
     package init() {}
 
-    /// Whether there is nothing to say, because all events cancelled out.
+    /// Whether there is nothing to report, because all events cancelled out.
     package var isEmpty: Bool {
         !isTest && versionChanges == 0 && alertsByEpisode.isEmpty && tallies.allSatisfy { $0.count == 0 }
     }
 
-    /// Adds the next event, in the order of the queue.
+    /// Adds the next event. Events must be added in queue order.
     package mutating func add(_ event: OutputEvent) {
         let (ladder, warning) = (event.ladder ?? "", event.warning ?? "")
         switch event.kind {
@@ -93,7 +93,7 @@ package struct ChatDigest {
         concerns[slot(change.kind, change.name, event)] = concern
     }
 
-    /// Cancels the beginning of the event's episode if this digest has it, and otherwise counts `change`.
+    /// If the event's episode began within this digest, the two events cancel out. Otherwise, counts `change`.
     private mutating func end(_ beginning: Change.Kind, with change: Change, _ event: OutputEvent) {
         let concern = concerns.removeValue(forKey: slot(beginning, change.name, event))
         guard let concern, concern.episode == event.stringField("episode").hashValue else {
@@ -103,7 +103,7 @@ package struct ChatDigest {
         if let tally = concern.tally { tallies[Int(tally)].count -= 1 } else { versionChanges -= 1 }
     }
 
-    /// Returns the index of the change's tally, or nil if its cause is `version`.
+    /// Counts the change. Returns the index of its tally, or nil if its cause is `version`.
     private mutating func count(_ change: Change, _ event: OutputEvent) -> Int32? {
         if event.cause == "version" {
             versionChanges += 1
@@ -120,7 +120,7 @@ package struct ChatDigest {
         let id = Array((event.customer ?? "").utf8)
         let index = customerIndices.index(adding: id)
         if index == customers.count { customers.append(Customer(id: id)) }
-        // The events of different topics may be queued out of order.
+        // Events from different topics may be queued out of order.
         if event.time >= customers[Int(index)].time {
             customers[Int(index)] = Customer(
                 id: customers[Int(index)].id, time: event.time, spend: event.longestSpend,
@@ -130,13 +130,13 @@ package struct ChatDigest {
         return Slot(customer: index, subject: subjectIndices.index(adding: Change(kind: kind, name: name)))
     }
 
-    /// The raised alerts and then the resolved ones, each in the order of the queue.
+    /// The raised alerts and then the resolved ones, each in queue order.
     var alerts: [OutputEvent] {
         let all = alertsByEpisode.values.sorted { $0.position < $1.position }.map(\.event)
         return all.filter { $0.kind == .alertRaised } + all.filter { $0.kind == .alertResolved }
     }
 
-    /// Returns the customers with the highest spend among those who need attention, and how many need it in all.
+    /// Returns the highest-spending customers who need attention, and the total number who need attention.
     func mostValuable(_ limit: Int) -> (listed: [(customer: Customer, changes: [Change])], total: Int) {
         var needsAttention = [Bool](repeating: false, count: customers.count)
         for (slot, concern) in concerns where concern.tally != nil {
@@ -160,7 +160,7 @@ package struct ChatDigest {
 }
 
 extension Dictionary where Value == Int32 {
-    /// Returns the key's number. A new key gets the next number, counting from 0.
+    /// Returns the key's index. A new key is assigned the next index, starting from 0.
     fileprivate mutating func index(adding key: Key) -> Int32 {
         if let known = self[key] { return known }
         let next = Int32(count)
@@ -170,8 +170,8 @@ extension Dictionary where Value == Int32 {
 }
 
 extension OutputEvent {
-    /// Whether a rung change leads to a worse rank. An event names only the neighbours of the new rung. A move from
-    /// further away is a downgrade if it leads to a lost rung or the worst one, or if a timer caused it.
+    /// Whether a rung change leads to a worse rank. The event names only the new rung's immediate neighbours, so a move
+    /// from further away counts as a downgrade if it leads to a lost rung or the worst one, or if a timer caused it.
     fileprivate var isDowngrade: Bool {
         let (up, down) = (stringField("neighbours", "up"), stringField("neighbours", "down"))
         guard let from, up != nil, from != down else { return false }

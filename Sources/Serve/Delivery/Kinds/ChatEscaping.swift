@@ -1,14 +1,16 @@
 // Makes untrusted text safe to show in a chat, where even plain text can mention people or become a link.
 
 extension String {
-    /// A name from the configuration or an event, on one line and without mentions.
+    /// The string escaped for use as a label, such as a name from the configuration or an event. The result is a single
+    /// line with no mentions.
     var chatLabel: String {
-        shown(bytes: 60) { scalar, _ in "<>@".unicodeScalars.contains(scalar) ? scalar.fullWidth : String(scalar) }
+        sanitized(bytes: 60) { scalar, _ in "<>@".unicodeScalars.contains(scalar) ? scalar.fullWidth : String(scalar) }
     }
 
-    /// A customer's id or name, on one line and without mentions, markup or links. Ordinary ids such as `cus_12-a` are unchanged.
+    /// The string escaped for use as a customer's id or name. The result is a single line with no mentions, markup or
+    /// links. Ordinary ids such as `cus_12-a` are unchanged.
     var chatID: String {
-        shown(bytes: 96) { scalar, isInsideWord in
+        sanitized(bytes: 96) { scalar, isInsideWord in
             switch scalar {
             // A host name may be written with any of these dots.
             case ".", "。", "．", "｡": "[.]"
@@ -19,9 +21,10 @@ extension String {
         }
     }
 
-    /// Replaces each invisible scalar by U+FFFD and each other one by `escape`, whose second argument says whether it
-    /// stands between letters or digits. What exceeds `bytes` becomes an ellipsis.
-    private func shown(bytes: Int, _ escape: (Unicode.Scalar, Bool) -> String) -> String {
+    /// Replaces invisible scalars with U+FFFD and passes all others through `escape`. The second argument to `escape`
+    /// is true if the scalar lies between two letters or digits. Output longer than `bytes` is truncated with an
+    /// ellipsis.
+    private func sanitized(bytes: Int, _ escape: (Unicode.Scalar, Bool) -> String) -> String {
         let scalars = Array(unicodeScalars.prefix(bytes + 1))
         var text = ""
         for (index, scalar) in scalars.enumerated() {

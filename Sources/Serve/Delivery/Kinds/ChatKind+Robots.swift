@@ -1,5 +1,5 @@
-// What the destinations that post to chat bots share: requests with a JSON body, and responses that report errors as a
-// code in the body.
+// Helpers shared by the destinations that post to chat bots. Their requests have a JSON body, and their responses
+// report errors as a code in the body.
 import Codec
 import HTTPClient
 import Intake
@@ -18,13 +18,14 @@ extension ChatKind {
         return withExtendedLifetime(buffer) { String(decoding: buffer.bytes, as: UTF8.self) }
     }
 
-    /// Returns the digest as a JSON string for a receiver that takes a body of 20,000 bytes. It leaves 200 bytes for
-    /// the body's other members.
+    /// Returns the digest as a JSON string for a receiver whose body limit is 20,000 bytes. It leaves 200 bytes for the
+    /// body's other members.
     static func quotedWithin20KB(_ digest: ChatDigest, for destination: Destination) -> String {
         quoted(digest.text(for: destination, limit: 19_800) { quoted($0).utf8.count })
     }
 
-    /// Judges a response by the code in its body's `member`. `meaning` returns nil for a code that it does not know.
+    /// Classifies a response by the code in the body field named `member`. `meaning` returns nil for an unrecognised
+    /// code.
     static func verdict(on response: WebPool.Response, member: StaticString, meaning: (Int) -> Verdict?) -> Verdict {
         let document = Document()
         let code: Int? = withExtendedLifetime(document) {

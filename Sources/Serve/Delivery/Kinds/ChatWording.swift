@@ -92,7 +92,7 @@ struct ChatWording {
         }
     }
 
-    /// Describes a customer with at most `limit` of their changes.
+    /// Describes a customer, listing at most `limit` of their changes.
     func customer(_ customer: ChatDigest.Customer, name: Secret?, _ changes: [ChatDigest.Change], limit: Int) -> String
     {
         let happened = changes.prefix(limit).map(change) + (changes.count > limit ? ["…"] : [])
@@ -106,7 +106,7 @@ struct ChatWording {
             + parts.joined(separator: " · ")
     }
 
-    /// Names a customer.
+    /// Returns the customer's name followed by their id, or just the id if there is no name.
     func subject(_ customer: String, name: Secret?) -> String {
         let id = customer.chatID
         return name.map { $0.revealed().chatID + pick(" (\(id))", "（\(id)）") } ?? id
@@ -134,7 +134,7 @@ struct ChatWording {
         return tenths % 10 == 0 ? "\(tenths / 10)%" : "\(tenths / 10).\(tenths % 10)%"
     }
 
-    /// Puts commas between the thousands of a decimal number.
+    /// Inserts thousands separators into a decimal number.
     private func grouped(_ number: String) -> String {
         let integer = number.prefix { $0 != "." }
         var text = ""

@@ -1,4 +1,4 @@
-// The destination kind `customerio`: batches of identify and event operations for Customer.io's Track API, version 2.
+// The `customerio` destination kind: batches of identify and event operations for Customer.io's Track API, version 2.
 import HTTPClient
 import Model
 
@@ -28,8 +28,8 @@ package enum CustomerIO: EventKind {
         return (WebPool.Request(url: url, headers: headers, body: batch.body), batch.included)
     }
 
-    /// Returns a ULID for the event, because Customer.io deduplicates an event only if its id is one. The ULID has the
-    /// event's time and 80 bits of its id's digest.
+    /// Returns a ULID for the event, because Customer.io deduplicates an event only if its id is a ULID. The result
+    /// encodes the event's time and 80 bits of the event id's hash.
     private static func ulid(of event: MarketingEvent) -> String {
         let digest = Digest(of: Array(event.id.utf8))
         let bits = UInt128(clamping: event.time) << 80 | UInt128(digest.high) << 16 | UInt128(digest.low >> 48)
@@ -44,8 +44,8 @@ package enum CustomerIO: EventKind {
         if errors.isEmpty { return response.status == 207 ? .unknown(response.summary) : .done() }
         var refused: [Int: String] = [:]
         for (index, text) in errors {
-            // If an error names no operation, refuse the whole request. The sender then halves the batch to find the
-            // cause, which is safe because duplicates are dropped.
+            // If an error does not identify an operation, refuse the whole request. The sender then halves the batch to
+            // find the cause, which is safe because duplicates are dropped.
             guard let index, (0..<2 * count).contains(index) else { return .refused(response.summary) }
             // The events follow the profile updates, in the same order.
             if refused[index % count] == nil { refused[index % count] = text.isEmpty ? response.summary : text }

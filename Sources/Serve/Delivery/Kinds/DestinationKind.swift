@@ -1,4 +1,5 @@
-// What a kind of destination must provide: two pure functions, from messages to a request and from a response to a verdict.
+// The interface that every destination kind implements. It consists of two pure functions: one builds a request from
+// messages, and the other turns a response into a verdict.
 import HTTPClient
 import Intake
 
@@ -6,31 +7,31 @@ import Intake
 package struct Message: Sendable {
     /// The position in the destination's queue.
     package var number: Int64
-    /// The event's id, which is the same at every attempt.
+    /// The event's id, which is the same on every attempt.
     package var id: String
     /// The CloudEvent in structured mode.
     package var body: [UInt8]
-    /// Whether a marketing system is to record the event, which may start a flow there.
+    /// Whether a marketing system should record the event, which may start a flow there.
     package var sendsEvent = true
-    /// Whether a marketing system is to set the customer's profile properties from it.
+    /// Whether a marketing system should update the customer's profile properties from the event.
     package var updatesProfile = false
     /// The customer's contact, once the sender has looked it up. It is never stored.
     package var contact: Secret?
 
     package init(number: Int64, id: String, body: [UInt8]) { (self.number, self.id, self.body) = (number, id, body) }
 
-    /// Parses the body. Only events that can be parsed are ever queued.
+    /// Parses the body. Only parsable events are ever queued.
     package func event(_ document: Document) -> OutputEvent? { body.withUnsafeBytes { OutputEvent($0, document) } }
 }
 
 /// What a receiver's response means.
 package enum Verdict: Sendable, Equatable {
-    /// The request was accepted, apart from the `refused` messages. Their keys are indices into the request's
-    /// `included`.
+    /// The request was accepted, apart from the `refused` messages. The dictionary's keys are indices into the
+    /// request's `included` array.
     case done(refused: [Int: String] = [:])
-    /// The receiver asks for a pause, of this many ms if it says so.
+    /// The receiver asks for a pause. The value is the requested delay in ms, if it gave one.
     case slowDown(Int64?)
-    /// The receiver did not accept the request, and may accept it later.
+    /// The receiver did not accept the request, but may accept it later.
     case unavailable(String)
     /// It is unknown whether the receiver accepted the request.
     case unknown(String)
@@ -43,7 +44,7 @@ package enum Verdict: Sendable, Equatable {
 }
 
 package struct KindTraits: Sendable {
-    /// The most messages in one request.
+    /// The maximum number of messages per request.
     package var batchSize = 1
     /// The receiver's limit in requests per second, if it has one.
     package var rate: Double?
@@ -57,20 +58,20 @@ package struct KindTraits: Sendable {
 
 package protocol DestinationKind: Sendable {
     static var traits: KindTraits { get }
-    /// `count` is the number of messages that the request included.
+    /// Classifies a response. `count` is the number of messages in the request.
     static func verdict(on response: WebPool.Response, count: Int, now: Int64) -> Verdict
 }
 
 /// A kind of destination that receives every event individually, not as a summary.
 package protocol EventKind: DestinationKind {
-    /// Builds a request for the first message and for any others that fit, and returns their indices. The messages belong
-    /// to different customers. `now` is in ms since 1970.
+    /// Builds a request for the first message and for any others that fit, and returns their indices. Each message
+    /// belongs to a different customer. `now` is in ms since 1970.
     static func request(
         for messages: [Message], to destination: Destination, now: Int64
     ) -> (request: WebPool.Request, included: [Int])
 }
 
-/// A kind of destination that people read, and that therefore gets summaries.
+/// A kind of destination that is read by people, and so receives summaries.
 package protocol ChatKind: DestinationKind {
     static func request(for digest: ChatDigest, to destination: Destination, now: Int64) -> WebPool.Request
 }
@@ -98,7 +99,8 @@ package enum KindName: String, Sendable, CaseIterable {
 }
 
 extension Verdict {
-    /// Returns what a status means for every receiver, or nil for 2xx, whose body each kind judges.
+    /// Creates the verdict that an HTTP status implies for any receiver. Returns nil for 2xx, where each kind must
+    /// inspect the body.
     init?(status response: WebPool.Response) {
         let text = response.summary
         switch response.status {
@@ -107,7 +109,7 @@ extension Verdict {
         case 410: self = .gone(text)
         case 300..<400, 401, 403, 404, 405, 407: self = .misconfigured(text)
         case 408, 425, 500, 503: self = response.retryAfter.map { .slowDown($0) } ?? .unavailable(text)
-        // A gateway uses the other 5xx codes when it has lost the receiver's response.
+        // The other 5xx codes may come from a gateway that lost the receiver's response.
         case 501...: self = .unknown(text)
         default: self = .refused(text)
         }

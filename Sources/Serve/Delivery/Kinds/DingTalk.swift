@@ -1,4 +1,4 @@
-// The destination kind `dingtalk`: digests (summaries of events) for a DingTalk group's custom robot.
+// The `dingtalk` destination kind: digests (summaries of events) for a DingTalk group's custom robot.
 import HTTPClient
 
 enum DingTalk: ChatKind {
@@ -20,7 +20,7 @@ enum DingTalk: ChatKind {
         verdict(on: response, member: "errcode") { code in
             switch code {
             case -1: .unavailable(response.summary)
-            // DingTalk blocks a robot for ten minutes once it has sent too fast.
+            // DingTalk blocks a robot for ten minutes after it exceeds the rate limit.
             case 410100, 130101: .slowDown(max(600_000, response.retryAfter ?? 0))
             // The signature, time, keyword or address is wrong, or the token, group or robot is gone.
             case 310000, 300005, 400013, 400101, 400102, 400106: .misconfigured(response.summary)

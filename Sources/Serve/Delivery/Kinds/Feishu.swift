@@ -1,4 +1,4 @@
-// The destination kind `feishu`: digests (summaries of events) for a custom bot in a Feishu or Lark group.
+// The `feishu` destination kind: digests (summaries of events) for a custom bot in a Feishu or Lark group.
 import HTTPClient
 
 enum Feishu: ChatKind {
@@ -7,7 +7,7 @@ enum Feishu: ChatKind {
     static func request(for digest: ChatDigest, to destination: Destination, now: Int64) -> WebPool.Request {
         var signature = ""
         if let secret = destination.secrets.first?.revealed() {
-            // The time and the secret together are the key, and the message is empty.
+            // The HMAC key is the timestamp plus the secret, and the signed message is empty.
             let sign = Signing.base64(Signing.hmacSHA256(key: Array("\(now / 1_000)\n\(secret)".utf8)))
             signature = #""timestamp":"\#(now / 1_000)","sign":"\#(sign)","#
         }

@@ -1,5 +1,5 @@
-// The destination kind `klaviyo`: events go to the bulk event API, and profile updates without an event to the bulk
-// profile import.
+// The `klaviyo` destination kind. Events go to the bulk event API. Profile updates that have no event go to the bulk
+// profile import API.
 import HTTPClient
 import Model
 

@@ -2,20 +2,20 @@
 import HTTPClient
 import Intake
 
-/// All messages of a batch need the same operations: a profile update, an event, or both. So the nth update and the nth
+/// All messages in a batch need the same operations: a profile update, an event, or both. So the nth update and the nth
 /// event both belong to the nth message, and the index in a vendor's error identifies the message.
 struct MarketingBatch {
-    /// The JSON of a message's profile update and of its event.
+    /// The JSON for a message's profile update and for its event.
     typealias Operations = (profile: String?, event: String?)
 
     private(set) var included: [Int] = []
     private(set) var profiles: [String] = []
     private(set) var events: [String] = []
 
-    /// The room for the JSON around the operations, in bytes.
+    /// The space reserved for the JSON envelope around the operations, in bytes.
     private static let envelopeSize = 200
 
-    /// Takes the first message, and the following ones that need the same operations, until a limit is reached.
+    /// Starts with the first message, then adds later messages that need the same operations until a limit is reached.
     init(
         _ messages: [Message], to destination: Destination, operationLimit: Int, byteLimit: Int,
         operations: (MarketingEvent) -> Operations
@@ -31,8 +31,8 @@ struct MarketingBatch {
                 return
             }
             let (profile, event) = operations(parsed)
-            let isSameSort = (profile == nil) == profiles.isEmpty && (event == nil) == events.isEmpty
-            guard index == 0 || isSameSort else { continue }
+            let needsSameOperations = (profile == nil) == profiles.isEmpty && (event == nil) == events.isEmpty
+            guard index == 0 || needsSameOperations else { continue }
             let added = [profile, event].compactMap(\.self)
             size += added.reduce(0) { $0 + $1.utf8.count + 1 }
             guard index == 0 || size <= byteLimit && profiles.count + events.count + added.count <= operationLimit
@@ -43,12 +43,12 @@ struct MarketingBatch {
         }
     }
 
-    /// The body that Customer.io and Segment take. All profile updates come before the events.
+    /// The request body for Customer.io and Segment. All profile updates come before the events.
     var body: [UInt8] { Array(#"{"batch":[\#((profiles + events).joined(separator: ","))]}"#.utf8) }
 }
 
 extension Destination {
-    /// Returns the configured URL, or else the vendor's, without trailing slashes.
+    /// Returns the configured URL, or the vendor's default, without trailing slashes.
     func baseURL(default vendorURL: String) -> String {
         var base = url?.revealed() ?? vendorURL
         while base.hasSuffix("/") { base.removeLast() }
@@ -67,8 +67,8 @@ extension WebPool.Response {
 }
 
 extension Node {
-    /// Returns the entries of the member `errors`. Each has the integer in its member `indexName`, if there is one, and
-    /// the strings in its members `textNames`.
+    /// Returns the entries of the `errors` array. An entry's `index` comes from the member named `indexName`, if
+    /// present. Its `text` joins the string members named in `textNames`.
     func errors(indexName: StaticString, textNames: [StaticString]) -> [(index: Int?, text: String)] {
         guard let list = member("errors"), list.isArray else { return [] }
         return list.children.map { error in

@@ -1,10 +1,11 @@
-// Turns an event into what every marketing system gets: an event name, flat event properties and flat profile properties.
+// Converts an event into the form that all marketing systems receive: an event name, flat event properties and flat
+// profile properties.
 import Codec
 import Intake
 import Model
 
 extension KindName {
-    /// The values that `id_is` may have, with the default first. Only marketing systems have any.
+    /// The allowed values of `id_is`, with the default first. The list is empty unless the kind is a marketing system.
     package var identifiers: [String] {
         switch self {
         case .klaviyo: ["external_id", "email", "phone_number"]
@@ -24,9 +25,9 @@ struct MarketingEvent {
     let name: String
     /// The JSON member that identifies the customer, such as `"external_id":"c7"`.
     let identity: String
-    /// The JSON members of the event's properties, without braces. It is nil if no event is to be recorded.
+    /// The event's properties as JSON members without braces, or nil if no event should be recorded.
     let properties: String?
-    /// The JSON members of the profile's properties, without braces. It is nil if the profile is to stay as it is.
+    /// The profile's properties as JSON members without braces, or nil if the profile should not change.
     let profile: String?
 
     private typealias Property = (name: String, value: OutputEvent.Scalar)
@@ -59,11 +60,11 @@ struct MarketingEvent {
             ? Self.members(Self.profile(of: event, measures, tags: destination.tags)) : nil
     }
 
-    /// Returns the RFM values and the scores, which have the same names and types in a sync (the profiles that
-    /// `rfmd deliver sync` sends) and in every later event.
+    /// Returns the RFM values and the scores. They have the same names and types in a sync as in every later event. A
+    /// sync is the set of profiles that `rfmd deliver sync` sends.
     private static func measures(of event: OutputEvent) -> [Property] {
         event.fields.compactMap { field in
-            // An event has the values in `values`, and a sync has them at the top.
+            // An event nests these fields under `values`, whereas a sync has them at the top level.
             let path = field.path.first == "values" ? Array(field.path.dropFirst()) : field.path
             if path == ["recency"] { return ("recency", number(field.value)) }
             guard path.count == 2 else { return nil }
@@ -104,7 +105,7 @@ struct MarketingEvent {
         return all.map { ("rfm_\($0.name)", $0.value) }
     }
 
-    /// Returns whether the name of a ladder (segmentation) could also be that of another profile property.
+    /// Returns whether the name of a ladder (segmentation) could collide with another profile property.
     private static func isReserved(_ name: String) -> Bool {
         let parts = name.split(separator: "_")
         let isWindow = parts.count == 2 && ["orders", "spend"].contains(parts[0]) && parts[1].first?.isNumber == true
@@ -139,7 +140,7 @@ struct MarketingEvent {
 }
 
 extension String {
-    /// The text as a JSON string, with its quotes.
+    /// The text as a quoted JSON string.
     var quotedJSON: String {
         let buffer = ByteBuffer(capacity: utf8.count + 2)
         buffer.appendJSON(self)

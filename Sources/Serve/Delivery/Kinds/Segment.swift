@@ -1,10 +1,10 @@
-// The destination kind `segment`: batches of identify and track calls for Segment's HTTP API, which RudderStack and
-// Dittofeed share.
+// The `segment` destination kind: batches of identify and track calls for Segment's HTTP API, which RudderStack and
+// Dittofeed also implement.
 import HTTPClient
 import Model
 
 package enum Segment: EventKind {
-    /// A message is at most two calls, so this batch size and rate stay within 1,000 calls a second.
+    /// A message needs at most two calls, so this batch size and rate stay within 1,000 calls a second.
     package static let traits = KindTraits(
         batchSize: 250, rate: 2, concurrency: 2, deduplicatesEvents: true, keepsProfiles: true)
 
@@ -14,7 +14,7 @@ package enum Segment: EventKind {
         let batch = MarketingBatch(messages, to: destination, operationLimit: 2_500, byteLimit: 500_000) { event in
             // With `active: false`, a call does not count as a visit by the customer.
             let common = #"\#(event.identity),"timestamp":"\#(CivilTime.text(event.time))","context":{"active":false}"#
-            // The two calls need different ids, or the second would be dropped as a repeat.
+            // The two calls need different ids, or the second would be dropped as a duplicate.
             let identify = event.profile.map {
                 #"{"type":"identify","messageId":\#((event.id + "-profile").quotedJSON),\#(common),"traits":{\#($0)}}"#
             }
@@ -26,7 +26,7 @@ package enum Segment: EventKind {
             }
             return (identify, track)
         }
-        // Dittofeed's write key is a whole header value, and its batch path is not Segment's.
+        // Dittofeed's write key is a complete header value, and its batch path differs from Segment's.
         let (key, base) = (destination.key?.revealed() ?? "", destination.baseURL(default: "https://api.segment.io"))
         let authorization = key.hasPrefix("Basic ") ? key : "Basic \(Signing.base64(Array("\(key):".utf8)))"
         let url = base.hasSuffix("/batch") ? base : base + (base.hasSuffix("/v1") ? "/batch" : "/v1/batch")
@@ -35,7 +35,7 @@ package enum Segment: EventKind {
     }
 
     package static func verdict(on response: WebPool.Response, count: Int, now: Int64) -> Verdict {
-        // A wrong write key is not the fault of the messages, even if its status is 400.
+        // A wrong write key is a configuration error rather than a bad message, even though the status is 400.
         if response.status == 400 && response.summary.lowercased().contains("write key") {
             return .misconfigured(response.summary)
         }

@@ -1,9 +1,9 @@
-// The hashes and encodings with which requests are signed and authorised.
+// The hashes and encodings used to sign and authenticate requests.
 import CCrypto
 import CSodium
 
 enum Signing {
-    /// Returns the HMAC-SHA256 of the parts, one after another.
+    /// Returns the HMAC-SHA256 of the concatenated parts.
     static func hmacSHA256(key: [UInt8], _ parts: [UInt8]...) -> [UInt8] {
         let message = parts.reduce(into: []) { $0 += $1 }
         var hash = [UInt8](repeating: 0, count: 32)
@@ -18,7 +18,7 @@ enum Signing {
         return String(decoding: text.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
     }
 
-    /// Decodes base64 with or without padding. Returns nil if the text is something else.
+    /// Decodes base64 with or without padding. Returns nil if the text is not valid base64.
     static func bytes(base64 text: some Collection<UInt8>) -> [UInt8]? {
         var digits = text.map { CChar(bitPattern: $0) }
         while digits.last == CChar(UInt8(ascii: "=")) { digits.removeLast() }

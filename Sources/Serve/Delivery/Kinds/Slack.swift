@@ -1,16 +1,17 @@
-// The destination kind `slack`: digests (summaries of events) for a Slack incoming webhook.
+// The `slack` destination kind: digests (summaries of events) for a Slack incoming webhook.
 import HTTPClient
 
 enum Slack: ChatKind {
     static let traits = KindTraits(rate: 1, deduplicatesEvents: false)
-    /// The most characters in a section. They are counted in UTF-16 and after escaping, which is the strictest reading.
+    /// The maximum number of characters in a section. They are counted as UTF-16 code units after escaping, which is
+    /// the strictest interpretation of Slack's limit.
     private static let sectionLimit = 3_000
 
     static func request(for digest: ChatDigest, to destination: Destination, now: Int64) -> WebPool.Request {
         let words = ChatWording(destination: destination)
         let text = digest.text(for: destination, limit: sectionLimit, includesLink: false) { escaped($0).utf16.count }
         var blocks = #"{"type":"section","text":{"type":"plain_text","text":\#(quoted(escaped(text))),"emoji":false}}"#
-        // Plain text cannot hold a link, so the link has a section of its own.
+        // Plain text cannot hold a link, so the link gets its own section.
         let link = destination.cockpitLink.map { "<\(escaped($0).replacing("|", with: "%7C"))|\(words.linkLabel)>" }
         if let link, link.utf16.count <= sectionLimit {
             blocks += #",{"type":"section","text":{"type":"mrkdwn","text":\#(quoted(link)),"verbatim":true}}"#

@@ -1,4 +1,4 @@
-// The destination kind `wecom`: digests (summaries of events) for a WeCom group's robot.
+// The `wecom` destination kind: digests (summaries of events) for a WeCom group's robot.
 import HTTPClient
 
 enum WeCom: ChatKind {

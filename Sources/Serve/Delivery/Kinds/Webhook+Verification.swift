@@ -1,9 +1,9 @@
-// The receiver's side of Standard Webhooks, which the demo's receiver uses.
+// Verifies Standard Webhooks signatures on the receiving side. The demo receiver uses this.
 import CSodium
 
 extension Webhook {
-    /// Returns whether a request was signed with `secret` within five minutes of `now`, which is in ms. The names of the
-    /// headers must be in lower case.
+    /// Returns whether a request was signed with `secret` within five minutes of `now`, which is in ms. Header names
+    /// must be lowercase.
     package static func isAuthentic(headers: [String: String], body: [UInt8], secret: Secret, now: Int64) -> Bool {
         guard let key = key(of: secret), let id = headers["webhook-id"], let timestamp = headers["webhook-timestamp"],
             let seconds = Int64(timestamp), (now / 1_000 - 300...now / 1_000 + 300).contains(seconds)

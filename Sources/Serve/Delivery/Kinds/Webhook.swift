@@ -1,10 +1,10 @@
-// The destination kind `webhook`: one CloudEvent per request, signed as Standard Webhooks 1.0.0 specifies.
+// The `webhook` destination kind: one CloudEvent per request, signed according to Standard Webhooks 1.0.0.
 import HTTPClient
 
 package enum Webhook: EventKind {
     package static let traits = KindTraits(concurrency: 16, deduplicatesEvents: true)
 
-    /// Returns the key in a secret of the form `whsec_BASE64`, or nil if it has another form.
+    /// Extracts the key from a secret of the form `whsec_BASE64`. Returns nil if the secret is malformed.
     package static func key(of secret: Secret) -> [UInt8]? {
         let (text, prefix) = (Array(secret.revealed().utf8), "whsec_".utf8)
         return Signing.bytes(base64: text.dropFirst(text.starts(with: prefix) ? prefix.count : 0)).flatMap {
@@ -28,7 +28,7 @@ package enum Webhook: EventKind {
         return (WebPool.Request(url: destination.url?.revealed() ?? "", headers: headers, body: body), [0])
     }
 
-    /// Returns the event, with the contact as the first member of its `data` if one was looked up.
+    /// Returns the event's JSON. If a contact was looked up, it is inserted as the first member of `data`.
     private static func body(of message: Message, to destination: Destination) -> [UInt8] {
         // Quotes inside a string are escaped, so the first match is the member's name.
         guard let contact = message.contact, let attribute = destination.contact?.attribute,

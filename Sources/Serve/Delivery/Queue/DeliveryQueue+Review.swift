@@ -8,18 +8,19 @@ package struct StoredMessage: Sendable, Equatable {
     package var id: String
     package var type: String
     package var customer: String
-    /// When it was queued, and when its next attempt is due or else 0, in ms.
+    /// When the message was queued, in ms.
     package var queuedAt: Int64
+    /// When the next attempt is due, in ms, or 0 if none is scheduled.
     package var due: Int64
     package var attempts: Int64
-    /// Why its last attempt failed. It is empty if there was none.
+    /// Why the last attempt failed, or an empty string if there has been no attempt.
     package var reason: String
     package var body: [UInt8]
 }
 
 extension DeliveryQueue {
-    /// Calls `body` with each stored message in order, until it returns false. Unless `includesOpen` is set, these are only
-    /// the messages that were refused or are in doubt.
+    /// Calls `body` with each stored message in order, until `body` returns false. Refused and in-doubt messages are
+    /// always visited, and open messages only if `includesOpen` is set.
     package func forEachMessage(includesOpen: Bool, _ body: (StoredMessage) -> Bool) throws(DatabaseFailure) {
         var last: Int64 = 0
         while true {
@@ -45,11 +46,11 @@ extension DeliveryQueue {
         }
     }
 
-    /// Queues refused and in-doubt messages again with their original ids, behind their customers' open messages. Returns
-    /// how many there were among `numbers`.
+    /// Requeues the refused and in-doubt messages among `numbers`, and returns how many were requeued. Each keeps its
+    /// original id and goes behind its customer's open messages.
     package func retry(_ numbers: [Int64], now: Int64) throws(DatabaseFailure) -> Int {
         try removeSetAside(numbers) { database, counts, number throws(DatabaseFailure) in
-            // A later event may have updated the profile since, and an old one must not undo that.
+            // A later event may have updated the profile in the meantime, and the retried event must not overwrite it.
             try database.run(
                 """
                 INSERT INTO messages SELECT NULL, customer_hash, -1, 0, 0, ?,
@@ -60,13 +61,13 @@ extension DeliveryQueue {
         }
     }
 
-    /// Deletes refused and in-doubt messages. Returns how many there were among `numbers`.
+    /// Deletes the refused and in-doubt messages among `numbers`, and returns how many were deleted.
     package func discard(_ numbers: [Int64]) throws(DatabaseFailure) -> Int {
         try removeSetAside(numbers) { _, counts, _ in counts.discarded += 1 }
     }
 
-    /// Ends the destination's pause and makes all waiting messages due. A pause whose length the receiver specified is
-    /// not ended. A running sender notices it within a second.
+    /// Ends the destination's pause and makes all waiting messages due. A delay requested by the receiver still
+    /// applies. A running sender notices the change within a second.
     package func resume(now: Int64) throws(DatabaseFailure) {
         try makeAllDue()
         try set(.goneAt, to: nil)
@@ -74,7 +75,7 @@ extension DeliveryQueue {
     }
 
     private func removeSetAside(
-        _ numbers: [Int64], _ before: (Database, inout QueueCounts, Int64) throws(DatabaseFailure) -> Void
+        _ numbers: [Int64], _ willRemove: (Database, inout QueueCounts, Int64) throws(DatabaseFailure) -> Void
     ) throws(DatabaseFailure) -> Int {
         var removed = 0
         for start in stride(from: 0, to: numbers.count, by: 1_000) {
@@ -83,7 +84,7 @@ extension DeliveryQueue {
                     let found = try database.number(
                         "SELECT state FROM messages WHERE number = ? AND state > 2", .number(number))
                     guard let state = found.flatMap(MessageState.init) else { continue }
-                    try before(database, &counts, number)
+                    try willRemove(database, &counts, number)
                     try database.run("DELETE FROM messages WHERE number = ?", .number(number))
                     counts[state] -= 1
                     removed += 1

@@ -1,5 +1,5 @@
-// Hands a queue's messages to the sender, and records what became of them. A message is open while it is waiting or
-// being sent. The numbers for `state` in the SQL are the raw values of `MessageState`.
+// Hands a queue's messages to the sender, and records their outcomes. A message is open while it is waiting or being
+// sent. The `state` literals in the SQL are the raw values of `MessageState`.
 import History
 
 /// A stored message that the sender is working on. It stays in the queue until `settle` records its outcome.
@@ -7,9 +7,9 @@ struct Claim: Sendable {
     var number: Int64
     var customerHash: Int64
     var attempts: Int64
-    /// Its state in the queue.
+    /// The message's state in the queue.
     var state: MessageState
-    /// Whether it is a playbook's action, which can become stale. The withdrawal of an action does not count as one.
+    /// Whether the message is a playbook action, which can become stale. This is false for a withdrawal.
     var isAction = false
     var queuedAt: Int64 = 0
     var isErasedEvent = false
@@ -19,9 +19,9 @@ struct Claim: Sendable {
 /// The outcome of an attempt to send a message.
 enum DeliveryOutcome: Sendable {
     case done
-    /// The message turned out not to be for this receiver.
+    /// The message turned out not to apply to this receiver.
     case skipped
-    /// The message stays open, and is sent again from `due` on.
+    /// The message stays open, and is retried at or after `due`.
     case later(due: Int64, attempts: Int64, reason: String)
     case refused(String)
     case inDoubt(String)
@@ -32,8 +32,8 @@ extension DeliveryQueue {
 
     static let claimColumns =
         "number, customer_hash, attempts, sends_event, updates_profile, id, body, type, queued_at, customer"
-    /// The most new messages that one call blocks behind an earlier message of their customer. This bounds the call's
-    /// duration.
+    /// The maximum number of new messages that one call marks as blocked behind an earlier message for the same
+    /// customer. This bounds the call's duration.
     private static let maxBlockedPerCall = 20_000
 
     static func claimed(_ row: Database.Row) -> Claimed {
@@ -47,16 +47,16 @@ extension DeliveryQueue {
         return (claim, message)
     }
 
-    /// Returns up to `limit` messages that may be sent now, each for a different customer. `held` lists the messages
-    /// that the sender is already working on, and maps each one's number to its customer's hash.
+    /// Returns up to `limit` messages that may be sent now, each for a different customer. `held` contains the messages
+    /// that the sender is already working on, as a map from message number to customer hash.
     func ready(
         now: Int64, limit: Int, except held: [Int64: Int64], prefersUntried: Bool = false
     ) throws(DatabaseFailure) -> [Claimed] {
-        // Untried messages have `due` 0. They normally come last, because they would starve the others.
+        // Untried messages have `due` 0. They normally come last, because they would otherwise starve the retries.
         let failed = 1...max(1, now)
         var found = prefersUntried ? [] : try ready(due: failed, limit: limit, except: held)
         found += try ready(due: 0...0, limit: limit - found.count, except: held)
-        found += try new(limit: limit - found.count, except: held)
+        found += try newMessages(limit: limit - found.count, except: held)
         if prefersUntried { found += try ready(due: failed, limit: limit - found.count, except: held) }
         return found
     }
@@ -76,9 +76,9 @@ extension DeliveryQueue {
         }
     }
 
-    /// Goes through the new messages in order. It returns those that are their customer's first open one, and blocks the
-    /// others. Most messages are thus written only twice: when they are added, and when they are deleted.
-    private func new(limit: Int, except held: [Int64: Int64]) throws(DatabaseFailure) -> [Claimed] {
+    /// Scans the new messages in order. Returns each message that is first in line for its customer, and marks the
+    /// others as blocked. Most messages are thus written only twice: when they are added, and when they are deleted.
+    private func newMessages(limit: Int, except held: [Int64: Int64]) throws(DatabaseFailure) -> [Claimed] {
         var (found, blocked, busyCustomers) = ([Claimed](), [Int64](), Set(held.values))
         var (last, hasMore) = (Int64(0), true)
         while hasMore && found.count < limit && blocked.count < DeliveryQueue.maxBlockedPerCall {
@@ -111,8 +111,9 @@ extension DeliveryQueue {
         return found
     }
 
-    /// Calls `body` with the oldest `limit` waiting messages of all customers, in order, and returns their claims. It
-    /// leaves out actions, and the messages for which `body` returns false. No message may be in the state `sending`.
+    /// Calls `body` with the oldest `limit` waiting messages of all customers, in order, and returns their claims.
+    /// Actions are skipped, and messages for which `body` returns false are left out of the result. The caller must
+    /// ensure that no message is in the `sending` state.
     func forEachWaiting(limit: Int, _ body: ([UInt8]) -> Bool) throws(DatabaseFailure) -> [Claim] {
         try reading { database throws(DatabaseFailure) in
             var claims: [Claim] = []
@@ -128,7 +129,7 @@ extension DeliveryQueue {
         }
     }
 
-    /// Returns when the oldest open message was queued, in ms. An action that waits for the end of the quiet hours is not
+    /// Returns when the oldest open message was queued, in ms. An action that is waiting for quiet hours to end is not
     /// overdue, so it is left out.
     package func oldestQueuedAt(now: Int64) throws(DatabaseFailure) -> Int64? {
         try reading { database throws(DatabaseFailure) in
@@ -138,7 +139,7 @@ extension DeliveryQueue {
         }
     }
 
-    /// Returns when the oldest open message that is not an action was queued, in ms.
+    /// Returns when the oldest open message was queued, in ms, ignoring actions.
     func oldestEventQueuedAt() throws(DatabaseFailure) -> Int64? {
         try reading { database throws(DatabaseFailure) in
             try database.number(
@@ -193,8 +194,8 @@ extension DeliveryQueue {
         }
     }
 
-    /// Marks as in doubt the messages that were in flight when the previous sender process ended, and returns their
-    /// number. Waiting messages become due, because their cause may have been fixed.
+    /// Finds the messages that were in flight when the previous sender process ended, marks them as in doubt, and
+    /// returns their count. Waiting messages become due immediately, because whatever delayed them may have been fixed.
     func recover() throws(DatabaseFailure) -> Int {
         let claims = try reading { database throws(DatabaseFailure) in
             var claims: [Claim] = []
@@ -204,7 +205,7 @@ extension DeliveryQueue {
             }
             return claims
         }
-        try settle(claims.map { ($0, .inDoubt("the sender stopped before the response came")) })
+        try settle(claims.map { ($0, .inDoubt("the sender stopped before the response arrived")) })
         try makeAllDue()
         return claims.count
     }

@@ -1,6 +1,5 @@
-// One destination's queue: an SQLite file with its messages and with the offsets up to which they were read. The sender
-// process and the `rfmd deliver` subcommands may have it open at the same time. docs/development/formats/queue.md
-// describes the file.
+// One destination's queue: an SQLite file that holds its messages and its consumer offsets. The sender process and the
+// `rfmd deliver` subcommands may have it open at the same time. docs/development/formats/queue.md describes the file.
 import Glibc
 import History
 import Model
@@ -14,8 +13,8 @@ package final class DeliveryQueue: Sendable {
         package var type: String
         /// The customer's id. It is empty for an alert.
         package var customer: String
-        /// The action (a playbook's request to contact a customer) or the withdrawal that the event carries, if any. A
-        /// withdrawal without `sendsEvent` cancels its action, and is never queued itself.
+        /// The action or withdrawal that the event carries, if any. An action is a playbook's request to contact a
+        /// customer. A withdrawal without `sendsEvent` cancels its action, and is never queued itself.
         var action: OutputEvent.Action?
 
         package init(_ event: OutputEvent, body: [UInt8], sendsEvent: Bool = true, updatesProfile: Bool = false) {
@@ -24,8 +23,8 @@ package final class DeliveryQueue: Sendable {
             action = event.action
         }
 
-        /// Messages with the same hash are sent in order. Each playbook's actions are ordered separately, so that an
-        /// action that waits holds up none of the customer's other events.
+        /// Messages with the same hash are sent in order. Each playbook's actions are ordered separately, so that a
+        /// waiting action does not hold up the customer's other events.
         fileprivate var customerHash: Int64 {
             let key = action.map { "\(customer)\0\($0.route.playbook)" } ?? customer
             return Int64(bitPattern: Digest(of: Array(key.utf8)).low)
@@ -34,11 +33,12 @@ package final class DeliveryQueue: Sendable {
 
     package let path: String
     private let database: Mutex<Database>
-    /// A lock on this file keeps new events out while `rfmd deliver sync` queues the customers' profiles.
+    /// A lock on this file prevents new events from being queued while `rfmd deliver sync` queues the customers'
+    /// profiles.
     private let readingLock: Int32
 
-    // States below 3 are open, which means waiting or being sent (see MessageState). New messages are not in the index
-    // of customers, because writing to its scattered pages would cost more than sending them.
+    // States below 3 are open, which means waiting or being sent (see MessageState). New messages are left out of the
+    // `customers` index, because writing to its scattered pages would cost more than sending them.
     private static let schema = """
         CREATE TABLE messages (number INTEGER PRIMARY KEY AUTOINCREMENT, customer_hash INTEGER, state INTEGER, due INTEGER,
             attempts INTEGER, queued_at INTEGER, sends_event INTEGER, updates_profile INTEGER, reason TEXT, id TEXT,
@@ -62,8 +62,8 @@ package final class DeliveryQueue: Sendable {
     /// Returns the path of a destination's queue.
     package static func path(of destination: String, in folder: String) -> String { "\(folder)/\(destination).db" }
 
-    /// Opens the queue, and creates it if it does not exist. With `overwritesDeleted`, SQLite overwrites deleted rows,
-    /// which the erasure of customers requires.
+    /// Opens the queue, creating it if necessary. With `overwritesDeleted`, SQLite overwrites deleted rows, as customer
+    /// erasure requires.
     package init(_ path: String, overwritesDeleted: Bool = false) throws(DatabaseFailure) {
         self.path = path
         database = Mutex(try DeliveryQueue.open(path, overwritesDeleted))
@@ -95,7 +95,7 @@ package final class DeliveryQueue: Sendable {
         try database.withLock { database throws(DatabaseFailure) in try body(database) }
     }
 
-    /// Runs `body` in a transaction, and stores the counts as it leaves them. If `isDurable` is set, the transaction is on
+    /// Runs `body` in a transaction, and then stores the updated counts. If `isDurable` is set, the transaction is on
     /// disk when this returns.
     func writing<Result: Sendable>(
         isDurable: Bool = false, _ body: (Database, inout QueueCounts) throws(DatabaseFailure) -> Result
@@ -123,12 +123,12 @@ package final class DeliveryQueue: Sendable {
     /// Returns the next offset to read in each partition. Partition -1 marks a topic that did not exist yet.
     package func offsets() throws(DatabaseFailure) -> [TopicPartition: Int64] { try offsets(in: "offsets") }
 
-    /// Returns the offsets below which the last sync already includes every event. A sync queues the current profile of
-    /// every customer.
+    /// Returns the offsets at which the last sync was taken. The sync already reflects every event below them. A sync
+    /// queues the current profile of every customer.
     func syncedOffsets() throws(DatabaseFailure) -> [TopicPartition: Int64] { try offsets(in: "synced_offsets") }
 
-    /// Records that the profiles which follow include every event below `offsets`. Topics that the destination has not
-    /// read before are read from there.
+    /// Records that the profiles about to be queued reflect every event below `offsets`. Topics that the destination
+    /// has not read before start at those offsets.
     package func beginSync(at offsets: [TopicPartition: Int64], now: Int64) throws(DatabaseFailure) {
         let known = Set(try self.offsets().keys.map(\.topic))
         try writing { database, _ throws(DatabaseFailure) in
@@ -153,8 +153,8 @@ package final class DeliveryQueue: Sendable {
         }
     }
 
-    /// Adds messages together with the offsets that were reached, in one transaction. `skipped` is the number of records
-    /// that gave no message, and `lost` the number of offsets that were deleted before they were read.
+    /// Adds messages and advances the offsets in a single transaction. `skipped` is the number of records that produced
+    /// no message. `lost` is the number of offsets that were deleted before they were read.
     package func append(
         _ entries: [Entry], skipped: Int = 0, lost: Int64 = 0, offsets: [TopicPartition: Int64] = [:], now: Int64
     ) throws(DatabaseFailure) {
@@ -180,7 +180,8 @@ package final class DeliveryQueue: Sendable {
         }
     }
 
-    /// Forgets the offsets of all other topics, so that a topic which is wanted again later does not resume far back.
+    /// Deletes the offsets of all topics except `topics`, so that a topic that is added back later does not resume from
+    /// a stale offset.
     func keepOffsets(of topics: Set<String>) throws(DatabaseFailure) {
         let others = Set(try offsets().keys.map(\.topic)).subtracting(topics)
         try reading { database throws(DatabaseFailure) in
@@ -188,8 +189,8 @@ package final class DeliveryQueue: Sendable {
         }
     }
 
-    /// Runs `body` while the sender queues no event. A customer's state that `body` fetches and queues is therefore newer
-    /// than every event before it in the queue, and no later event can overtake it.
+    /// Runs `body` while the sender is blocked from queuing events. Any customer state that `body` fetches and queues
+    /// is therefore newer than every event ahead of it in the queue, and no later event can overtake it.
     package func withReadingPaused<Result, Failure: Error>(_ body: () throws(Failure) -> Result) throws(Failure)
         -> Result
     {
@@ -198,7 +199,7 @@ package final class DeliveryQueue: Sendable {
         return try body()
     }
 
-    /// Runs `body` and returns true, unless another process has paused the reading.
+    /// Runs `body` and returns true, unless another process has paused reading.
     func unlessPaused<Failure: Error>(_ body: () throws(Failure) -> Void) throws(Failure) -> Bool {
         guard flock(readingLock, LOCK_SH | LOCK_NB) == 0 else { return false }
         defer { flock(readingLock, LOCK_UN) }
@@ -208,16 +209,17 @@ package final class DeliveryQueue: Sendable {
 
     // MARK: Facts
 
-    /// A number that outlasts a restart. Times are in ms since 1970.
+    /// A stored number that survives restarts. Times are in ms since 1970.
     package enum Fact: String, Sendable {
         /// No request may start before this time.
         case notBefore = "not_before"
         case lastDigestAt = "last_digest_at"
         case lastActionDigestAt = "last_action_digest_at"
-        /// When the first and the last record of the latest run of late records on the topic of actions were read.
+        /// When the most recent run of late records on the actions topic began.
         case lateSince = "late_since"
+        /// When the most recent late record was read.
         case lateAt = "late_at"
-        /// When the receiver answered 410. Nothing is sent until `resume` is called.
+        /// When the receiver responded with 410. Nothing is sent until `resume` is called.
         case goneAt = "gone_at"
         /// When `resume` was last called.
         case resumedAt = "resumed_at"
@@ -242,7 +244,7 @@ package final class DeliveryQueue: Sendable {
         }
     }
 
-    /// Gives some of the file's free pages back to the file system.
+    /// Releases some of the file's free pages to the file system.
     func shrink() throws(DatabaseFailure) {
         try reading { database throws(DatabaseFailure) in
             if try database.number("PRAGMA freelist_count") ?? 0 > 256 {
@@ -264,14 +266,14 @@ extension Database {
     fileprivate func counts() throws(DatabaseFailure) -> QueueCounts {
         var counts = QueueCounts()
         try run("SELECT \(DeliveryQueue.countColumns) FROM counts") { row in
-            for (column, each) in QueueCounts.all.enumerated() {
-                counts[keyPath: each.count] = row.number(Int32(column))
+            for (column, field) in QueueCounts.all.enumerated() {
+                counts[keyPath: field.count] = row.number(Int32(column))
             }
         }
         return counts
     }
 
-    /// Makes the first open message of a customer ready, if it is blocked and its number is above `after`.
+    /// Unblocks a customer's first open message, provided that its number is greater than `after`.
     func promoteNext(in customerHash: Int64, after: Int64 = 0) throws(DatabaseFailure) {
         var first: (number: Int64, state: Int64)?
         try run(

@@ -1,13 +1,14 @@
-// The states of the messages in the delivery queue of a destination (a webhook, chat or marketing system), and how many
-// messages are in each.
+// The states of the messages in a destination's delivery queue, and the number of messages in each state. A destination
+// is a webhook, chat or marketing system.
 
-/// The state of a message that is stored. A message that is done, skipped, discarded, expired or withdrawn is only counted.
+/// The state of a stored message. Messages that are done, skipped, discarded, expired or withdrawn are counted but no
+/// longer stored.
 package enum MessageState: Int64, Sendable {
     /// The sender has not taken the message from the queue yet, or is making its first attempt.
     case new = -1
-    /// The message is the first of its customer that still has to be sent.
+    /// The message is next in line for its customer.
     case ready
-    /// The message waits for an earlier message of its customer.
+    /// The message is waiting behind an earlier message for the same customer.
     case blocked
     /// The message is part of a request that must not be repeated.
     case sending
@@ -24,7 +25,7 @@ package enum MessageState: Int64, Sendable {
 package struct QueueCounts: Sendable, Equatable {
     /// The records read from Kafka, and the profiles that `rfmd deliver sync` added.
     package var read: Int64 = 0
-    /// The records that the destination's filter left out, or that are not events of rfmd.
+    /// The records that the destination's filter left out, or that are not rfmd events.
     package var skipped: Int64 = 0
     package var waiting: Int64 = 0
     package var sending: Int64 = 0
@@ -33,17 +34,18 @@ package struct QueueCounts: Sendable, Equatable {
     package var inDoubt: Int64 = 0
     /// The messages that an operator deleted, and those about an erased customer.
     package var discarded: Int64 = 0
-    /// The actions (events of automated campaigns) that expired before the receiver had accepted them, and the events
-    /// that announce an erasure and could not be delivered in time.
+    /// The actions (automated campaign events) that expired before the receiver accepted them. Also counts erasure
+    /// events that could not be delivered in time.
     package var expired: Int64 = 0
-    /// The actions that were withdrawn before the receiver had accepted them.
+    /// The actions that were withdrawn before the receiver accepted them.
     package var withdrawn: Int64 = 0
-    /// The offsets that a topic's retention deleted before they were read. Some of them were transaction markers.
+    /// The offsets that a topic's retention deleted before they were read. This includes the offsets of transaction
+    /// markers.
     package var lost: Int64 = 0
 
     package init() {}
 
-    /// The number of messages that are stored.
+    /// The number of stored messages.
     package var stored: Int64 { waiting + sending + refused + inDoubt }
 
     /// Every count with its name, which is also its column in the queue's file.

@@ -1,5 +1,5 @@
 // Decides when the next request may be sent to a destination (a webhook, chat or marketing system), with rate limiting
-// and back-off. It reads no clock: all times are arguments, in ms.
+// and back-off. It never reads the clock. All times are passed in, in ms.
 
 /// Why a destination gets no requests, or only single probes.
 package enum Pause: Sendable, Equatable {
@@ -7,7 +7,7 @@ package enum Pause: Sendable, Equatable {
     case throttled
     case failing(String)
     case misconfigured(String)
-    /// The receiver answered 410. Only an operator can end this pause.
+    /// The receiver responded with 410. Only an operator can end this pause.
     case gone
 
     package var name: String {
@@ -19,7 +19,7 @@ package enum Pause: Sendable, Equatable {
         }
     }
 
-    /// What the receiver last answered, without secrets.
+    /// The receiver's last response, with secrets removed.
     package var reason: String? {
         switch self {
         case .failing(let text), .misconfigured(let text): text
@@ -29,11 +29,11 @@ package enum Pause: Sendable, Equatable {
 }
 
 struct Pace {
-    /// The least time between the starts of two requests.
+    /// The minimum interval between request starts.
     let spacing: Double
     private let concurrency: Int
-    /// The earliest start of the next request that the rate limit and any delay requested by the receiver allow. It
-    /// must survive a restart.
+    /// The earliest time at which the next request may start, given the rate limit and any delay requested by the
+    /// receiver. It must survive a restart.
     private(set) var notBefore: Double
     private(set) var pause: Pause?
     private var nextProbeAt: Int64 = 0
@@ -42,16 +42,16 @@ struct Pace {
     /// The hashes of the customers whose requests have failed since the last success.
     private var failedCustomers: Set<Int64> = []
 
-    /// One customer's message may fail for reasons of its own. Failures for this many customers in a row show that the
-    /// receiver itself is failing.
+    /// The number of customers whose requests must fail in a row before the receiver itself is considered to be
+    /// failing. A single failure may be specific to one customer's message.
     static let failuresBeforePause = 5
     private static let (firstDelay, longestProbeDelay, longestMessageDelay): (Int64, Int64, Int64) = (
         1_000, 300_000, 600_000
     )
     private static let (firstMisconfiguredDelay, longestWait): (Int64, Int64) = (60_000, 3_600_000)
 
-    /// `rate` is the limit in requests per second. The requests stay a tenth below it, because the network may bring two of
-    /// them closer together.
+    /// `rate` is the limit in requests per second. Requests are paced about 10% below it, because network jitter can
+    /// bunch them together.
     init(rate: Double?, concurrency: Int, notBefore: Int64, isGone: Bool, now: Int64) {
         (spacing, self.concurrency) = (rate.map { 1_100 / $0 } ?? 0, concurrency)
         // The clock may have been set back since the time was stored.
@@ -67,10 +67,10 @@ struct Pace {
 
     mutating func didStart(now: Int64) { if spacing > 0 { notBefore = max(notBefore, Double(now)) + spacing } }
 
-    /// Updates the pause from the result of a request for the customers with these hashes. `wasProbe` says whether the
-    /// request started during a pause.
+    /// Updates the pause state after a request completes. `customerHashes` identifies the customers in the request.
+    /// `wasProbe` says whether the request started during a pause.
     mutating func record(_ verdict: Verdict, customerHashes: some Sequence<Int64>, wasProbe: Bool, now: Int64) {
-        // A request that was under way when the pause began says nothing new.
+        // A request that was already in flight when the pause began provides no new information.
         let isNewInformation = pause == nil || wasProbe
         switch verdict {
         case .done, .refused:
@@ -96,7 +96,7 @@ struct Pace {
         }
     }
 
-    /// Starts no request for as long as the receiver has asked.
+    /// Holds back all requests for the delay that the receiver asked for.
     mutating func hold(for delay: Int64, now: Int64) {
         notBefore = max(notBefore, Double(now + min(max(delay, 1_000), Pace.longestWait)))
     }
@@ -106,11 +106,11 @@ struct Pace {
         (pause, nextProbeAt) = (reason, now + probeDelay)
     }
 
-    /// Ends the pause at an operator's request. A wait that the receiver asked for remains.
+    /// Ends the pause at an operator's request. A delay requested by the receiver still applies.
     mutating func resume() { (pause, probeDelay, failedCustomers) = (nil, 0, []) }
 
-    /// Returns the delay before a message is retried after the given attempt. `jitter` is from 0 to 1, and changes the
-    /// delay by up to 20 %.
+    /// Returns the delay before a message is retried after the given attempt. `jitter` ranges from 0 to 1, and varies
+    /// the delay by up to 20 %.
     static func delay(afterAttempt attempt: Int64, jitter: Double) -> Int64 {
         let delay = min(firstDelay << min(max(attempt - 1, 0), 20), longestMessageDelay)
         return Int64(Double(delay) * (0.8 + 0.4 * jitter))

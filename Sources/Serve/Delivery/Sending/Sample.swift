@@ -1,14 +1,14 @@
-// Sends the sample messages of `rfmd deliver test`, which are marked as tests, to a destination (a webhook, chat or
-// marketing system). This uses neither Kafka nor the delivery queue.
+// Sends the sample messages for `rfmd deliver test` to a destination (a webhook, chat or marketing system). The
+// messages are marked as tests. Sending them involves neither Kafka nor the delivery queue.
 import HTTPClient
 import Intake
 import Model
 
 extension Destination {
-    /// The customer that a sample is about.
+    /// The customer id used in sample messages.
     package static let sampleCustomer = "rfmd-test"
 
-    /// Sends one event of the type `rfm.test.v1`, and waits for the receiver's verdict. `now` is in ms since 1970.
+    /// Sends one `rfm.test.v1` event, and waits for the receiver's verdict. `now` is in ms since 1970.
     package func sendSample(now: Int64) -> Verdict {
         send(id: "test-\(now)", type: OutputEvent.testType, members: "", now: now)
     }
@@ -25,7 +25,7 @@ extension Destination {
         return send(id: "test-action-\(now)", type: OutputEvent.actionType, members: members, now: now)
     }
 
-    /// `members` is the JSON of further members of `data`, with a leading comma.
+    /// `members` holds additional JSON members for `data`, with a leading comma.
     private func send(id: String, type: String, members: String, now: Int64) -> Verdict {
         let customer = Destination.sampleCustomer
         let json = """
@@ -47,7 +47,7 @@ extension Destination {
             pool.start(chat.request(for: digest, to: self, now: now), tag: 0)
         case let kind as any EventKind.Type:
             pool.start(kind.request(for: [message], to: self, now: now).request, tag: 0)
-        default: preconditionFailure("a kind of destination builds no requests")
+        default: preconditionFailure("a destination kind must be a ChatKind or an EventKind")
         }
         while true {
             if let (_, outcome) = pool.poll(1_000).first { return verdict(on: outcome, count: 1, now: now) }

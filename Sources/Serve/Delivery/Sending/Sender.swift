@@ -1,7 +1,7 @@
 // Delivers the queued messages of one destination (a webhook, chat or marketing system). The sender builds requests,
 // observes the rate limit, and stores the outcome of each message.
 //
-// A claim is a message that the sender has taken from the queue. An action is an event of an automated campaign, which
+// A claim is a message that the sender has taken from the queue. An action is an event from an automated campaign, and
 // can expire or be withdrawn. A digest is one chat message that summarises many events. A message is in doubt if it may
 // have arrived at a receiver that cannot deduplicate. A probe is a single request that tests whether a paused
 // destination works again.
@@ -25,7 +25,8 @@ extension WebPool: Transport {
     }
 }
 
-/// Only one thread may use a sender. After an error it must be replaced, and the new one resumes from the queue.
+/// Only one thread may use a sender. After an error, the sender must be replaced, and the new one resumes from the
+/// queue.
 final class Sender {
     /// A request that is in flight.
     private struct Flight {
@@ -47,7 +48,7 @@ final class Sender {
     private let transport: any Transport
     private let now: () -> Int64
     private let report: (DeliveryEvent) -> Void
-    /// Returns the time up to which the topic of actions has been read.
+    /// Returns the time up to which the actions topic has been read.
     private let actionsReadAt: () -> Int64?
     private var pace: Pace
     /// Looks up customers' contact details. It is nil unless the destination uses a contact attribute.
@@ -55,35 +56,38 @@ final class Sender {
     /// Keeps messages about erased customers from being sent. It is nil if erasure is not configured.
     private var erasure: ErasureGuard?
     /// Whether the bytes of deleted messages still have to be removed from the queue's file. No request starts until
-    /// then.
+    /// that is done.
     private var isScrubDue = false
-    /// No contact in `buffer` was looked up before this time.
+    /// The earliest time at which any contact in `buffer` was looked up.
     private var lookedUpAt: Int64 = 0
 
-    /// The messages that were taken from the queue and have not been started.
+    /// The messages that have been taken from the queue but not sent yet.
     private var buffer: ArraySlice<(claim: Claim, message: Message)> = []
     private var flights: [Int: Flight] = [:]
-    /// The outcome of each message, until it is stored. Storing many at once is much faster, and a crash
-    /// only repeats their messages.
+    /// The outcomes that have not been stored yet. Storing them in batches is much faster, and a crash merely causes
+    /// those messages to be sent again.
     private var outcomes: [(claim: Claim, outcome: DeliveryOutcome)] = []
-    /// The messages that are in `buffer`, `flights` or `outcomes`. It maps each message's number to its customer's
-    /// hash.
+    /// The messages in `buffer`, `flights` or `outcomes`, as a map from message number to customer hash.
     private var held: [Int64: Int64] = [:]
     private var (lastTag, lastSuccessfulTag) = (0, 0)
-    /// The messages that got a response such as 404, each with the tag of the latest request at that time.
+    /// Maps each message that got a response such as 404 to the value of `lastTag` at that time.
     private var rejectedAt: [Int64: Int] = [:]
-    /// The size of the next batch. It is halved to find the message for which a batch is refused.
+    /// The size of the next batch. It is halved to isolate the message that causes a batch to be refused.
     private var batchLimit: Int
-    /// Whether the latest digest of actions had no room for all that were due.
+    /// Whether some due actions did not fit in the latest action digest.
     private var hasMoreActions = false
     private var (storedAt, checkedAt, resumedAt): (Int64, Int64, Int64?)
 
     private static let bufferSize = 256
-    /// The longest that an outcome stays unstored, and that the queue goes unchecked, in ms.
-    private static let (storeInterval, idleInterval): (Int64, Int64) = (50, 250)
-    /// A digest waits this long for related events, in ms, and summarises this many at most.
-    private static let (gatheringTime, digestSize): (Int64, Int) = (30_000, 200_000)
-    /// A message that has waited this long for its turn gets its contact looked up again, in ms.
+    /// The maximum time before an outcome is stored, in ms.
+    private static let storeInterval: Int64 = 50
+    /// The maximum time between polls of the queue, in ms.
+    private static let idleInterval: Int64 = 250
+    /// How long a digest waits for related events, in ms.
+    private static let gatheringTime: Int64 = 30_000
+    /// The maximum number of events in one digest.
+    private static let digestSize: Int = 200_000
+    /// How long a looked-up contact stays valid, in ms. If a message waits longer, its contact is looked up again.
     private static let contactLifetime: Int64 = 30_000
     /// An action is removed this many ms before it expires, so that it does not expire while its batch is being built.
     private static let expiryMargin: Int64 = 2_000
@@ -107,13 +111,15 @@ final class Sender {
             concurrency: destination.kind.isChat ? 1 : destination.concurrency ?? traits.concurrency,
             notBefore: try queue.value(of: .notBefore) ?? 0, isGone: try queue.value(of: .goneAt) != nil, now: now())
         (storedAt, checkedAt, resumedAt) = (now(), now(), try queue.value(of: .resumedAt))
-        let doubtful = try queue.recover()
-        if doubtful > 0 { report(.inDoubt(count: doubtful, reason: "the sender stopped before the response came")) }
+        let inDoubtCount = try queue.recover()
+        if inDoubtCount > 0 {
+            report(.inDoubt(count: inDoubtCount, reason: "the sender stopped before the response arrived"))
+        }
     }
 
     var pause: Pause? { pace.pause }
     var lookupProblem: String? { resolver?.problem }
-    /// Why the latest request failed, if it is to be repeated.
+    /// Why the latest request failed, if it will be retried.
     private(set) var retryReason: String?
 
     /// Starts the requests that are due, and waits a short while for responses.
@@ -142,7 +148,7 @@ final class Sender {
         checkedAt = now()
         try removeStaleActions()
         if flights.isEmpty { try queue.shrink() }
-        // End the pause if the queue is empty, because there is no message to probe with and none that is held up.
+        // End the pause if the queue is empty, because there is nothing to probe with and nothing is being held up.
         if case .failing? = pace.pause, flights.isEmpty, try queue.oldestQueuedAt(now: now()) == nil {
             pace.resume()
             report(.resumed)
@@ -163,7 +169,7 @@ final class Sender {
     }
 
     private func emptyBuffer() {
-        for each in buffer { held[each.claim.number] = nil }
+        for item in buffer { held[item.claim.number] = nil }
         buffer = []
     }
 
@@ -174,7 +180,8 @@ final class Sender {
         // contact.
         if erasure?.update() == true { emptyBuffer() }
         if erasure?.isSweepDue(now: now()) == true { try sweep() }
-        // Scrubbing blocks the thread, so it waits for requests that would be in doubt if they timed out meanwhile.
+        // Scrubbing blocks the thread, so let unrepeatable requests finish first. They would be in doubt if they timed
+        // out in the meantime.
         guard isScrubDue, !hasUnrepeatableFlight, let known = erasure?.known else { return }
         isScrubDue = false
         do throws(DatabaseFailure) { try queue.scrub(known, now: now()) } catch {
@@ -242,8 +249,8 @@ final class Sender {
             try removeStaleActions()
             return true
         }
-        // Store the earliest time of the next request, so that a restart does not bypass a low rate limit. The time is
-        // an estimate, because storing takes time too.
+        // Store the earliest time at which the next request may start, so that a restart does not bypass a low rate
+        // limit. The time is an estimate, because storing takes time too.
         if pace.spacing >= 100 { try queue.set(.notBefore, to: now() + Int64(pace.spacing)) }
         let claims = isRepeatable ? waiting : try queue.markSending(waiting)
         pace.didStart(now: now())
@@ -255,7 +262,7 @@ final class Sender {
 
     private func nextBatch(_ kind: any EventKind.Type) throws(DatabaseFailure) -> Prepared? {
         // A probe has one message, because a failure may leave its messages in doubt. It prefers an untried message, in
-        // case the others fail for reasons of their own.
+        // case the earlier failures were specific to those messages.
         let isProbe = pace.pause != nil && pace.pause != .throttled
         if isProbe || resolver != nil && now() - lookedUpAt > Sender.contactLifetime { emptyBuffer() }
         if buffer.count < batchLimit && mayRefill {
@@ -269,7 +276,7 @@ final class Sender {
                 outcomes += resolution.outcomes
                 more = resolution.ready
             }
-            for each in more { held[each.claim.number] = each.claim.customerHash }
+            for item in more { held[item.claim.number] = item.claim.customerHash }
             buffer = (buffer + more)[...]
         }
         if buffer.prefix(batchLimit).contains(where: \.claim.isAction) {
@@ -286,14 +293,14 @@ final class Sender {
         // Setting a profile's properties twice does no harm.
         let isRepeatable = traits.deduplicatesEvents || !included.contains { offered[$0].message.sendsEvent }
         var contacts: [Secret] = resolver == nil ? [] : included.compactMap { offered[$0].message.contact }
-        // The receiver's response may be logged, and an erased id must not be.
+        // The receiver's response may be logged, and an erased id must not appear in the log.
         let first = offered[0].claim
         if first.isErasedEvent { contacts.append(Secret(String(decoding: first.customer, as: UTF8.self))) }
         return (request, included.map { offered[$0].claim }, isRepeatable, contacts)
     }
 
-    /// Whether more messages may be taken from the queue now. Looking up their contacts blocks the thread, so it waits
-    /// for the requests that would be in doubt if they timed out meanwhile.
+    /// Whether more messages may be taken from the queue now. A contact lookup blocks the thread, so unrepeatable
+    /// requests must finish first. They would be in doubt if they timed out in the meantime.
     private var mayRefill: Bool {
         guard let resolver else { return true }
         return resolver.isDue(now: now()) && !hasUnrepeatableFlight
@@ -301,10 +308,11 @@ final class Sender {
 
     private var hasUnrepeatableFlight: Bool { flights.values.contains { $0.claims[0].state == .sending } }
 
-    /// Whether the oldest message has waited for related ones, and the interval since the last digest has passed.
+    /// Whether the oldest message has waited long enough for related ones, and the interval since the last digest has
+    /// passed.
     private func isDigestDue(oldest: Int64, last: DeliveryQueue.Fact) throws(DatabaseFailure) -> Bool {
         let time = now()
-        // A stored time may lie ahead if the clock was set back.
+        // A stored time may be in the future if the clock was set back.
         func hasPassed(_ delay: Int64, since start: Int64) -> Bool { start > time + delay || time - start >= delay }
         guard hasPassed(min(Sender.gatheringTime, destination.digestInterval), since: oldest) else { return false }
         return hasPassed(destination.digestInterval, since: try queue.value(of: last) ?? 0)
@@ -377,9 +385,9 @@ final class Sender {
         if isUrgent || now() - storedAt >= Sender.storeInterval { try store() }
     }
 
-    /// Turns `misconfigured` into `refused` if only this message fails. Some receivers answer 403 or 404 for a customer
-    /// whom they do not know. If they do so twice for one message and accept another in between, the fault lies with
-    /// that message and not with the configuration.
+    /// Turns `misconfigured` into `refused` if only this message fails. Some receivers return 403 or 404 for an unknown
+    /// customer. If a receiver rejects the same message twice and accepts another in between, the message is at fault
+    /// rather than the configuration.
     private func refusingIfOnlyThisMessageFails(_ verdict: Verdict, _ flight: Flight) -> Verdict {
         if case .done = verdict { lastSuccessfulTag = max(lastSuccessfulTag, flight.tag) }
         guard flight.claims.count == 1, chatKind == nil else { return verdict }
@@ -393,8 +401,8 @@ final class Sender {
     private func handle(_ verdict: Verdict, _ flight: Flight) throws(DatabaseFailure) {
         let (claims, before, isChat) = (flight.claims, pace.pause, chatKind != nil)
         let lastDigest: DeliveryQueue.Fact = claims[0].isAction ? .lastActionDigestAt : .lastDigestAt
-        // A failed digest counts as enough failed customers to pause the destination, however few it covers. A digest
-        // in doubt is not sent again, so it counts as only one.
+        // A failed digest counts as enough failures to pause the destination, no matter how few customers it covers. An
+        // in-doubt digest is not retried, so it counts as a single failure.
         let isInDoubt = if case .unknown = verdict { claims[0].state == .sending } else { false }
         let customerHashes =
             isChat && !isInDoubt
@@ -414,8 +422,8 @@ final class Sender {
             }
             if let reason = refused.values.first { report(.refused(count: refused.count, reason: reason)) }
             batchLimit = min(2 * batchLimit, traits.batchSize)
-            // The next digest follows at once if the queue was full, because more events then wait in Kafka. The same
-            // holds if this digest had no room for all actions.
+            // The next digest follows at once if the queue was full, because more events are then waiting in Kafka. The
+            // same applies if some actions did not fit in this digest.
             let hasMore =
                 claims[0].isAction ? hasMoreActions : claims.count >= min(Sender.digestSize, destination.queueLimit)
             if isChat && !hasMore { try queue.set(lastDigest, to: now()) }
@@ -434,8 +442,8 @@ final class Sender {
             report(.inDoubt(count: claims.count, reason: reason))
             if isChat { try queue.set(lastDigest, to: now()) }
         case .unavailable(let reason), .unknown(let reason):
-            // A failed probe does not count as an attempt, because it must not delay its message once the receiver is
-            // back. A batch that fails repeatedly is halved, because one message may be the cause.
+            // A failed probe does not count as an attempt, so that its message is not delayed once the receiver
+            // recovers. A batch that fails repeatedly is halved, because one message may be the cause.
             if claims.count > 1 && claims[0].attempts > 0 { batchLimit = claims.count / 2 }
             retryReason = reason
             let jitter = Double.random(in: 0...1)
@@ -458,7 +466,7 @@ final class Sender {
 }
 
 extension Destination {
-    /// Returns what an outcome means, with all secrets and contacts removed from its texts.
+    /// Returns the verdict for an outcome, with all secrets and contacts redacted from its error messages.
     func verdict(on outcome: WebPool.Outcome, count: Int, contacts: [Secret] = [], now: Int64) -> Verdict {
         let verdict: Verdict =
             switch outcome {
