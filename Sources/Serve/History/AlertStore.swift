@@ -1,14 +1,14 @@
-// Stores the open alerts, and the alert events that the brokers have not confirmed, in a small SQLite file. An alert
-// reports an unusual change in the shop. The file is separate from the history database, because that is replaced if it
-// is damaged.
+// A small SQLite file that stores open alerts and any alert events that the brokers have not acknowledged yet. An alert
+// reports an unusual change in the shop. The file is separate from the history database, because the history database
+// is replaced when it is damaged.
 
 /// An alert that has been raised and not resolved.
 package struct OpenAlert: Equatable, Sendable {
     package var name: String
     /// When it was raised, in ms.
     package var raisedAt: Int64
-    /// The ladder (segmentation) and rung (segment) that the alert is about, if any. For a region, they hold the
-    /// attribute and its value.
+    /// The ladder (segmentation) and rung (segment) that the alert is about, if any. In a regional alert, `ladder`
+    /// holds the attribute name and `rung` holds its value.
     package var ladder: String?
     package var rung: String?
 
@@ -17,7 +17,7 @@ package struct OpenAlert: Equatable, Sendable {
     }
 }
 
-/// A Kafka record that reports that an alert was raised or resolved.
+/// A Kafka record announcing that an alert was raised or resolved.
 package struct AlertRecord: Equatable, Sendable {
     package var key: String
     package var value: [UInt8]
@@ -70,7 +70,7 @@ package final class AlertStore {
         }
     }
 
-    /// Returns the oldest record that the brokers have not confirmed.
+    /// Returns the oldest record that the brokers have not acknowledged yet.
     package func oldestUnconfirmed() throws(DatabaseFailure) -> AlertRecord? {
         var record: AlertRecord?
         try database.run("SELECT key, value FROM outbox ORDER BY number LIMIT 1") {

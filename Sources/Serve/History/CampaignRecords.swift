@@ -1,8 +1,7 @@
-// The values that go into and come out of the campaign store. Times and durations are in ms, and money is in minor
-// units.
+// The value types that the campaign store reads and writes. Times and durations are in ms, and money is in minor units.
 //
 // A playbook is an automated campaign. A campaign's members are split into arms (variants) and a holdout (the control
-// group), and their orders are measured for a window of time after they enter.
+// group). Each member's orders are measured over a time window that starts when the member enters.
 
 /// A campaign, or one phase of a playbook. A playbook starts a new phase when its experiment is changed.
 package struct CampaignRecord: Sendable, Equatable {
@@ -23,18 +22,18 @@ package struct CampaignRecord: Sendable, Equatable {
 
     package var name: String
     package var kind: Kind
-    /// The id of the phase, which is empty unless the campaign is a playbook.
+    /// The phase id for a playbook. It is empty for other kinds of campaign.
     package var phase: String
     package var window: Int64
     /// The planned share of each group, if rfmd assigned the members at random.
     package var shares: [String: Double]
-    /// The share of revenue that is profit, or nil while the configuration's default applies.
+    /// Profit as a share of revenue, or nil to use the configured default.
     package var margin: Double?
     package var spendLimit: Int64?
-    /// The costs of every arm that is not in `armCosts`.
+    /// The default costs, used for arms that have no entry in `armCosts`.
     package var costs = Costs()
     package var armCosts: [String: Costs] = [:]
-    /// The number of actions of each arm that the sender has delivered.
+    /// The number of actions that the sender has delivered, keyed by arm.
     package var delivered: [String: Int] = [:]
 
     package init(name: String, kind: Kind, phase: String = "", window: Int64, shares: [String: Double] = [:]) {
@@ -42,7 +41,7 @@ package struct CampaignRecord: Sendable, Equatable {
     }
 }
 
-/// The settings of a one-off or external campaign that a user changes. A nil value stays as it is.
+/// A user's changes to the settings of a one-off or external campaign. Nil leaves a setting unchanged.
 package struct CampaignChanges: Sendable {
     package var window: Int64?
     package var margin: Double?
@@ -55,7 +54,7 @@ package struct CampaignChanges: Sendable {
 package struct CampaignMember: Sendable, Equatable {
     package var customer: [UInt8]
     package var arm: String
-    /// The member's rung (segment) on the first ladder (segmentation) when they entered, or empty if it is unknown.
+    /// The member's rung (segment) at entry, or empty if it is unknown. It refers to the first ladder (segmentation).
     package var rung: String
     package var enteredAt: Int64
 
@@ -72,7 +71,7 @@ package enum CampaignMark: Int64, Sendable, CaseIterable {
     case unsubscribed = 8
 }
 
-/// The number of a customer's orders that count, and their net spend, in one window.
+/// A customer's order count and net spend in one window. Only qualifying orders are included.
 package struct WindowTotals: Sendable, Equatable {
     package var orders: Int
     package var spend: Int64
@@ -80,8 +79,8 @@ package struct WindowTotals: Sendable, Equatable {
     package init(orders: Int = 0, spend: Int64 = 0) { (self.orders, self.spend) = (orders, spend) }
 }
 
-/// A member's totals from their entry on, and before it. A nil value means that those orders were already rolled up
-/// into totals, and cannot be measured.
+/// A member's totals for the windows after and before they entered. A value is nil if the orders in that window had
+/// already been rolled up and could not be measured.
 package struct MemberOutcome: Sendable, Equatable {
     package var after: WindowTotals?
     package var before: WindowTotals?
@@ -89,7 +88,7 @@ package struct MemberOutcome: Sendable, Equatable {
     package init(after: WindowTotals?, before: WindowTotals?) { (self.after, self.before) = (after, before) }
 }
 
-/// A member who is to be measured.
+/// A member to measure.
 package struct MemberMeasurement: Sendable {
     package let campaign: Int64
     package let customer: [UInt8]
@@ -99,11 +98,11 @@ package struct MemberMeasurement: Sendable {
     package var outcome: MemberOutcome?
 }
 
-/// An event of the trials topic, which records who entered a playbook, who was skipped, and feedback.
+/// An event from the trials topic, which records playbook entries, skipped customers and feedback.
 package enum TrialEvent: Sendable, Equatable {
     case entered(CampaignRecord, CampaignMember)
     case skipped(playbook: String, customer: [UInt8], reason: String, triggeredAt: Int64, at: Int64)
-    /// `joins` is true if the feedback makes the customer a member of an external campaign. The time of the feedback is
-    /// the member's `enteredAt`.
+    /// `joins` is true if the feedback makes the customer a member of an external campaign. The member's `enteredAt`
+    /// holds the time of the feedback.
     case feedback(campaign: String, CampaignMember, mark: CampaignMark?, joins: Bool)
 }

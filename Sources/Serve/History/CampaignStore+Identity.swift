@@ -1,16 +1,17 @@
-// Applies merges and erasures of customers to the campaign store. The rows of a merged id move to its survivor (the id
-// that remains), and erased ids are replaced by random negative numbers. Each operation reads a table once, and changes
-// rows by their primary key.
+// Applies customer merges and erasures to the campaign store. A merge moves an id's rows to the survivor, which is the
+// id that remains. An erasure replaces the id with a random negative number. Each operation scans a table once and
+// updates rows by primary key.
 import Synchronization
 
 extension CampaignStore {
     // MARK: Merges
 
-    /// Makes an earlier entry into a playbook (an automated campaign) replace a later one from now on. This is needed
-    /// because a survivor's own entry can be read after they have inherited that of a former id.
+    /// Makes the store keep each customer's earliest playbook entry from now on, instead of the first one it reads. A
+    /// playbook is an automated campaign. This is needed because a survivor can inherit an entry from a former id
+    /// before their own entry has been read.
     package func prepareForMerges() { expectsMerges.store(true, ordering: .relaxed) }
 
-    /// Returns every id in the store once.
+    /// Returns the distinct customer ids in the store.
     package func customerIDs() throws(DatabaseFailure) -> [[UInt8]] {
         var ids: [[UInt8]] = []
         try read { database throws(DatabaseFailure) in
@@ -24,8 +25,8 @@ extension CampaignStore {
         return ids
     }
 
-    /// Gives the rows of each former id to its survivor. In each campaign, the person keeps their earliest entry. An
-    /// outcome counts as measured at `time`, so that it is corrected with the survivor's orders.
+    /// Moves each former id's rows to its survivor. In each campaign, the person keeps their earliest entry. An
+    /// existing outcome is marked as measured at `time`, so that it is later corrected using the survivor's orders.
     package func merge(_ survivors: [[UInt8]: [UInt8]], at time: Int64) throws(DatabaseFailure) {
         prepareForMerges()
         guard exists, !survivors.isEmpty else { return }
@@ -47,13 +48,13 @@ extension CampaignStore {
 
     // MARK: Erasure
 
-    /// Wraps the lookup of erased ids. A mutex that held the closure directly would wrap it in another thunk at each
-    /// access.
+    /// Wraps the erasure lookup. If the mutex held the closure directly, every access would add another thunk around
+    /// the closure.
     struct Erasures: Sendable {
         var lookup: ErasureLookup?
     }
 
-    /// Sets the lookup of erased ids, so that no later write stores one.
+    /// Installs the erasure lookup, so that later writes skip erased ids.
     package func exclude(_ lookup: @escaping ErasureLookup) { erasures.withLock { $0.lookup = lookup } }
 
     func isErased(_ customer: [UInt8], at time: Int64) -> Bool {
@@ -83,7 +84,7 @@ extension CampaignStore {
         }
     }
 
-    /// Removes the bytes of deleted rows from the file.
+    /// Physically removes deleted rows from the file.
     package func compact() throws(DatabaseFailure) {
         try read { database throws(DatabaseFailure) in try database.compact() }
     }
@@ -96,7 +97,7 @@ private enum CustomerTable: String, CaseIterable {
     /// The column that precedes `customer` in the primary key.
     var key: String { self == .members ? "campaign" : "name" }
 
-    /// The column with the earliest time that a row describes.
+    /// The column that holds a row's earliest timestamp.
     var time: String {
         switch self {
         case .members: "entered_at"
@@ -105,7 +106,7 @@ private enum CustomerTable: String, CaseIterable {
         }
     }
 
-    /// A statement that unites the rows with the key ?1 and the id ?2 with those of the id ?3.
+    /// The statement that merges the rows of id `?2` into those of id `?3`. It affects only rows whose key is `?1`.
     var copyToSurvivor: String {
         switch self {
         case .members:
@@ -127,7 +128,7 @@ private enum CustomerTable: String, CaseIterable {
 }
 
 extension Database {
-    /// Returns the keys and ids of the rows for whose id `match` returns something, together with that result.
+    /// Calls `match` with each row's customer id. Returns the key, the id and the result of each non-nil match.
     fileprivate func rows<Match>(of table: CustomerTable, matching match: ([UInt8]) -> Match?) throws(DatabaseFailure)
         -> [(Value, [UInt8], Match)]
     {

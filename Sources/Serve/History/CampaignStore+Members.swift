@@ -1,6 +1,6 @@
-// Reads the campaign store for measuring, reports and exports, without holding all members in memory. A member is a
-// customer who entered a campaign. Measuring them means totalling their orders in the campaign's window of time after
-// the entry. Only a playbook (an automated campaign) has phases.
+// Reads the campaign store for measurements, reports and exports, without holding all members in memory. A member is a
+// customer who entered a campaign. Measuring a member means totalling their orders over the campaign's time window,
+// which starts when they enter. Only a playbook (an automated campaign) has phases.
 
 extension CampaignStore {
     // MARK: Measuring
@@ -15,7 +15,7 @@ extension CampaignStore {
             outcome: row.outcome(from: 4))
     }
 
-    /// Returns up to `limit` members who are not measured, and whose window had ended at `time`.
+    /// Returns up to `limit` unmeasured members whose window had ended by `time`.
     package func unmeasured(endedBy time: Int64, limit: Int) throws(DatabaseFailure) -> [MemberMeasurement] {
         var due: [MemberMeasurement] = []
         try read { database throws(DatabaseFailure) in
@@ -29,7 +29,8 @@ extension CampaignStore {
         return due
     }
 
-    /// Returns the next `limit` members after `previous` who were first measured at `time` or later.
+    /// Pages through the members who were first measured at or after `time`. Returns up to `limit` of them, starting
+    /// after `previous`.
     package func measured(since time: Int64, after previous: MemberMeasurement?, limit: Int) throws(DatabaseFailure)
         -> [MemberMeasurement]
     {
@@ -48,13 +49,13 @@ extension CampaignStore {
         return recent
     }
 
-    /// Stores outcomes, except where the entry or the window has changed since the member was read.
+    /// Stores outcomes. A member is skipped if their entry time or window has changed since they were read.
     package func save(_ measurements: [MemberMeasurement], at time: Int64) throws(DatabaseFailure) {
         if measurements.isEmpty { return }
         try write { database throws(DatabaseFailure) in
             for member in measurements {
-                // An erased member gets no outcome. Their orders were deleted, which does not mean that they bought
-                // nothing.
+                // An erased member gets no outcome. Their orders were deleted, so it would wrongly look as if they had
+                // bought nothing.
                 let outcome = isErased(member.customer, at: member.enteredAt) ? nil : member.outcome
                 let totals: [Database.Value] = [outcome?.after, outcome?.before].flatMap {
                     totals -> [Database.Value] in
@@ -76,8 +77,8 @@ extension CampaignStore {
         }
     }
 
-    /// Returns the time from which orders are needed to measure a campaign without phases again with another window. It
-    /// returns nil if there are no results, or if the window is the same.
+    /// Returns how far back orders are needed to remeasure a campaign with a new window, as a timestamp. The campaign
+    /// must have no phases. Returns nil if it has no results or the window is unchanged.
     package func startOfOrders(toMeasure name: String, for window: Int64) throws(DatabaseFailure) -> Int64? {
         var start: Int64?
         try read { database throws(DatabaseFailure) in
@@ -93,7 +94,7 @@ extension CampaignStore {
 
     // MARK: Reports
 
-    /// A number that changes with every change of the store.
+    /// Returns a number that changes whenever the store is modified.
     package func revision() throws(DatabaseFailure) -> Int64 {
         var revision: Int64 = 0
         try read { database throws(DatabaseFailure) in revision = try database.number("SELECT total_changes()") ?? 0 }
@@ -137,8 +138,8 @@ extension CampaignStore {
         package func has(_ mark: CampaignMark) -> Bool { marks & mark.rawValue != 0 }
     }
 
-    /// Calls `body` for each member. Marks are feedback such as "opened". They name no phase, so a playbook's member
-    /// gets only the marks that fall within their window.
+    /// Calls `body` for each member. Marks are feedback such as "opened". Marks do not identify a phase, so a playbook
+    /// member gets only the marks that fall within that member's window.
     package func forEachMember(of campaign: CampaignRecord, _ body: (MemberRow) -> Void) throws(DatabaseFailure) {
         try read { database throws(DatabaseFailure) in
             guard let id = try database.id(of: campaign.name, phase: campaign.phase) else { return }
@@ -158,7 +159,7 @@ extension CampaignStore {
         }
     }
 
-    /// Counts by reason how often a playbook skipped a customer in a span of time.
+    /// Returns how many times a playbook skipped a customer during `span`, keyed by reason.
     package func skips(of playbook: String, in span: Range<Int64>) throws(DatabaseFailure) -> [String: Int] {
         var counts: [String: Int] = [:]
         try read { database throws(DatabaseFailure) in
@@ -172,7 +173,7 @@ extension CampaignStore {
 
     // MARK: Exports
 
-    /// Returns the next `limit` members after `previous` in one arm (variant) of a campaign that has no phases.
+    /// Returns up to `limit` members of one arm (variant), starting after `previous`. The campaign must have no phases.
     package func customers(of name: String, arm: String, after previous: [UInt8]?, limit: Int) throws(DatabaseFailure)
         -> [[UInt8]]
     {
@@ -188,7 +189,7 @@ extension CampaignStore {
         return customers
     }
 
-    /// Returns the number of members in one arm of a campaign that has no phases, without those who were erased.
+    /// Returns the number of members in one arm, excluding erased members. The campaign must have no phases.
     package func memberCount(of name: String, arm: String) throws(DatabaseFailure) -> Int {
         var count: Int64?
         try read { database throws(DatabaseFailure) in
@@ -201,7 +202,7 @@ extension CampaignStore {
 }
 
 extension Database.Row {
-    /// Reads the columns from `measured_at` to `spend_before`, of which the first has the index `first`.
+    /// Reads the columns `measured_at` through `spend_before`, starting at index `first`.
     fileprivate func outcome(from first: Int32) -> MemberOutcome? {
         func totals(_ column: Int32) -> WindowTotals? {
             isNull(column) ? nil : WindowTotals(orders: Int(number(column)), spend: number(column + 1))

@@ -1,5 +1,5 @@
 // Stores who entered each campaign and what they then bought, in an SQLite file that cannot be rebuilt from Kafka
-// (docs/development/formats/cockpit.md). This file has the schema and the writes.
+// (docs/development/formats/cockpit.md). This source file contains the schema and the write operations.
 //
 // A playbook is an automated campaign, whose results are kept per phase. An external campaign is run by another system.
 // An arm is a variant of a campaign, and a mark is feedback such as "opened" or "clicked".
@@ -8,7 +8,7 @@ import Synchronization
 
 package final class CampaignStore: Sendable {
     package let path: String
-    /// The connection. It is nil until the file is first written, so that a shop without campaigns has no file.
+    /// The connection. It is nil until the file is first written, so no file is created for a shop without campaigns.
     private let database: Mutex<Database?>
     let erasures = Mutex(Erasures())
     let expectsMerges = Atomic(false)
@@ -54,7 +54,7 @@ package final class CampaignStore: Sendable {
         }
     }
 
-    /// Runs `body` unless nothing has been stored yet.
+    /// Runs `body` only if the file exists.
     func read(_ body: (Database) throws(DatabaseFailure) -> Void) throws(DatabaseFailure) {
         if exists { try withDatabase(body) }
     }
@@ -79,8 +79,9 @@ package final class CampaignStore: Sendable {
         return offsets
     }
 
-    /// Stores events together with the offsets after them. An event that is repeated changes nothing. Feedback starts an
-    /// external campaign with `window`, unless its name belongs to another kind of campaign or is in `playbooks`.
+    /// Stores events together with the next offsets to read. Duplicate events have no effect. Feedback can create an
+    /// external campaign, whose window is `window`. That does not happen if the campaign name is in `playbooks` or
+    /// already belongs to another kind of campaign.
     package func record(
         _ events: [TrialEvent], offsets: [Int32: Int64], of topic: String, playbooks: Set<String>, window: Int64
     ) throws(DatabaseFailure) {
@@ -126,8 +127,8 @@ package final class CampaignStore: Sendable {
         return kind
     }
 
-    /// Adds members to a campaign, creates it if necessary, and applies `changes`. Returns the number of new members, or
-    /// nil if the name is taken. Only an external campaign can get further members.
+    /// Creates the campaign if necessary, applies `changes` and adds the members. Returns the number of new members, or
+    /// nil if the name is taken. Only external campaigns accept more members after they are created.
     package func add(
         _ members: [CampaignMember], to campaign: CampaignRecord, _ changes: CampaignChanges
     ) throws(DatabaseFailure) -> Int? {
@@ -172,7 +173,7 @@ package final class CampaignStore: Sendable {
     // MARK: Playbooks
 
     /// Stores a playbook's margin, spend limit and costs for all of its phases. An arm that is not in `costs` keeps its
-    /// last known costs. Nothing is written if nothing differs.
+    /// last known costs. Only rows whose values have changed are written.
     package func setEconomics(
         ofPlaybook name: String, margin: Double, spendLimit: Int64?, costs: [String: CampaignRecord.Costs],
         defaultCosts: CampaignRecord.Costs
@@ -196,8 +197,8 @@ package final class CampaignStore: Sendable {
         }
     }
 
-    /// Stores how many of an arm's actions `rfmd deliver` (the sender) has delivered. The stored count never falls,
-    /// because the sender counts from zero if it loses its file.
+    /// Stores the number of actions that the sender, `rfmd deliver`, has delivered for an arm. A lower count than the
+    /// stored one is ignored, because the sender restarts from zero if it loses its file.
     package func setDelivered(_ count: Int, playbook: String, phase: String, arm: String) throws(DatabaseFailure) {
         try read { database throws(DatabaseFailure) in
             try database.run(
@@ -246,8 +247,8 @@ extension Database {
         return changedRows > 0
     }
 
-    /// Like `add`, but an earlier entry replaces a later one, because other systems report in any order, and the
-    /// entries of merged ids come from different partitions.
+    /// Like `add`, but an earlier entry replaces a later one. Entries can arrive out of order, because other systems
+    /// report them in any order and merged ids are read from different partitions.
     fileprivate func addEarliest(_ member: CampaignMember, to campaign: Int64) throws(DatabaseFailure) -> Bool {
         if try add(member, to: campaign) { return true }
         try run(
@@ -267,8 +268,8 @@ extension Database {
             """, .text(name), .bytes(member.customer), .number(mark.rawValue), .number(member.enteredAt))
     }
 
-    /// Applies a user's changes. After a change of the measurement window, all members are measured again. Those who
-    /// were erased lose their outcome.
+    /// Applies a user's changes. If the measurement window changes, all members are remeasured, and erased members lose
+    /// their outcome.
     fileprivate func apply(_ changes: CampaignChanges, to campaign: Int64) throws(DatabaseFailure) {
         func value(_ real: Double?) -> Value { real.map(Value.real) ?? .none }
         try run(

@@ -1,5 +1,5 @@
 // The changes that the query server reads from rfmd's output topics, and the batches in which it stores them. A change
-// is a customer's move to another rung (segment), or a warning that is raised or resolved.
+// is a customer's move to another rung (segment), or a warning being raised or resolved.
 
 package struct Change: Sendable, Equatable {
     package enum Kind: Int64, Sendable {
@@ -14,7 +14,7 @@ package struct Change: Sendable, Equatable {
         package var name: String { ["event", "deadline", "version", "merge"][Int(rawValue)] }
     }
 
-    /// The time of the decision in milliseconds. `day` is its day in the configured time zone.
+    /// The time of the decision in milliseconds. `day` is the corresponding day in the configured time zone.
     package var at: Int64
     package var day: Int64
     package var customer: [UInt8]
@@ -23,7 +23,7 @@ package struct Change: Sendable, Equatable {
     package var subject: String
     /// The previous rung, or nil for a new customer. For a warning, both `from` and `to` are nil.
     package var from: String?
-    /// The new rung, or nil for an id that leaves because it was merged into another.
+    /// The new rung, or nil if the id was merged into another one.
     package var to: String?
     package var cause: Cause
     /// The rules version that made the decision.

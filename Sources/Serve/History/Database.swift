@@ -39,7 +39,7 @@ package final class Database {
 
     /// The connection, or nil once it is closed.
     private var pointer: OpaquePointer?
-    /// What SQLite reported when it first found the file to be corrupt.
+    /// The first corruption error that SQLite reported, if any.
     private(set) var damage: String?
     /// Prepared statements cached by their SQL, so that each is prepared only once.
     private var statements: [String: OpaquePointer] = [:]
@@ -73,7 +73,7 @@ package final class Database {
     private func failure(_ code: Int32) -> DatabaseFailure {
         guard let pointer else { return DatabaseFailure(text: "the file is being replaced") }
         let text = String(cString: sqlite3_errmsg(pointer))
-        // SQLite reports an impossible format number in the file's header as a generic error.
+        // SQLite reports an invalid format number in the file's header as a generic error.
         let isCorrupt = [SQLITE_CORRUPT, SQLITE_NOTADB].contains(code & 0xFF) || text == "unsupported file format"
         if isCorrupt { damage = damage ?? text }
         return DatabaseFailure(text: text, isCorrupt: isCorrupt)
@@ -133,8 +133,8 @@ package final class Database {
     /// The number of rows that the latest statement inserted, updated or deleted.
     var changedRows: Int { Int(sqlite3_changes(pointer)) }
 
-    /// Inserts rows of integers. `values` holds one row after another. This is several times faster than a statement
-    /// for each row.
+    /// Inserts rows of integers. `values` holds one row after another. This is several times faster than one statement
+    /// per row.
     func insert(into table: String, columns: Int, _ values: [Int64]) throws(DatabaseFailure) {
         let row = "(\(Array(repeating: "?", count: columns).joined(separator: ",")))"
         var next = 0

@@ -1,9 +1,10 @@
-// What the stores need in order to remove an erased customer from their rows and from their files.
+// Types and helpers for removing an erased customer from the stores' tables and from the database files.
 
 package struct CustomerErasure: Sendable {
-    /// Rows up to this time, in ms, belong to the erased person. It is `.max` unless a new customer has taken the id.
+    /// Rows up to this time, in ms, belong to the erased person. The value is `.max` unless a new customer has reused
+    /// the id.
     package var through: Int64
-    /// The time of the erasure in ms. `day` is its day in the configured time zone.
+    /// The time of the erasure in ms. `day` is the corresponding day in the configured time zone.
     package var at: Int64
     package var day: Int64
 
@@ -14,11 +15,11 @@ package struct CustomerErasure: Sendable {
     package func covers(_ time: Int64) -> Bool { time <= through }
 }
 
-/// Returns the erasure of an id, or nil if it was never erased.
+/// Looks up the erasure for a customer id. Returns nil if the id was never erased.
 package typealias ErasureLookup = @Sendable ([UInt8]) -> CustomerErasure?
 
 extension Database {
-    /// Makes this connection overwrite what it deletes.
+    /// Makes this connection overwrite deleted data.
     func enableSecureDelete() throws(DatabaseFailure) { try execute("PRAGMA secure_delete = ON") }
 
     /// Rewrites the file and empties its write-ahead log. Secure deletion is not enough, because SQLite leaves copies
@@ -27,6 +28,6 @@ extension Database {
         try execute("VACUUM")
         var isBusy = false
         try run("PRAGMA wal_checkpoint(TRUNCATE)") { isBusy = $0.number(0) != 0 }
-        if isBusy { throw DatabaseFailure(text: "another connection keeps the write-ahead log in use") }
+        if isBusy { throw DatabaseFailure(text: "another connection is still using the write-ahead log") }
     }
 }

@@ -1,5 +1,5 @@
-// Stores which customers were followed up, by whom, when and with what outcome. Users enter these marks, so they
-// cannot be rebuilt from Kafka, and the operator has to back up the file.
+// Stores which customers were followed up, by whom, when and with what outcome. These marks are entered by users and
+// cannot be rebuilt from Kafka, so the operator must back up the file.
 import Glibc
 import Synchronization
 
@@ -17,7 +17,7 @@ package struct FollowUpMark: Sendable, Equatable {
     /// Why the customer was on the follow-up list. `episode` identifies the occurrence. Both values come from the list.
     package var reason: String
     package var episode: Int64
-    /// The user who set the mark, or nil for a local user of the machine.
+    /// The user who set the mark, or nil for a local user.
     package var by: String?
     /// The time of the mark, in milliseconds.
     package var at: Int64
@@ -44,8 +44,8 @@ package final class FollowUpStore: Sendable {
         CREATE TABLE ticks (customer BLOB, reason TEXT, episode INTEGER, by TEXT, at INTEGER,
             PRIMARY KEY (customer, reason, episode)) WITHOUT ROWID;
         """
-    /// Outcomes have a table of their own, so that releases without them can still use the file. The triggers remove an
-    /// outcome with its mark, even if an older release replaces or deletes the mark.
+    /// Outcomes are in a separate table, so that older releases can still use the file. The triggers delete an outcome
+    /// along with its mark, even when an older release replaces or deletes the mark.
     private static let outcomeSchema = """
         CREATE TABLE IF NOT EXISTS outcomes (customer BLOB, reason TEXT, episode INTEGER, outcome TEXT, note TEXT,
             PRIMARY KEY (customer, reason, episode)) WITHOUT ROWID;
@@ -55,9 +55,9 @@ package final class FollowUpStore: Sendable {
             DELETE FROM outcomes WHERE customer = old.customer AND reason = old.reason AND episode = old.episode; END;
         """
 
-    /// Opens the store, and refuses a damaged file, because continuing without it would lose marks.
+    /// Opens the store. Throws if the file is damaged, because continuing without it would lose marks.
     ///
-    /// If the file is damaged later, it is written again from memory, and `onRepair` is called with the reason.
+    /// If the file is damaged later, it is rewritten from memory, and `onRepair` is called with the reason.
     package init(_ path: String, onRepair: @escaping @Sendable (String) -> Void = { _ in }) throws(DatabaseFailure) {
         (self.path, self.onRepair) = (path, onRepair)
         var status = stat()
@@ -66,7 +66,7 @@ package final class FollowUpStore: Sendable {
         } else if stat(path, &status) != 0 {
             if errno == ENOENT { try FollowUpStore.create(path, marks: [:]) }
         } else if status.st_size == 0 {
-            // SQLite would take a file that has lost all of its contents for a new one.
+            // SQLite would mistake a file that has been truncated to zero bytes for a new database.
             throw DatabaseFailure(text: "the file is empty", isCorrupt: true)
         }
         let database = try FollowUpStore.open(path)
@@ -90,13 +90,13 @@ package final class FollowUpStore: Sendable {
     private static func open(_ path: String) throws(DatabaseFailure) -> Database {
         let database = try Database(path)
         // Each mark is on disk before the user gets a confirmation. A transaction commits by deleting its journal, and
-        // only EXTRA syncs the folder after that.
+        // only `synchronous = EXTRA` syncs the folder after that.
         try database.execute("PRAGMA journal_mode = DELETE; PRAGMA synchronous = EXTRA")
         try database.prepareSchema(schema, version: 1, purpose: "follow-up marks")
         return database
     }
 
-    /// Writes a file with these marks, and gives it the name `path` once it is complete.
+    /// Writes the marks to a temporary file, and then renames it to `path`.
     private static func create(_ path: String, marks: [[UInt8]: [FollowUpMark]]) throws(DatabaseFailure) {
         let temporaryPath = "\(path).new"
         unlink(temporaryPath)
@@ -121,7 +121,7 @@ package final class FollowUpStore: Sendable {
             mark.outcome.map { .text($0.rawValue) } ?? .none, mark.note.map { .text($0) } ?? .none)
     }
 
-    /// Runs a statement. If it finds the file damaged, writes the file again and repeats the statement.
+    /// Runs a statement. If the file turns out to be damaged, rewrites it and retries the statement.
     private func write(_ state: inout State, _ statement: (Database) throws(DatabaseFailure) -> Void)
         throws(DatabaseFailure)
     {
@@ -188,7 +188,7 @@ package final class FollowUpStore: Sendable {
         }
     }
 
-    /// Removes the bytes of deleted marks from the file, and deletes what an interrupted repair left behind.
+    /// Physically removes deleted marks from the file, and deletes any files left over from an interrupted repair.
     package func compact() throws(DatabaseFailure) {
         try state.withLock { state throws(DatabaseFailure) in
             try write(&state) { database throws(DatabaseFailure) in try database.compact() }

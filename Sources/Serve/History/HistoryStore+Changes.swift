@@ -65,7 +65,7 @@ extension HistoryStore {
         }
     }
 
-    /// Returns the matching changes of one person who has had several ids, or of everybody if `ids` is nil.
+    /// Returns the matching changes across all of one person's ids, or for all customers if `ids` is nil.
     package func changes(_ filter: Filter, of ids: [[UInt8]]?, limit: Int) throws(DatabaseFailure) -> [StoredChange] {
         guard let ids else { return try changes(filter, limit: limit) }
         var (filter, found) = (filter, [StoredChange]())
@@ -76,8 +76,8 @@ extension HistoryStore {
         return Array(found.sorted { $0.at > $1.at }.prefix(limit))
     }
 
-    /// Returns the customer and the time of each warning raised in the period, newest first. Warnings that were
-    /// reconstructed afterwards from the orders are left out, because nobody could act on them.
+    /// Returns the customer and the time of each warning raised in the period, newest first. Warnings that were later
+    /// reconstructed from orders are excluded, because nobody could have acted on them.
     package func raisedWarnings(
         from first: Int64, to last: Int64, limit: Int
     ) throws(DatabaseFailure) -> [(customer: [UInt8], at: Int64)] {
@@ -101,7 +101,7 @@ extension HistoryStore {
     }
 
     /// A net move from one rung to another over a period, ignoring the rungs in between. `from` is nil for new
-    /// customers, and `to` is empty for those who were merged into another customer or erased.
+    /// customers, and `to` is empty for merged or erased customers.
     package struct Move: Hashable, Sendable {
         package var from: String?
         package var to: String
@@ -130,15 +130,15 @@ extension HistoryStore {
     /// Selects customers by the rung they were on before they moved.
     package enum Origin: Hashable, Sendable {
         case unrestricted
-        /// The customer was on no rung, and so is new.
+        /// New customers, who had no previous rung.
         case noRung
-        /// The customer was on some rung, and so is not new.
+        /// Existing customers, regardless of their previous rung.
         case anyRung
         case rung(String)
     }
 
-    /// Returns the customers who made a move, sorted by id. They must have entered the rungs `to` from outside. If `to`
-    /// is empty, any destination matches.
+    /// Returns the customers who made a move, sorted by id. The move must end on one of the rungs in `to` and start
+    /// outside them. If `to` is empty, any destination matches.
     package func customers(
         on ladder: String, after: Int64, until: Int64 = .max, from: Origin, to: [String]
     ) throws(DatabaseFailure) -> [[UInt8]] {
@@ -169,8 +169,8 @@ extension HistoryStore {
         }
     }
 
-    /// A net move into a group of rungs, or out of it. New customers make none, because they were on no rung before.
-    /// Neither do customers who were merged or erased in the period.
+    /// A net move into or out of a group of rungs. New customers are not counted, because they had no previous rung.
+    /// Customers who were merged or erased during the period are not counted either.
     package struct Crossing: Sendable {
         package var ladder: String
         package var rungs: [String]
@@ -181,11 +181,11 @@ extension HistoryStore {
         }
     }
 
-    /// The period (`after`, `until`] in milliseconds, and optionally the series and the day under which its count is
-    /// saved.
+    /// The period (`after`, `until`], in milliseconds.
     package struct CrossingPeriod: Sendable {
         package var after: Int64
         package var until: Int64
+        /// The series and day to save the period's count under, or nil if it should not be saved.
         package var savedAs: (name: String, day: Int64)?
 
         package init(after: Int64, until: Int64, savedAs: (name: String, day: Int64)? = nil) {
@@ -193,8 +193,8 @@ extension HistoryStore {
         }
     }
 
-    /// Returns how many customers made a crossing in each period. It reads each change once, however the periods
-    /// overlap. It counts and saves under one lock, so a saved count never stems from changes that were replaced since.
+    /// Returns how many customers made a crossing in each period. Each change is read once, even if periods overlap.
+    /// The lock is held across counting and saving, so the changes cannot be replaced before their count is saved.
     package func count(_ crossing: Crossing, in periods: [CrossingPeriod]) throws(DatabaseFailure) -> [Int64] {
         var spans: [(after: Int64, until: Int64)] = []
         for period in periods.sorted(by: { $0.after < $1.after }) {
@@ -211,7 +211,7 @@ extension HistoryStore {
             let inRungs = "IN (\(ids.joined(separator: ", ")))"
             var counter = CrossingCounter(periods, sign: crossing.isArrival ? 1 : -1)
             for span in spans {
-                // The plus sign keeps SQLite from reading the whole table in the order of the index on customers.
+                // The plus sign keeps SQLite from scanning the whole table through the customer index.
                 try database.run(
                     """
                     SELECT customer, at, ("to" \(inRungs)) - ("from" \(inRungs)) AS step, "from" = 0 OR "to" = 0
@@ -225,7 +225,7 @@ extension HistoryStore {
                 }
                 counter.finishCustomer()
             }
-            // A count that cannot be saved, as on a full disk, is still right. It is computed again the next time.
+            // If saving fails, for example on a full disk, the count is still correct. It is recomputed next time.
             try? database.transaction { () throws(DatabaseFailure) in
                 for (period, count) in zip(periods, counter.counts) {
                     guard let (name, day) = period.savedAs else { continue }
@@ -238,14 +238,15 @@ extension HistoryStore {
     }
 }
 
-/// Counts, for several periods, the customers whose entries to a group of rungs minus their exits from it equal `sign`.
-/// Entries and exits alternate, so 1 means a net arrival and -1 a net departure.
+/// Counts the customers whose balance equals `sign` in each of several periods. A customer's balance is the number of
+/// times they entered a group of rungs minus the number of times they left it. Entries and exits alternate, so 1 means
+/// a net arrival and -1 a net departure.
 private struct CrossingCounter {
     private let periods: [(after: Int64, until: Int64)]
     private let sign: Int64
     private(set) var counts: [Int64]
     private var customer: Int64?
-    /// The current customer's balance in each period, or nil if they were new or removed in it.
+    /// The current customer's balance in each period, or nil if the customer was added or removed during that period.
     private var balances: [Int64?]
 
     init(_ periods: [HistoryStore.CrossingPeriod], sign: Int64) {
@@ -278,7 +279,7 @@ private struct NetMove: Hashable {
 }
 
 extension HistoryStore.State {
-    /// Returns the rungs before and after the period for each customer who changed on a ladder during it.
+    /// Returns the starting and ending rung of each customer who moved on a ladder during the period.
     fileprivate mutating func netMoves(
         _ ladder: String, after: Int64, until: Int64
     ) throws(DatabaseFailure) -> [Int64: NetMove] {

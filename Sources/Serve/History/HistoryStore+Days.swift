@@ -1,5 +1,5 @@
-// Reads and writes the history store's aggregates, such as the number of customers on each rung (segment) of a ladder
-// (segmentation) at the end of a day.
+// Reads and writes the history store's aggregates, such as end-of-day customer counts for each rung (segment) of a
+// ladder (segmentation).
 import Synchronization
 
 extension HistoryStore {
@@ -48,7 +48,7 @@ extension HistoryStore {
         }
     }
 
-    /// Returns how many moves of each kind happened on a ladder from `day` on, according to the changes read so far.
+    /// Returns the number of moves between each pair of rungs, starting on `day` and based on the changes read so far.
     package func flows(on ladder: String, from day: Int64) throws(DatabaseFailure) -> [Move: Int64] {
         try state.withLock { state throws(DatabaseFailure) in
             var flows: [Move: Int64] = [:]
@@ -105,7 +105,7 @@ extension HistoryStore {
         try setDailyValues(values.map { (name, $0.key, $0.value) })
     }
 
-    /// Stores one day's value of several series, by their names.
+    /// Stores one day's values for several series. `values` is keyed by series name.
     package func setDailyValues(on day: Int64, _ values: [String: Int64]) throws(DatabaseFailure) {
         try setDailyValues(values.map { ($0.key, day, $0.value) })
     }
@@ -141,7 +141,7 @@ extension HistoryStore {
         }
     }
 
-    /// Returns a single named value that belongs to no day.
+    /// Returns a named value that is not tied to a day.
     package func metadataValue(_ name: String) throws(DatabaseFailure) -> Int64? {
         try state.withLock { state throws(DatabaseFailure) in
             try state.database.number("SELECT value FROM facts WHERE name = ?", .text(name))

@@ -1,10 +1,10 @@
-// Removes erased customers from the history. Their moves between rungs (segments) are kept without an id, and end with
-// a departure (a move to no rung), so that the counts of past periods still add up.
+// Removes erased customers from the history. Their moves between rungs (segments) are kept anonymously, so that the
+// counts for past periods still add up. A final move, called a departure, takes the customer off their last rung.
 import Glibc
 import Synchronization
 
 extension HistoryStore {
-    /// Sets the lookup of erased ids, so that no later query returns one and no later write stores one.
+    /// Installs the erasure lookup, so that later queries and writes leave out erased ids.
     package func exclude(_ erasures: @escaping ErasureLookup) throws(DatabaseFailure) {
         try state.withLock { state throws(DatabaseFailure) in
             state.findErasure = erasures
@@ -12,7 +12,7 @@ extension HistoryStore {
         }
     }
 
-    /// Removes the erased ids that are stored. It checks each id once, and lets queries run in between.
+    /// Removes all erased ids from the store. It checks each id once, and lets queries run between batches.
     package func removeErased() throws(DatabaseFailure) {
         var next: Int64? = .min
         while let first = next {
@@ -30,7 +30,7 @@ extension HistoryStore {
         }
     }
 
-    /// Removes the bytes of deleted rows from the file, and deletes the copy of a damaged file.
+    /// Physically removes deleted rows from the file, and deletes the `.damaged` copy if there is one.
     package func compact() throws(DatabaseFailure) {
         try state.withLock { state throws(DatabaseFailure) in try state.database.compact() }
         if unlink("\(path).damaged") != 0 && errno != ENOENT {
@@ -40,7 +40,7 @@ extension HistoryStore {
 }
 
 extension HistoryStore.State {
-    /// Returns the row without a name that stands for an erased customer.
+    /// Returns the id of the anonymous row that represents an erased customer.
     mutating func anonymousID(of name: [UInt8], _ erasure: CustomerErasure) throws(DatabaseFailure) -> Int64 {
         var hasher = Hasher()
         hasher.combine(name)
@@ -70,8 +70,8 @@ extension HistoryStore.State {
             "DELETE FROM customers WHERE id = ?1 AND NOT EXISTS (SELECT 1 FROM changes WHERE customer = ?1)", customer)
     }
 
-    /// Makes an erased customer leave their last known rungs. It replaces the departure that it recorded before,
-    /// because their last moves can be read from Kafka after the erasure.
+    /// Records that an erased customer left their last known rungs. Any previously recorded departure is replaced,
+    /// because the customer's last moves may arrive from Kafka after the erasure.
     mutating func recordDeparture(of customer: Int64, _ erasure: CustomerErasure) throws(DatabaseFailure) {
         var recorded: [(sequence: Int64, ladder: Int64, rung: Int64)] = []
         var lastRungs: [Int64: Int64] = [:]

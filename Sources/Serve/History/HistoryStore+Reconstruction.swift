@@ -1,28 +1,29 @@
-// Stores the reconstructed past: the changes and the number of customers on each rung (segment) for the days before
-// recording began. They are computed afterwards from the orders.
+// Stores the reconstructed past: the changes and rung (segment) counts for the days before recording began. Both are
+// computed retroactively from the orders.
 //
 // The reconstructed rows share their tables with the recorded ones, so that every query covers both. A reconstructed
-// change has a negative `number`, and the table `facts` says which days were reconstructed.
+// change has a negative `number`, and the `facts` table records which days were reconstructed.
 import Synchronization
 
 /// Describes a finished reconstruction.
 package struct Reconstruction: Sendable, Equatable {
-    /// Why days may differ from what a running rfmd would have recorded.
+    /// A reason why reconstructed days may differ from what a running rfmd would have recorded.
     package enum Estimate: String, Sendable, CaseIterable {
         case clicks, portraits
         case refundDates = "refund_dates"
         case rolledUpOrders = "rolled_up_orders"
     }
 
-    /// The days that have reconstructed rung counts.
+    /// The first and last day with reconstructed rung counts.
     package var firstDay: Int64
     package var lastDay: Int64
-    /// The time in ms before which the changes are reconstructed.
+    /// The end of the reconstruction, in ms. Changes before this time are reconstructed.
     package var end: Int64
     /// The last day that each reason affects.
     package var estimates: [Estimate: Int64] = [:]
-    /// The number of orders up to `lastDay` and a hash of the rules, which show when the reconstruction is out of date.
+    /// The number of orders up to `lastDay`, used to detect that the reconstruction is out of date.
     package var orders: Int64 = 0
+    /// A hash of the rules, used for the same purpose.
     package var rulesHash: Int64 = 0
 
     package init(firstDay: Int64, lastDay: Int64, end: Int64) {
@@ -94,8 +95,8 @@ extension HistoryStore {
         }
     }
 
-    /// Returns the customer's rung before their first recorded change on a ladder, or nil if they have no such change.
-    /// The name is empty if that change made them a new customer.
+    /// Returns the customer's rung before their first recorded change on a ladder, or nil if there is no such change.
+    /// Returns an empty string if the customer was new at that change.
     package func rungBeforeRecording(of customer: [UInt8], on ladder: String) throws(DatabaseFailure) -> String? {
         try state.withLock { state throws(DatabaseFailure) in
             var rung: String?
@@ -110,8 +111,8 @@ extension HistoryStore {
         }
     }
 
-    /// Deletes the previous reconstruction, whether it was finished or not, to make room for one from `firstDay` until
-    /// `end`. Earlier days keep their rung counts, because they cannot be computed again.
+    /// Deletes the previous reconstruction, whether it was finished or not, to make room for a new one from `firstDay`
+    /// until `end`. Rung counts for earlier days are kept, because they cannot be recomputed.
     package func deleteReconstruction(from firstDay: Int64, until end: Int64) throws(DatabaseFailure) {
         try transaction { state throws(DatabaseFailure) in
             let database = state.database
@@ -129,8 +130,8 @@ extension HistoryStore {
         }
     }
 
-    /// Adds reconstructed changes. Those of one customer must be in order. It removes the rows from `changes`, and keeps
-    /// the customers for further rows.
+    /// Adds reconstructed changes. Each customer's changes must be in order. This empties `changes.rows` but keeps
+    /// `changes.customers`, so that later rows can refer to the same customers.
     package func add(_ changes: inout ReconstructedChanges) throws(DatabaseFailure) {
         try transaction { state throws(DatabaseFailure) in
             var names: [Int64] = [0]
@@ -161,7 +162,7 @@ extension HistoryStore {
     }
 
     /// Stores the rung counts of the reconstructed days, by ladder and day, and marks the reconstruction as finished.
-    /// `firstDayWithChanges` is the first day whose changes were added, if earlier ones were left out.
+    /// If the changes for early days were left out, `firstDayWithChanges` is the first day that has changes.
     package func finish(
         _ past: Reconstruction, counts: [String: [Int64: Counts]], firstDayWithChanges: Int64?
     ) throws(DatabaseFailure) {
@@ -201,8 +202,8 @@ extension Database {
         }
     }
 
-    /// Deletes the saved arrivals and departures of the periods that start from the counts of `day` or an earlier day.
-    /// The name of such a series ends with the length of its periods, as in `to tier/lost 30d`.
+    /// Deletes the saved arrival and departure counts for periods that start no later than the end of `day`. Each
+    /// series name ends with its period length, as in `to tier/lost 30d`.
     fileprivate func deleteMoveCounts(startingBy day: Int64) throws(DatabaseFailure) {
         var names: [String] = []
         try run("SELECT DISTINCT name FROM figures WHERE name LIKE 'to %' OR name LIKE 'from %'") {

@@ -1,4 +1,4 @@
-// Counts how often customers leave a rung (segment) and soon return to it, which shows a rule that flaps.
+// Counts how often customers leave a rung (segment) and soon return to it, which indicates a flapping rule.
 import Synchronization
 
 extension HistoryStore {
@@ -7,8 +7,9 @@ extension HistoryStore {
         package var returns = 0
     }
 
-    /// Returns each rung's departures in the period (`after`, `until`], and how many of them were undone in that
-    /// period after at most `delay`. All times are in milliseconds. Moves that new rules caused are left out.
+    /// Returns the number of departures from each rung in the period (`after`, `until`], and how many of them were
+    /// reversed within `delay`. The return must also fall within the period. All times are in milliseconds. Moves
+    /// caused by a rule change are ignored.
     package func reversals(
         on ladder: String, after: Int64, until: Int64, within delay: Int64
     ) throws(DatabaseFailure) -> [String: Reversals] {
@@ -16,7 +17,7 @@ extension HistoryStore {
             let (subject, names) = (try state.id(of: ladder), try state.database.names())
             var counts: [String: Reversals] = [:]
             var (customer, leftAt) = (Int64.min, [Int64: Int64]())
-            // The plus sign keeps SQLite from reading the whole table in the order of the index on customers.
+            // The plus sign keeps SQLite from scanning the whole table through the customer index.
             try state.database.run(
                 """
                 SELECT customer, at, "from", "to" FROM changes

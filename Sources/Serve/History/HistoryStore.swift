@@ -1,5 +1,5 @@
 // An SQLite store for data that the current state no longer holds, namely customers' past changes and daily aggregates.
-// It can be rebuilt from Kafka, as far back as the topics' retention reaches.
+// It can be rebuilt from Kafka, as far back as topic retention allows.
 import Glibc
 import Synchronization
 
@@ -17,27 +17,28 @@ package final class HistoryStore: Sendable {
         var idsByName: [String: Int64] = [:]
         /// The sequence number of the next change. It distinguishes and orders changes that have the same time.
         var nextSequence: Int64 = 0
-        /// The same for reconstructed changes. It stays negative, and is small enough for SQLite to store in four bytes.
+        /// The sequence number of the next reconstructed change. It stays negative, and SQLite can store it in four
+        /// bytes.
         var nextReconstructed = Int64(Int32.min)
         /// Why `checkIntegrity` rejected the file.
         var failedCheck: String?
         var findErasure: ErasureLookup = { _ in nil }
-        /// The anonymous rows that represent erased customers, by a hash of their id that is valid only in this
-        /// process.
+        /// The ids of the anonymous rows that represent erased customers, keyed by a hash of the customer id. The hash
+        /// is valid only within this process.
         var anonymousIDs: [Int: Int64] = [:]
     }
 
     let state: Mutex<State>
     package let path: String
     package let limits: Limits
-    /// Why the previous file was moved aside when this store was opened, if it was.
+    /// The error that caused the previous file to be moved aside when this store was opened, if any.
     package let damageAtOpening: String?
 
     private static let schemaVersion: Int64 = 1
     // `standing` holds the number of customers on each rung (segment) at the end of a day. `flows` holds the number of
-    // moves between each pair of rungs on a day. In `flows`, rung 0 means no rung, which marks a new customer or,
-    // as the destination, one who was merged or erased. An erased customer has no name in `customers`.
-    // `positions` holds Kafka offsets, `words` interned names, `figures` daily aggregates, and `facts` metadata.
+    // moves between each pair of rungs on a day. In `flows`, rung 0 means no rung: a move from 0 is a new customer, and
+    // a move to 0 is a merged or erased one. An erased customer has no name in `customers`. `positions` holds Kafka
+    // offsets, `words` interned names, `figures` daily aggregates, and `facts` metadata.
     private static let schema = """
         CREATE TABLE positions (topic TEXT, partition INTEGER, next INTEGER, PRIMARY KEY (topic, partition)) WITHOUT ROWID;
         CREATE TABLE words (id INTEGER PRIMARY KEY, word TEXT UNIQUE);
@@ -82,9 +83,9 @@ package final class HistoryStore: Sendable {
         return State(database: database, nextSequence: nextSequence)
     }
 
-    /// Stores the first retained day in a file from release 0.2 or earlier, which pruned changes without storing that
-    /// day. The daily flows outlast the changes and show that it happened. The day is taken in UTC and rounded up,
-    /// because the time zone is not known here.
+    /// Fills in the first retained day for files from release 0.2 or earlier. Those releases pruned changes without
+    /// recording that day. Daily flows are kept longer than changes, so they reveal the pruning. The day is computed in
+    /// UTC and rounded up, because the time zone is not known here.
     private static func recordEarlierPruning(_ database: Database) throws(DatabaseFailure) {
         guard let firstFlow = try database.number("SELECT min(day) FROM flows"),
             let oldest = try database.number("SELECT at FROM changes ORDER BY at LIMIT 1"),
@@ -95,8 +96,8 @@ package final class HistoryStore: Sendable {
 
     // MARK: Damage
 
-    /// Why the file is damaged, if any statement or `checkIntegrity` has found that out. This never waits for a
-    /// running statement, and is nil during one.
+    /// A description of any damage that a statement or `checkIntegrity` has found. Reading it never blocks, and yields
+    /// nil while a statement is running.
     package var damage: String? { state.withLockIfAvailable { $0.failedCheck ?? $0.database.damage } ?? nil }
 
     /// Reads the whole file and sets `damage` if necessary. It uses its own connection, so queries need not wait.
@@ -156,7 +157,7 @@ package final class HistoryStore: Sendable {
 
     // MARK: Retention
 
-    /// Returns the day before which `prune` has deleted the changes, or nil if it has deleted none.
+    /// Returns the first day whose changes `prune` has kept, or nil if nothing has been pruned.
     package func firstRetainedDay() throws(DatabaseFailure) -> Int64? { try metadataValue("retained from") }
 
     /// Deletes changes, oldest first, until the store is within its age and size limits. Daily aggregates are kept.

@@ -1,9 +1,9 @@
-// Decides which IP addresses a request may go to. Receivers are often in-house, so private addresses are allowed. The
-// addresses at which clouds hand out a machine's credentials are not.
+// Decides which IP addresses rfmd may send requests to. Receivers are often in-house, so private addresses are allowed.
+// Cloud metadata addresses are blocked, because they serve the machine's credentials.
 import Glibc
 
 package enum AddressCheck {
-    /// Returns why a request must not go to an address, or nil if it may. `address` has 4 bytes for IPv4 and 16 for
+    /// Returns the reason why an address is blocked, or nil if it is allowed. `address` has 4 bytes for IPv4 and 16 for
     /// IPv6. The message does not contain the address.
     package static func problem(with address: [UInt8], isEncrypted: Bool) -> String? {
         switch scope(of: address) {
@@ -14,7 +14,7 @@ package enum AddressCheck {
     }
 
     /// Returns the bytes of an IPv4 or IPv6 address, or nil if the text is something else. Like a resolver, it also
-    /// reads an IPv4 address that is written as one number or in hexadecimal.
+    /// accepts IPv4 addresses written as a single number or in hexadecimal.
     package static func address(_ text: String) -> [UInt8]? {
         var (ipv4, ipv6) = (in_addr(), in6_addr())
         if inet_pton(AF_INET6, text, &ipv6) == 1 { return withUnsafeBytes(of: ipv6) { Array($0) } }
@@ -59,9 +59,9 @@ package enum AddressCheck {
         (Network("100.64.0.0", 10), .local), (Network("fc00::", 7), .local),
     ]
 
-    /// An IPv4-mapped address is the IPv4 address in its last four bytes.
+    /// An IPv4-mapped address is equivalent to the IPv4 address in its last four bytes.
     private static let mapped = Network("::ffff:0:0", 96)
-    /// IPv4-compatible and NAT64 addresses reach the IPv4 address in their last four bytes through a gateway.
+    /// IPv4-compatible and NAT64 addresses are routed through a gateway to the IPv4 address in their last four bytes.
     private static let translated = [Network("::", 96), Network("64:ff9b::", 96), Network("64:ff9b:1::", 48)]
 
     private static func scope(of address: [UInt8]) -> Scope {

@@ -1,20 +1,21 @@
-// One of a WebPool's libcurl easy handles. It carries one request at a time, and reports what became of it.
+// A libcurl easy handle in a `WebPool`. It runs one request at a time and reports the outcome.
 import CCurl
 import Glibc
 import Model
 
 final class Transfer {
-    /// What the callbacks have seen of the current request.
+    /// The state of the current request, which the callbacks update.
     private struct Progress {
         var isEncrypted = false
-        /// Why an address was refused, and whether the host had another one that was allowed.
+        /// The reason why one of the host's addresses was refused, if any.
         var refusal: String?
+        /// Whether at least one of the host's addresses was allowed.
         var hasAllowedAddress = false
-        /// Whether any of the request may have been sent. It is set before the first byte is written, and stays set if
-        /// libcurl then tries another connection.
+        /// Whether any part of the request may have been sent. It is set before the first byte is written, and stays
+        /// set if libcurl then tries another connection.
         var mayHaveSent = false
         var body: [UInt8] = []
-        var isBodyCut = false
+        var isBodyTruncated = false
     }
 
     private static let maxResponseBytes = 1 << 20
@@ -22,7 +23,7 @@ final class Transfer {
 
     let handle: UnsafeMutableRawPointer
     private var progress = Progress()
-    /// The body and the headers of the request are kept here, because libcurl copies neither.
+    /// The request body and headers are kept here, because libcurl does not copy them.
     private let requestBody = ByteBuffer()
     private var headers: UnsafeMutablePointer<curl_slist>?
     private let headerLine = ByteBuffer()
@@ -31,9 +32,9 @@ final class Transfer {
         guard let handle = curl_easy_init() else { preconditionFailure("out of memory") }
         self.handle = handle
         rfmd_curl_set_text(handle, CURLOPT_PROTOCOLS_STR, "http,https")
-        // Use HTTP/1.1, because with HTTP/2 libcurl would repeat a request whose stream was refused.
+        // Use HTTP/1.1, because with HTTP/2 libcurl would retry a request whose stream was refused.
         rfmd_curl_set_long(handle, CURLOPT_HTTP_VERSION, Int(CURL_HTTP_VERSION_1_1))
-        // Empty strings keep libcurl from reading the proxy variables of the environment.
+        // Empty strings keep libcurl from reading the proxy environment variables.
         rfmd_curl_set_text(handle, CURLOPT_PROXY, options.proxy ?? "")
         rfmd_curl_set_text(handle, CURLOPT_NOPROXY, "")
         rfmd_curl_set_long(handle, CURLOPT_NOSIGNAL, 1)
@@ -45,7 +46,7 @@ final class Transfer {
         rfmd_curl_set_text(handle, CURLOPT_USERAGENT, "rfmd")
         if let path = options.certificates {
             rfmd_curl_set_text(handle, CURLOPT_CAINFO, path)
-            // The system's folder of certificates would otherwise be trusted too.
+            // The system's certificate directory would otherwise be trusted too.
             rfmd_curl_set_text(handle, CURLOPT_CAPATH, nil)
         }
         let context = Unmanaged.passUnretained(self).toOpaque()
@@ -75,7 +76,8 @@ final class Transfer {
     func prepare(_ request: WebPool.Request, isEncrypted: Bool) -> WebPool.Outcome? {
         progress = Progress(isEncrypted: isEncrypted)
         curl_slist_free_all(headers)
-        // A header without a value removes libcurl's own, which would make a large body wait for `100 Continue`.
+        // An empty `Expect:` header suppresses libcurl's default, which waits for `100 Continue` before sending a large
+        // body.
         headers = curl_slist_append(nil, "Expect:")
         for (name, value) in request.headers {
             guard !name.isEmpty, name.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F && $0 != UInt8(ascii: ":") }),
@@ -106,9 +108,10 @@ final class Transfer {
         context.map { Unmanaged<Transfer>.fromOpaque($0).takeUnretainedValue() }
     }
 
-    /// Opens a socket for a resolved address, which is the proxy's if there is one. Returns -1 to refuse the address.
+    /// Opens a socket for a resolved address. When a proxy is used, this is the proxy's address. Returns -1 to refuse
+    /// the address.
     private func openSocket(_ target: UnsafeMutablePointer<curl_sockaddr>) -> curl_socket_t {
-        // The field is declared as a `sockaddr`, but holds the whole address of its family.
+        // The field is declared as a `sockaddr`, but holds a full `sockaddr_in` or `sockaddr_in6`.
         guard let field = target.pointer(to: \.addr).map(UnsafeRawPointer.init) else { return -1 }
         let address: [UInt8]? =
             switch target.pointee.family {
@@ -125,12 +128,12 @@ final class Transfer {
         return socket(target.pointee.family, type, target.pointee.protocol)
     }
 
-    /// Appends to the response body, and returns the number of bytes kept. If that is fewer than it was given, libcurl
-    /// ends the transfer.
+    /// Appends to the response body, and returns the number of bytes kept. Returning less than `bytes.count` makes
+    /// libcurl abort the transfer.
     private func receive(_ bytes: UnsafeRawBufferPointer) -> Int {
         let kept = bytes.prefix(Transfer.maxResponseBytes - progress.body.count)
         progress.body.append(contentsOf: kept)
-        if kept.count < bytes.count { progress.isBodyCut = true }
+        if kept.count < bytes.count { progress.isBodyTruncated = true }
         return kept.count
     }
 
@@ -139,7 +142,7 @@ final class Transfer {
     /// Converts libcurl's result code into an outcome. The error messages are fixed strings, because libcurl's detailed
     /// messages name the host.
     func outcome(_ code: CURLcode) -> WebPool.Outcome {
-        if code == CURLE_OK || progress.isBodyCut { return .response(takeResponse()) }
+        if code == CURLE_OK || progress.isBodyTruncated { return .response(takeResponse()) }
         if !progress.mayHaveSent {
             if let refusal = progress.refusal, !progress.hasAllowedAddress { return .forbidden(refusal) }
             switch code {
@@ -147,9 +150,9 @@ final class Transfer {
                 return .forbidden(
                     "the server's certificate is untrusted, expired or for another host; for a private CA, set `certificates`"
                 )
-            case CURLE_SSL_CACERT_BADFILE: return .forbidden("the file of CA certificates cannot be read")
+            case CURLE_SSL_CACERT_BADFILE: return .forbidden("cannot read the CA certificate file")
             case CURLE_URL_MALFORMAT, CURLE_UNSUPPORTED_PROTOCOL:
-                return .forbidden("the URL or the proxy's address is not valid")
+                return .forbidden("the URL or the proxy address is not valid")
             default: break
             }
         }
@@ -161,7 +164,7 @@ final class Transfer {
 
     private func takeResponse() -> WebPool.Response {
         var response = WebPool.Response(status: rfmd_curl_status(handle), body: exchange(&progress.body, with: []))
-        // libcurl reports 0 for a missing or unreadable header too.
+        // libcurl also reports 0 when the header is missing or invalid.
         let seconds = rfmd_curl_retry_after(handle)
         if seconds != 0 || header("Retry-After")?.first == "0" {
             response.retryAfter = min(max(0, seconds), Int64(Int32.max)) * 1_000

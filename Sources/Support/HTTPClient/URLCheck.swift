@@ -3,7 +3,7 @@ import CCurl
 
 enum URLCheck {
     case accepted(isEncrypted: Bool)
-    /// The reason for the refusal, which contains no part of the URL.
+    /// The reason for the refusal, which never includes any part of the URL.
     case refused(String)
 
     init(_ url: String) {

@@ -1,4 +1,4 @@
-// An HTTP client on libcurl that runs one request at a time. The caller starts a request and polls until the response
+// A libcurl-based HTTP client that runs one request at a time. The caller starts a request and polls until the response
 // arrives. The client needs no thread of its own, and every wait has a timeout.
 import CCurl
 import Model
@@ -7,11 +7,11 @@ package final class WebClient {
     package struct Options: Sendable {
         package var username: String?
         package var password: String?
-        /// The file of CA certificates that verify the server. nil uses the system's certificates.
+        /// The CA certificate file used to verify the server, or nil to use the system's certificates.
         package var certificates: String?
-        /// The path of a Unix socket through which to reach a server on this machine.
+        /// The Unix socket path for connecting to a local server.
         package var socket: String?
-        /// The method of every request, such as DELETE, if it is neither GET nor POST.
+        /// A custom method for all requests, such as `DELETE`. If it is nil, requests use `GET` or `POST`.
         package var method: String?
         /// The maximum size of a response body.
         package var maxResponseBytes: Int
@@ -59,8 +59,8 @@ package final class WebClient {
         errorBuffer.initialize(repeating: 0, count: Int(CURL_ERROR_SIZE))
         rfmd_curl_set_pointer(easyHandle, CURLOPT_ERRORBUFFER, errorBuffer)
         rfmd_curl_set_text(easyHandle, CURLOPT_PROTOCOLS_STR, "http,https")
-        // Use no proxy. Broker connections use none either, and proxy variables in a shell's environment are not meant
-        // for a service.
+        // Disable proxies. Broker connections do not use them either, and proxy variables in a shell's environment are
+        // not meant for a service.
         rfmd_curl_set_text(easyHandle, CURLOPT_PROXY, "")
         rfmd_curl_set_long(easyHandle, CURLOPT_NOSIGNAL, 1)
         // Without this option, ending a request would wait for a pending DNS lookup.
@@ -151,8 +151,8 @@ extension WebClient {
         package init(text: String) { self.text = text }
     }
 
-    /// Sends one request and blocks until it ends, for callers that have nothing else to do in the meantime. It also
-    /// returns the values of all response headers with the name `header`.
+    /// Sends one request and blocks until it ends, for callers that have nothing else to do in the meantime. The result
+    /// includes the values of all response headers named `header`.
     package static func response(
         to url: String, post body: [UInt8]? = nil, header: String? = nil, _ options: Options, clock: () -> Int64
     ) throws(Failure) -> (status: Int, body: [UInt8], headerValues: [String]) {

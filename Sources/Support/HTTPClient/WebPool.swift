@@ -1,17 +1,17 @@
-// An HTTP client on libcurl's multi interface that has many requests in flight on one thread.
+// An HTTP client that uses libcurl's multi interface to run many concurrent requests on one thread.
 import CCurl
 import Synchronization
 
-/// Sends many POST requests at once. Only one thread may use it, apart from `wake`.
+/// Sends many POST requests at once. Except for `wake`, the pool must be used from a single thread.
 package final class WebPool {
     package struct Options: Sendable {
         /// The timeout for a request, from its start to the last byte of the response.
         package var timeoutMilliseconds: Int64 = 20_000
-        /// The file of CA certificates that verify the server. nil uses the system's certificates.
+        /// The CA certificate file used to verify the server, or nil to use the system's certificates.
         package var certificates: String?
         package var proxy: String?
-        /// Whether connections are kept open for later requests. libcurl silently repeats a request if a reused
-        /// connection closes without a response, and never does so without reuse.
+        /// Whether connections are kept open for later requests. libcurl silently retries a request if a reused
+        /// connection closes without a response. Disabling reuse prevents these retries.
         package var reusesConnections = true
 
         package init() {}
@@ -31,9 +31,9 @@ package final class WebPool {
         package var status: Int
         /// The start of the body. Anything beyond 1 MiB is dropped.
         package var body: [UInt8]
-        /// The header `Retry-After`, in ms.
+        /// The `Retry-After` header, converted to ms.
         package var retryAfter: Int64?
-        /// The header `X-RateLimit-Reset` of a response with the status 429, as the server wrote it.
+        /// The raw value of the `X-RateLimit-Reset` header of a 429 response.
         package var rateLimitReset: Int64?
 
         package init(status: Int, body: [UInt8] = [], retryAfter: Int64? = nil, rateLimitReset: Int64? = nil) {
@@ -44,9 +44,9 @@ package final class WebPool {
     /// The result of a request. Its error messages never contain any part of the URL.
     package enum Outcome: Sendable {
         case response(Response)
-        /// The server certainly received no request, for example because there was no connection.
+        /// The request definitely did not reach the server, for example because there was no connection.
         case notSent(String)
-        /// The server may have received the request, but no complete response came.
+        /// The server may have received the request, but no complete response arrived.
         case unanswered(String)
         /// The address, the URL or the server's certificate is not acceptable.
         case forbidden(String)
@@ -74,12 +74,12 @@ package final class WebPool {
     private let options: Options
     private let multiHandle: UnsafeMutableRawPointer
     private let wakeup: Wakeup
-    /// The requests in flight, by their easy handles.
+    /// The requests in flight, keyed by easy handle.
     private var active: [UnsafeMutableRawPointer: (tag: Int, transfer: Transfer)] = [:]
     private var idle: [Transfer] = []
     /// The outcomes that `poll` has not returned yet.
     private var ended: [(tag: Int, outcome: Outcome)] = []
-    /// The URL of the last request. Most destinations have only one, which is then parsed once.
+    /// The last request's URL and its check result. Most destinations use a single URL, so it is parsed only once.
     private var lastURL: (text: String, check: URLCheck)?
 
     package init(_ options: Options) {
@@ -93,7 +93,8 @@ package final class WebPool {
         curl_multi_cleanup(multiHandle)
     }
 
-    /// Returns why no request can go to this URL, or nil if one may. It makes no DNS lookup, and never quotes the URL.
+    /// Returns the reason why a URL is rejected, or nil if it is allowed. No DNS lookup is made, and the reason never
+    /// quotes the URL.
     package static func problem(withURL url: String) -> String? {
         if case .refused(let problem) = URLCheck(url) { problem } else { nil }
     }
@@ -127,8 +128,8 @@ package final class WebPool {
         return Transfer(options)
     }
 
-    /// Makes progress, and returns the requests that have ended. If there are none, it waits for at most `milliseconds`,
-    /// until one ends or `wake` is called.
+    /// Makes progress, and returns the requests that have ended. If there are none, it waits up to `milliseconds` for a
+    /// request to end or for `wake` to be called.
     package func poll(_ milliseconds: Int64) -> [(tag: Int, outcome: Outcome)] {
         let start = ContinuousClock.now
         while true {
@@ -151,7 +152,7 @@ package final class WebPool {
             if message.msg == CURLMSG_DONE { finish(message.easy_handle) { $0.outcome(message.data.result) } }
         }
         guard code != CURLM_OK else { return }
-        // After an error of the multi handle, the state of every transfer is undefined.
+        // After a multi handle error, the state of every transfer is undefined.
         for handle in Array(active.keys) { finish(handle) { $0.failure(String(cString: curl_multi_strerror(code))) } }
     }
 

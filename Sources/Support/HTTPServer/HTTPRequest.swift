@@ -3,7 +3,7 @@ import CMicroHTTPD
 import Glibc
 
 package struct HTTPRequest: Sendable {
-    /// GET, HEAD, POST or DELETE.
+    /// `GET`, `HEAD`, `POST` or `DELETE`.
     package var method = "GET"
     /// The path, without the query string.
     package var path: String
@@ -12,7 +12,7 @@ package struct HTTPRequest: Sendable {
     /// The headers, keyed by lower-case name. Only those in `usedHeaders` are included.
     package var headers: [String: String] = [:]
     package var body: [UInt8] = []
-    /// Returns whether the client has disconnected. It may only be called until the response has been sent.
+    /// Returns whether the client has disconnected. Do not call it after the response has been sent.
     package var isDisconnected: @Sendable () -> Bool = { false }
 
     package init(_ path: String, _ parameters: [String: String] = [:], post body: [UInt8]? = nil) {
@@ -20,7 +20,7 @@ package struct HTTPRequest: Sendable {
         if let body { (method, self.body) = ("POST", body) }
     }
 
-    /// POLLRDHUP, which means that the peer has stopped sending. Linux supports it, but the Glibc module does not
+    /// `POLLRDHUP`, which means that the peer has stopped sending. Linux supports it, but the Glibc module does not
     /// export it.
     private static let peerHangUp: Int16 = 0x2000
     private static let usedHeaders = [

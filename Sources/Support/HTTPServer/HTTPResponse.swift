@@ -13,7 +13,7 @@ package struct HTTPResponse: Sendable {
         /// The next bytes of the body. The array must not be empty.
         case bytes([UInt8])
         case end
-        /// Aborts the response, so that the client can see that it is incomplete.
+        /// Aborts the response, so that the client can tell that the body is incomplete.
         case aborted
     }
 
@@ -35,7 +35,7 @@ package struct HTTPResponse: Sendable {
         self.init(status, .whole(Array(text.utf8)), type: type, headers: headers)
     }
 
-    /// The state of a streamed body, including the unsent rest of the current part.
+    /// The state of a streamed body, including the unsent remainder of the current part.
     private final class PartStream {
         let next: @Sendable () -> Part
         var rest: ArraySlice<UInt8> = []
@@ -44,7 +44,7 @@ package struct HTTPResponse: Sendable {
     }
 
     /// Queues the response. Without chunked encoding, a client cannot tell the end of a streamed body from a broken
-    /// connection. The body is then collected first, and sent with its length.
+    /// connection. In that case, the body is buffered first and sent with a `Content-Length` header.
     func send(to connection: OpaquePointer, allowsChunks: Bool = true) -> MHD_Result {
         guard !allowsChunks, case .parts(let next) = body else { return queue(response(), on: connection) }
         do throws(HTTPFailure) { return queue(try HTTPResponse.spool(next), on: connection) } catch {
@@ -52,7 +52,7 @@ package struct HTTPResponse: Sendable {
         }
     }
 
-    /// Collects a streamed body in an unnamed temporary file, because it may be too large for memory.
+    /// Buffers a streamed body in an unnamed temporary file, because the body may be too large for memory.
     private static func spool(_ next: () -> Part) throws(HTTPFailure) -> OpaquePointer? {
         func fileFailure() -> HTTPFailure {
             HTTPFailure(

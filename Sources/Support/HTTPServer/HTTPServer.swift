@@ -1,4 +1,4 @@
-// An HTTP server on libmicrohttpd, which handles requests on its own threads.
+// An HTTP server built on libmicrohttpd, which handles requests on its own threads.
 import CMicroHTTPD
 import Glibc
 
@@ -36,8 +36,8 @@ package final class HTTPServer: Sendable {
     }
 
     private static let maxBodyBytes = 2 << 20
-    /// How long a client may pause while it reads a response. A program that loads an export pauses whenever its own
-    /// destination is busy.
+    /// How long a client may pause while it reads a response. A program that loads an export stops reading whenever the
+    /// system it writes to is busy.
     private static let readerPauseSeconds: UInt32 = 3_600
 
     private let context: Context
@@ -116,7 +116,7 @@ package final class HTTPServer: Sendable {
             return .YES
         }
         if body.isTooLong {
-            return HTTPResponse(413, "more than \(maxBodyBytes) bytes were sent\n").send(to: connection)
+            return HTTPResponse(413, "the request body exceeds \(maxBodyBytes) bytes\n").send(to: connection)
         }
         let request = HTTPRequest(connection, methodName, path: String(cString: url), body: body.bytes)
         let response = context.handler(request)
@@ -124,14 +124,14 @@ package final class HTTPServer: Sendable {
         return response.send(to: connection, allowsChunks: allowsChunks(String(cString: version), request))
     }
 
-    /// Returns false if the request used HTTP/1.0 on any part of its way. Proxies report the earlier parts in `Via`.
+    /// Returns false if any hop used HTTP/1.0. Proxies list the earlier hops in the `Via` header.
     private static func allowsChunks(_ version: String, _ request: HTTPRequest) -> Bool {
         let hops = (request.headers["via"] ?? "").split(separator: ",").compactMap { $0.split(separator: " ").first }
         return !(hops + [version[...]]).contains { $0 == "HTTP/1.0" || $0 == "1.0" }
     }
 
     private static let onCompleted: MHD_RequestCompletedCallback = { _, connection, requestState, reason in
-        // Only a connection whose request succeeded stays open for another one.
+        // A connection is kept alive only after a successful request.
         if reason == .REQUEST_TERMINATED_COMPLETED_OK { rfmd_http_set_timeout(connection, RFMD_HTTP_IDLE_SECONDS) }
         guard let requestState, let bodyPointer = requestState.pointee else { return }
         Unmanaged<RequestBody>.fromOpaque(bodyPointer).release()

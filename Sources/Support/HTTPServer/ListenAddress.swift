@@ -1,4 +1,4 @@
-// Parses a listen address with a port, such as 127.0.0.1:9469, [::1]:9469 or localhost:9469.
+// Parses a listen address with a port, such as `127.0.0.1:9469`, `[::1]:9469` or `localhost:9469`.
 import Glibc
 
 package struct ListenAddress: Sendable, Equatable {

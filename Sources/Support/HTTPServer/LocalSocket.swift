@@ -1,11 +1,11 @@
-// Unix domain sockets, which give access to the local users whom the file permissions allow.
+// Unix domain sockets. File permissions control which local users can connect.
 import Glibc
 
 package enum LocalSocket {
-    /// Returns a socket that listens at `path`. Throws if another process accepts connections there. Otherwise an
-    /// existing socket is stale, and is replaced. Any other kind of file is left alone.
+    /// Returns a socket that listens at `path`. Throws if another process is already listening there. A stale socket
+    /// file is replaced. Any other kind of file is left alone.
     static func listen(at path: String) throws(HTTPFailure) -> Int32 {
-        if isListening(path) { throw HTTPFailure(text: "another process listens at \(path)") }
+        if isListening(path) { throw HTTPFailure(text: "another process is already listening at \(path)") }
         var status = stat()
         if lstat(path, &status) == 0, status.st_mode & S_IFMT != S_IFSOCK {
             throw HTTPFailure(text: "\(path) exists and is not a socket: choose another path, or remove the file")

@@ -2,11 +2,11 @@
 import Model
 
 extension LogCode {
-    /// The MESSAGE_ID of entries with this code. It is the digest of the code, except for the messages that were
-    /// released with a fixed text before codes existed, whose id is the digest of that text.
+    /// The MESSAGE_ID of entries with this code. It is normally the digest of the code. Messages that were released
+    /// before codes existed keep the digest of their original text.
     var messageID: String { LogCode.releasedIDs[self] ?? Digest(of: Array(rawValue.utf8)).description }
 
-    /// The digests of the released texts. This table is frozen: do not change it, and do not add new codes to it.
+    /// The digests of those original texts. This table is frozen: do not change it, and do not add new codes to it.
     private static let releasedIDs: [LogCode: String] = [
         .starting: "06ad0c86e23f1d11948c12126913fc7d",
         .httpListening: "36ab884917446f9df64e2c272674aef0",

@@ -1,4 +1,4 @@
-// A log entry and its rendering in each format. Values are escaped, so that they can never end a line.
+// A log entry and its rendering in each format. Values are escaped, so that they can never introduce a line break.
 import Model
 
 package struct LogEntry: Sendable {
@@ -24,7 +24,7 @@ package struct LogEntry: Sendable {
         self.line = line
     }
 
-    /// Adds the number of repeats that were suppressed before this entry.
+    /// Adds a field with the number of repeats that were suppressed before this entry.
     mutating func annotate(suppressed count: Int) {
         if count > 0 { fields.append((name: "suppressed", value: String(count))) }
     }
@@ -81,7 +81,7 @@ package struct LogEntry: Sendable {
         return all.map { Array($0.utf8) }
     }
 
-    /// Sanitises a field name. Names come from the program, but a mistake there must not forge a field either.
+    /// Sanitises a field name. Names come from rfmd's own code, but even a bad name must not be able to inject a field.
     private static func sanitisedName(_ name: String) -> String {
         let allowed = name.unicodeScalars.prefix(48).map { scalar -> Character in
             let isPlain = scalar.isASCII && (scalar.properties.isAlphabetic || scalar.properties.numericType != nil)

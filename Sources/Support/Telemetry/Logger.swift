@@ -28,7 +28,8 @@ package struct LogClock: Sendable {
 package final class Logger: Sendable {
     /// The minimum time between two lines of a repeated message, in milliseconds.
     package static let repeatInterval: Int64 = 10_000
-    /// The number of messages tracked for suppression. Beyond it, the least recently logged one is evicted.
+    /// The maximum number of messages tracked for suppression. At this limit, the least recently logged message is
+    /// evicted.
     static let maxTrackedMessages = 256
 
     private let format: LogFormat
@@ -119,7 +120,7 @@ package final class Logger: Sendable {
         log(.debug, code, message, fields, file: file, line: line)
     }
 
-    /// Returns the number of repeats of `id` that were suppressed since it was last written, or nil if `entry` must be
+    /// Returns the number of repeats suppressed since the message `id` was last written, or nil if `entry` must be
     /// suppressed too.
     private func admit(_ id: String, _ entry: LogEntry) -> Int? {
         let now = clock.monotonic()

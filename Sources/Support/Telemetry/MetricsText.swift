@@ -31,8 +31,8 @@ package struct MetricsText: Sendable {
         add(name, kind, help, [(labels: [], value: value)])
     }
 
-    /// Adds a histogram. The counts in `buckets` are not cumulative: each covers the values above the previous bound,
-    /// up to and including its own.
+    /// Adds a histogram. The counts in `buckets` are not cumulative: each bucket covers the values above the previous
+    /// bound, up to and including its own bound.
     package mutating func addHistogram(
         _ name: String, _ help: String, _ buckets: [(bound: Double, count: UInt64)], count: UInt64, sum: Double
     ) {

@@ -5,13 +5,13 @@ import Synchronization
 
 package final class ServiceNotifier: Sendable {
     private let lastStatus = Mutex<String?>(nil)
-    /// The notifications that the service manager has not accepted yet. Only the newest of each name is kept.
+    /// The notifications that the service manager has not accepted yet. Only the latest value for each name is kept.
     private let unsent = Mutex<[(name: String, value: String)]>([])
 
     package init() {}
 
-    /// The interval within which `watchdog()` must be called, in microseconds, or nil if the watchdog is disabled for
-    /// this process. Calling it at half this interval works well.
+    /// The watchdog timeout in microseconds, or nil if the watchdog is disabled for this process. `watchdog()` must be
+    /// called at least this often, and calling it twice per timeout works well.
     package var watchdogMicroseconds: UInt64? {
         var interval: UInt64 = 0
         return sd_watchdog_enabled(0, &interval) > 0 ? interval : nil
@@ -44,7 +44,7 @@ package final class ServiceNotifier: Sendable {
     /// Resets the watchdog. Call it only when every loop of the process is known to be alive.
     package func watchdog() { send("WATCHDOG", "1") }
 
-    /// Asks for at least this much more time, counted from now, to start or stop.
+    /// Asks the service manager to wait at least `microseconds` from now for start-up or shutdown to finish.
     package func extendTimeout(microseconds: UInt64) { send("EXTEND_TIMEOUT_USEC", "\(microseconds)") }
 
     /// Reports the error that terminates the process.

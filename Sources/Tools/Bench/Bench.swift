@@ -5,7 +5,7 @@ package struct Bench {
     package enum Part: String, CaseIterable, Sendable {
         case engine, decode, workers, snapshot, restore, deadlines, questions, fit, deliver
         case endToEnd = "end-to-end"
-        /// `asked` is the latency benchmark while a cockpit (rfmd's web UI and query API) is being queried.
+        /// `asked` runs the latency benchmark while querying a cockpit (rfmd's web UI and query API).
         case latency, asked
 
         /// Whether the benchmark needs a Kafka broker.
@@ -29,7 +29,7 @@ package struct Bench {
         self.events = events
     }
 
-    /// Runs the benchmarks in order and passes the measurements of each to `report`. Throws if a benchmark fails.
+    /// Runs the benchmarks in order and passes each one's measurements to `report`. Throws if a benchmark fails.
     package func measure(_ parts: [Part], report: ([BenchMeasurement]) -> Void) throws(Problem) {
         for part in parts {
             // The snapshot benchmark also runs the restore and reports both results.
@@ -55,8 +55,8 @@ package struct Bench {
         case .deadlines: return try DeadlineBench(customers: customers).measure()
         case .questions: return try QueryBench(customers: customers, events: events).measure()
         case .fit:
-            // A fit estimates the parameters of the rules from the order history as of several past dates. With more
-            // than a year of history, it has as many of those dates as in an established shop.
+            // A fit estimates rule parameters from the order history as of several past dates. With more than a year of
+            // history, it uses as many dates as it would for an established shop.
             return try QueryBench(customers: customers, events: events, orderDays: 330).measureFit(of: adaptive)
         case .deliver: return try DeliverBench(customers: customers, events: events).measure()
         case .endToEnd:

@@ -6,7 +6,8 @@ package struct BenchMeasurement: Sendable {
     var name: String
     var value: Double
     var unit: String
-    /// `value` divided by a baseline from the same run, which is either a hardware limit or a comparable program.
+    /// `value` divided by a baseline from the same run. The baseline is either a hardware limit or a comparable
+    /// program.
     var ratio: Double?
     /// A human-readable description of the baseline.
     var baselineDescription: String?

@@ -1,5 +1,5 @@
-// Generates benchmark records of 200 bytes in rfmd's own JSON format. Each record depends only on its number, so it can
-// be generated again at any time.
+// Generates 200-byte benchmark records in rfmd's own JSON format. Each record depends only on its number, so it can be
+// regenerated at any time.
 import Model
 
 /// A workload in two phases. First, every customer places their orders, spread over the first days. Then comes one day
@@ -14,7 +14,7 @@ struct Workload: Sendable {
     var mixedDay: Int64 = 60
     /// The number of events in the second phase, which mixes clicks and purchases.
     let mixed: Int
-    /// If true, the producer adds the fields of `PortraitFields` to each purchase.
+    /// If true, the producer adds the `PortraitFields` to each purchase.
     var hasPortraits = false
 
     init(customers: Int, mixed: Int) {

@@ -1,5 +1,5 @@
 // Measures a burst of timers that are all due at the same time, while input keeps arriving. A customer's timer
-// (deadline) fires when the passing of time alone can move them to another segment.
+// (deadline) fires when the passage of time alone could move the customer to another segment.
 import Model
 import Worker
 
@@ -28,8 +28,8 @@ struct DeadlineBench {
         run.start()
         let customers = cluster.workload.firstMixedEvent
         let loading = try seconds(run, "the customers to load") { run.committedOffset >= customers }
-        // Each customer has one timer. It emits two events, because it changes both their tier and their lifecycle
-        // stage.
+        // Each customer has one timer. The timer emits two events, because both the customer's tier and their lifecycle
+        // stage change.
         let before = run.worker.status.totals.events
         let due = before + 2 * UInt64(customers)
         _ = stalls.takeLongest()

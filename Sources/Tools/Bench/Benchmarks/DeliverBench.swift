@@ -18,7 +18,7 @@ struct DeliverBench {
         topic = TierChangeTopic(count: count, customers: customers)
     }
 
-    /// What the receiver's and the destination's threads have seen.
+    /// The results that the receiver and destination threads record.
     private final class Observations: Sendable {
         let requests = Atomic(0)
         let problem = Mutex<String?>(nil)
@@ -60,7 +60,7 @@ struct DeliverBench {
                 "the rate of a plain libcurl loop"),
             BenchMeasurement(
                 "deliver_cpu", rfmd.cpu / count * 1e9, "ns/webhook", over: plain.cpu / count * 1e9,
-                "the CPU time of that loop, both with the receiver"),
+                "that loop's CPU time (both include the receiver)"),
         ]
     }
 

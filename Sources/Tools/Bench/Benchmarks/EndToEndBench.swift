@@ -7,7 +7,7 @@ struct EndToEndBench {
     private let customers: Int
     private let events: Int
 
-    /// The minimum number of events per customer, chosen to model an established shop. Of 64 events, four are the
+    /// The minimum number of events per customer, chosen to model an established shop. Four of the 64 events are the
     /// customer's initial orders and the rest are clicks and orders on a single day.
     private static let minEventsPerCustomer = 64
     private static let repetitions = 3
@@ -36,16 +36,16 @@ struct EndToEndBench {
         return topic
     }
 
-    /// Measures the default preset, `four-tier`. If `fit` is given, it also measures the `adaptive` preset, whose rules
-    /// need those fitted parameters, and `four-tier` with portraits (customer attributes and tags).
+    /// Measures the default preset, `four-tier`. If `fit` is given, it also measures `four-tier` with portraits
+    /// (customer attributes and tags) and the `adaptive` preset, which needs the fitted parameters.
     private func measure(_ name: String, compression: String, fit: WorkloadFit?) throws(BenchFailure)
         -> [BenchMeasurement]
     {
         let topic = try makeTopic(compression: compression)
         let portraitTopic = fit == nil ? nil : try makeTopic(compression: compression, hasPortraits: true)
-        // The first run of the daemon and of the raw reader warms up the broker's page cache and JIT compiler. Then
-        // they alternate, and the best of three runs counts. Other load on the machine, or memory shared with other
-        // tenants, can slow either one by up to a third.
+        // Run the daemon and the raw reader once each to warm up the broker's page cache and JIT compiler. Then
+        // alternate between the two and keep the best of three runs. Other load on the machine, or memory shared with
+        // other tenants, can slow either one by up to a third.
         _ = try runDaemon(topic, as: "\(topic)-warm")
         _ = try RawReader.read(events, of: topic, partitions: BenchDaemon.partitions, broker.bootstrap)
         var raw = (wall: Double.infinity, cpu: Double.infinity)

@@ -24,13 +24,15 @@ struct EngineBench {
     private struct Run {
         var customers: Double
         var loadRate: Double
-        /// The number of timed events. `elapsed` is the time they took, in seconds.
+        /// The number of timed events.
         var events: Int
+        /// The time taken to apply those events, in seconds.
         var elapsed: (wall: Double, cpu: Double)
         var deadlines: Int
         var changes: Int
-        /// The growth of resident memory and the size of the state, both in bytes.
+        /// The growth in resident memory, in bytes.
         var resident: Int
+        /// The size of the state, in bytes.
         var state: Int
     }
 
@@ -85,7 +87,7 @@ struct EngineBench {
         while !engine.isSettled { endSlice() }
         let resident = Machine.residentBytes() - emptyBytes
         let state = engine.stateBytes
-        // Start timing after the very first click. That click allocates the pages for all customers' clicks, which
+        // Start timing after the very first click. That click allocates the pages for all customers' clicks. This
         // happens only once per shard, and the daemon touches those pages on a background executor.
         let mixed = workload.firstMixedEvent..<workload.count
         let afterFirstClick =
@@ -141,7 +143,8 @@ struct EngineBench {
         engine.effectCount = 0
     }
 
-    /// Returns how many cache lines per second one core can read from random addresses that it knows in advance.
+    /// Returns how many cache lines per second one core can read at random addresses when the addresses are known in
+    /// advance.
     private static func randomReads(bytes: Int, count: Int) -> Double {
         let words = max(8, bytes / 8)
         // Use huge pages, as the engine's state does.
@@ -221,8 +224,8 @@ private final class DecodedBatch {
         return (eightDigits(high) & ~0xFF | letter, eightDigits(low))
     }
 
-    /// Returns the ASCII digits of a number below 10^8, with the first digit in the lowest byte. It halves the number
-    /// repeatedly, into groups of four digits, then two, then one.
+    /// Returns the ASCII digits of a number below 10^8, with the first digit in the lowest byte. It repeatedly splits
+    /// the number, into groups of four digits, then two, then one.
     private static func eightDigits(_ number: UInt64) -> UInt64 {
         let fours = number / 10_000 | (number % 10_000) << 32
         let hundreds = (fours &* 10_486) >> 20 & 0x0000_007F_0000_007F

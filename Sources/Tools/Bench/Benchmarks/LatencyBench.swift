@@ -26,7 +26,7 @@ struct LatencyBench {
         (self.rate, self.queriesCockpit) = (rate, queriesCockpit)
         self.broker = broker
         timedRecords = min(events, rate * LatencyBench.seconds)
-        // Always warm up in full, however few records are timed, because the daemon or the copy is still starting
+        // Always run the full warm-up, even if few records are timed, because the daemon or the copy is still starting
         // during that time.
         warmUpRecords = rate * LatencyBench.warmUpSeconds
     }
@@ -95,8 +95,8 @@ struct LatencyBench {
         var (readAt, seen) = ([Double](repeating: 0, count: count), 0)
         let deadline = Machine.seconds() + Double(LatencyBench.warmUpSeconds + LatencyBench.seconds) + 120
         while seen < count || !sender.hasEnded {
-            // Keep the timeout short: librdkafka waits for all of it to fill a batch, even if some records have already
-            // arrived.
+            // Keep the timeout short: librdkafka waits out the whole timeout trying to fill a batch, even if some
+            // records have already arrived.
             reader.poll(timeout: 1) { value in
                 guard let number = LatencyBench.number(value), number < count else { return }
                 seen += 1
@@ -114,13 +114,14 @@ struct LatencyBench {
         else {
             throw BenchFailure(
                 message:
-                    "a record of \(topic) has no timestamp or a negative latency: is the broker on this machine?")
+                    "a record in \(topic) has a missing timestamp or a negative latency: is the broker on this machine?"
+            )
         }
         return Latencies(milliseconds)
     }
 
-    /// Returns the number of the input record from `"event_id":"e000000000000017"`. That field appears both in the
-    /// record and in the event that it caused.
+    /// Parses the input record's number from a field such as `"event_id":"e000000000000017"`. That field appears in
+    /// both the input record and the resulting event.
     private static func number(_ value: UnsafeRawBufferPointer) -> Int? {
         let key: StaticString = "\"event_id\":\"e"
         let length = key.utf8CodeUnitCount

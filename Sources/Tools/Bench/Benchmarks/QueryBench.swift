@@ -7,8 +7,8 @@ import HTTPServer
 import Model
 import Rules
 
-/// Splits the customers into one shard per processor, as the cockpit does. The shards hold the customers of the engine
-/// benchmark after two months without a sale, so nearly every customer is overdue and on the follow-up list.
+/// Splits the customers into one shard per processor, as the cockpit does. The shards hold the engine benchmark's
+/// customers after two months without a sale, so nearly every customer is overdue and on the follow-up list.
 struct QueryBench {
     private let shards = FollowedShards()
     private let cockpit: Cockpit
@@ -71,8 +71,8 @@ struct QueryBench {
         ]
     }
 
-    /// Measures the time to fit the parameters of `preset` to the order history, including the preview of the customers
-    /// who would change segment.
+    /// Measures the time to fit the parameters of `preset` to the order history, including the preview of which
+    /// customers would change segment.
     func measureFit(of preset: Version) throws(BenchFailure) -> [BenchMeasurement] {
         var rules = WorkerRun.version
         (rules.ladders, rules.warnings) = (preset.ladders, preset.warnings)

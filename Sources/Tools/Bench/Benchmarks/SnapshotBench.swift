@@ -46,8 +46,7 @@ struct SnapshotBench {
         return measurements
     }
 
-    /// Returns the longest stall while snapshots were being written, in ms, and the length of the observation in
-    /// seconds.
+    /// Returns the longest stall during snapshot writes in ms, and the length of the measurement in seconds.
     private func measureWriting(
         _ run: WorkerRun, _ measurements: inout [BenchMeasurement]
     ) throws(BenchFailure) -> (longest: Double, seconds: Double) {
@@ -73,7 +72,7 @@ struct SnapshotBench {
     }
 
     /// Returns the longest stall that the machine itself causes, in ms. A host may take processors away from a virtual
-    /// machine while all of them are busy.
+    /// machine when all processors are busy.
     private func baselineStall(within seconds: Double) throws(BenchFailure) -> Double {
         let newest = try newestSnapshot()
         do throws(SnapshotFailure) {
@@ -121,17 +120,18 @@ struct SnapshotBench {
     private struct SnapshotStats {
         /// The longest stalls without and with a snapshot in progress, in ms.
         var withoutSnapshot, withSnapshot: (wall: Double, cpuTime: Double)
-        /// How long stalls were observed with snapshots in progress, and how long the last snapshot took.
-        var seconds, snapshotSeconds: Double
-        /// The peak resident memory, minus the resident memory before the snapshots and the growth of the state since
-        /// then.
+        /// The length of the period in which stalls were measured with snapshots in progress.
+        var seconds: Double
+        /// The duration of the last snapshot.
+        var snapshotSeconds: Double
+        /// The peak increase in resident memory during the snapshots, excluding the growth of the state.
         var extraBytes: Int
     }
 
     private func watch(_ run: WorkerRun, _ reserve: MemoryReserve) throws(BenchFailure) -> SnapshotStats {
-        // Wait for a snapshot to finish. The pause before the next one is longer than the baseline period, so the
-        // baseline fits into it. Then release the memory that the allocator kept from earlier snapshots, so that it
-        // does not count towards the baseline.
+        // Wait for a snapshot to finish. The baseline period is short enough to fit into the pause before the next one.
+        // Then release the memory that the allocator kept from earlier snapshots, so that it does not count towards the
+        // baseline.
         let earlier = run.snapshotCount
         try run.wait(for: "a pause between snapshots") { run.snapshotCount > earlier }
         Machine.releaseFreeMemory()
@@ -169,7 +169,7 @@ struct SnapshotBench {
         ]
     }
 
-    /// The time after which a host has reclaimed unused memory.
+    /// How long to wait for the host to reclaim unused memory.
     private static let idleMilliseconds: UInt32 = 5_000
 
     /// Returns the time from the start of a worker until it applies its first new record.
@@ -229,8 +229,8 @@ final class StallTracker: Sendable {
     private let cpu = Atomic<Int64>(0)
 
     /// Reading the CPU time costs a system call, so it is sampled only every `sampleInterval` records and after a gap
-    /// longer than `stallThresholdNanoseconds`. The CPU time of a stall can therefore include that of up to
-    /// `sampleInterval` records.
+    /// longer than `stallThresholdNanoseconds`. A stall's CPU time can therefore include the time spent on up to
+    /// `sampleInterval` earlier records.
     private static let sampleInterval: Int64 = 64
     private static let stallThresholdNanoseconds: Int64 = 1_000_000
 
@@ -288,7 +288,7 @@ private final class ClockPoller {
     }
 }
 
-/// Records when the first record with a number of at least `first` was applied.
+/// Captures the time at which the worker first applies a record numbered `first` or higher.
 private final class FirstRecordTimer: Sendable {
     private let first: Int64
     private let appliedAtNanoseconds = Atomic<Int64>(0)

@@ -1,5 +1,5 @@
-// Measures the throughput of workers (the threads that consume and process input) without a broker, from input records
-// to output that is ready to commit. It runs one worker first, and then two on separate cores.
+// Measures worker throughput without a broker, from input records to output that is ready to commit. Workers are the
+// threads that consume and process input. The benchmark runs one worker first, and then two on separate cores.
 import Model
 import Worker
 
@@ -28,8 +28,8 @@ struct WorkersBench {
         ]
     }
 
-    /// Returns the events per second of all workers together, and the CPU time per event in ns, including the threads
-    /// that commit transactions.
+    /// Returns the workers' combined rate in events per second, and the CPU time per event in ns. The CPU time includes
+    /// the threads that commit transactions.
     ///
     /// Each worker has its own customers. Before timing starts, the timed records are generated and the workers apply
     /// the same number of untimed events, so that their memory is already allocated.

@@ -10,13 +10,13 @@ final class BenchDaemon {
     private let process: ChildProcess
     private let log: String
     let configuration: String
-    /// The Unix socket on which a cockpit (rfmd's web UI and query API) with this configuration listens.
+    /// The Unix socket that this configuration assigns to the cockpit (rfmd's web UI and query API).
     let socket: String
     private let offsets: GroupOffsets
 
-    /// Starts a daemon with one worker that processes `topic` exactly once. `name` is its consumer group and the prefix
-    /// of its output topics, and defaults to the topic's name. If `fit` supplies fitted rule parameters, the daemon
-    /// uses the `adaptive` preset. Otherwise it uses `four-tier`. `extraYAML` is appended to the configuration.
+    /// Starts a daemon with one worker that processes `topic` exactly once. `name` is used as the consumer group and as
+    /// the output topic prefix. It defaults to `topic`. If `fit` supplies fitted rule parameters, the daemon uses the
+    /// `adaptive` preset. Otherwise it uses `four-tier`. `extraYAML` is appended to the configuration.
     init(
         _ topic: String, as name: String? = nil, fit: WorkloadFit? = nil, extraYAML: String = "", _ broker: BenchBroker
     ) throws(BenchFailure) {

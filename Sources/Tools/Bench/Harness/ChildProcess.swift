@@ -12,8 +12,8 @@ final class ChildProcess {
         var status: Int32
     }
 
-    /// Starts `path` and appends its stdout and stderr to the file `log`. `environment` is added to the environment of
-    /// this process.
+    /// Starts `path` and appends its stdout and stderr to the file `log`. The child inherits this process's
+    /// environment, plus the variables in `environment`.
     init(_ path: String, _ arguments: [String], log: String, environment: [String: String] = [:]) throws(BenchFailure) {
         var actions = posix_spawn_file_actions_t()
         posix_spawn_file_actions_init(&actions)

@@ -1,5 +1,5 @@
-// Runs a cockpit (rfmd's web UI and query API) next to the daemon and queries all customers once per second, to
-// simulate its users during a benchmark.
+// Simulates users of the cockpit (rfmd's web UI and query API) during a benchmark. It runs a cockpit next to the daemon
+// and queries all customers once per second.
 import Glibc
 import HTTPClient
 import Synchronization

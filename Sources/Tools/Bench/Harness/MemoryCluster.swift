@@ -6,7 +6,7 @@ import Synchronization
 import Worker
 
 /// One input topic whose partitions all hold the same workload, with one group member per partition. Committed data
-/// outlives a worker.
+/// survives worker restarts.
 ///
 /// It is `Sendable` because all mutable state is accessed under the lock.
 final class MemoryCluster: Sendable {
@@ -19,7 +19,7 @@ final class MemoryCluster: Sendable {
     private struct Committed {
         var positions: [TopicPartition: Int64] = [:]
         var records: [TopicPartition: [(key: [UInt8]?, value: [UInt8]?)]] = [:]
-        /// The end offset of the input. Records from this number on have not arrived yet.
+        /// The end offset of the input. Records at or beyond this offset have not arrived yet.
         var limit: Int
     }
     private let committed: Mutex<Committed>
@@ -45,7 +45,7 @@ final class MemoryCluster: Sendable {
         committed.withLock { $0.records[partition] ?? [] }
     }
 
-    /// A record from a transaction that the cluster stores.
+    /// A transactional record that the cluster retains.
     struct RetainedRecord {
         var partition: TopicPartition
         var key: [UInt8]?
@@ -53,8 +53,8 @@ final class MemoryCluster: Sendable {
         var isTracked: Bool
     }
 
-    /// Returns the records of the chunk that recovery reads: those for the journal topic, which describes each
-    /// committed batch, and those for the topic of rules versions.
+    /// Filters a chunk down to the records that recovery needs. These are the records for the rules versions topic and
+    /// for the journal topic, which describes each committed batch.
     static func retainedRecords(_ run: MessageChunk) -> [RetainedRecord] {
         run.messages.compactMap { message in
             let topic = run.topics[message.topic]
@@ -120,7 +120,7 @@ final class MemorySource: RecordSource {
     /// The maximum number of records that one `take` returns.
     private static let maxRecordsPerTake = 4_096
 
-    /// The records of one `take`. Their memory is reused once the last of them is released. `bytes` is nil for
+    /// The records returned by one `take`. Their memory is reused once the last of them is released. `bytes` is nil for
     /// pregenerated records, which stay in memory.
     private struct Chunk {
         let bytes: UnsafeMutableRawPointer?

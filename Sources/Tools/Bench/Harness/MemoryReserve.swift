@@ -6,8 +6,8 @@ import Worker
 /// Keeps the host's page allocation time out of a measurement.
 ///
 /// A virtual machine may return unused memory to its host within a second, and getting it back costs 2 s per GB or
-/// more. That time is the host's and not rfmd's. This class touches memory before timing starts and releases it as fast
-/// as the process grows, so there are always free pages that the host has already backed.
+/// more. That delay is caused by the host, not by rfmd. This class touches memory before timing starts and releases it
+/// as fast as the process grows, so there are always free pages that the host has already backed.
 final class MemoryReserve {
     /// How far ahead of the process's growth the reserve is released, in bytes.
     private static let headroomBytes = 128 << 20
@@ -33,7 +33,7 @@ final class MemoryReserve {
         thread = SystemThread("reserve") { MemoryReserve.releaseGradually(start, totalBytes, state) }
     }
 
-    /// The number of bytes that are still reserved.
+    /// The number of bytes still reserved.
     var reservedBytes: Int { state.reservedBytes.load(ordering: .relaxed) }
 
     /// Rounds `bytes` down to a whole number of huge pages.

@@ -1,8 +1,8 @@
-// The baseline of the delivery benchmark: a loop on libcurl's multi interface that only posts bodies.
+// The baseline for the delivery benchmark: a loop that does nothing but post bodies through libcurl's multi interface.
 import CCurl
 
 enum PlainPostLoop {
-    /// Posts every record of `topic` to `url`, with `concurrency` requests in flight on connections that stay open.
+    /// Posts every record of `topic` to `url`, with `concurrency` requests in flight over persistent connections.
     static func post(_ topic: TierChangeTopic, to url: String, concurrency: Int) throws(BenchFailure) {
         let multi = curl_multi_init()
         let headers = curl_slist_append(curl_slist_append(nil, "Content-Type: application/json"), "Expect:")

@@ -1,5 +1,5 @@
-// The five customer attributes and two order dimensions that each purchase carries in the benchmark of portraits
-// (customers' attributes, tags and preferences).
+// The extra fields that each purchase carries in the portrait benchmark: five customer attributes and two order
+// dimensions. A portrait is a customer's attributes, tags and preferences.
 
 enum PortraitFields {
     static let declarations = """

@@ -1,4 +1,4 @@
-// An in-memory topic of one partition, filled with tier changes of about 1 kB, for the delivery benchmark.
+// A single-partition, in-memory topic for the delivery benchmark. It holds tier change events of about 1 kB each.
 import Delivery
 import Model
 import Worker
@@ -8,7 +8,7 @@ final class TierChangeTopic: @unchecked Sendable {
     static let name = "rfm.tier"
 
     private let buffer = ByteBuffer()
-    /// Where each record starts, and where the last one ends.
+    /// The byte offset of each record, followed by the end of the last record.
     private var bounds = [0]
 
     init(count: Int, customers: Int) {
@@ -51,7 +51,7 @@ final class TierChangeTopic: @unchecked Sendable {
             """
     }
 
-    /// A consumer without a group, to which every record is available at once.
+    /// A consumer without a group. All records are available immediately.
     private final class Source: RecordSource {
         private let topic: TierChangeTopic
         private var next = 0

@@ -1,5 +1,5 @@
-// Starts, monitors and stops a real worker (a thread that consumes and processes input) on an in-memory cluster, for
-// use in benchmarks.
+// Starts, monitors and stops a real worker on an in-memory cluster, for use in benchmarks. A worker is a thread that
+// consumes and processes input.
 import Codec
 import Engine
 import Model
@@ -39,8 +39,7 @@ final class WorkerRun {
     /// The time limit for one `wait`, in seconds.
     private static let timeoutSeconds = 900.0
 
-    /// Replaces the clean-up of old snapshots and deletes nothing, because a benchmark's whole folder is removed at the
-    /// end.
+    /// Skips the clean-up of old snapshots, because the whole folder is removed when the benchmark ends.
     private final class NoOpHousekeeper: Housekeeper {
         func cleanUp(
             group: String, shard: Int32, genesis: Digest, keep: Int, journal: TopicPartition, offsets: [UInt64: Int64]

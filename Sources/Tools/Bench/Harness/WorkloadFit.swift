@@ -11,7 +11,7 @@ import Worker
 struct WorkloadFit {
     private let record: FitRecord
 
-    /// Fits the rules of `version` on the first `events` records of the workload.
+    /// Fits the rules of `version` to the first `events` records of the workload.
     init(_ workload: Workload, events: Int, _ version: Version) {
         let rules = version.ruleset(with: nil)
         let engine = Engine(rules: rules, hashKey: Genesis.fixedHashKey)
@@ -33,7 +33,7 @@ struct WorkloadFit {
         record = FitRecord(fit, publishedAt: fit.asOf)
     }
 
-    /// Creates the topic in which a consumer group stores its rules versions, with the fit as its only record.
+    /// Creates the consumer group's rules versions topic, and writes the fit as the topic's only record.
     func publish(to topic: String, group: String, _ broker: BenchBroker) throws(BenchFailure) {
         let client = ClientOptions(bootstrap: broker.bootstrap, group: group, instance: "bench")
         let value = ByteBuffer()

@@ -24,7 +24,7 @@ struct Expected {
         var reason: String
     }
 
-    /// Records that a shard advanced its clock to `endedAt` when it had read the intake's events up to `offset`.
+    /// A shard's clock advance to `endedAt`. At that point, the shard had read the intake's events up to `offset`.
     struct ClockAdvance {
         var partition: TopicPartition
         var offset: Int64
@@ -36,8 +36,8 @@ struct Expected {
     var clockAdvances: [ClockAdvance] = []
     var events: [TopicPartition: [Message]] = [:]
     var deadLetters: [Int32: [DeadLetter]] = [:]
-    /// The states of merged customers that each shard must have written to the relay topic, which carries them to their
-    /// new shard.
+    /// The records that each shard is expected to write to the relay topic. Each one carries a merged customer's state
+    /// to the customer's new shard.
     var handovers: [Int32: [Message]] = [:]
     /// The state digest after each batch that has a snapshot or was queried on a follower (a read-only replica). The
     /// key is the batch's chain digest, a hash of the journal up to that batch.
@@ -46,7 +46,7 @@ struct Expected {
 }
 
 struct Auditor {
-    /// The clock error that may go undetected, in ms.
+    /// The largest clock error that may go undetected, in ms.
     private static let driftToleranceMilliseconds: Int64 = 550
     private let world: World
     /// True if the run consumed all input and then shut down gracefully.
@@ -55,7 +55,7 @@ struct Auditor {
     private let inputs: [String]
     /// The true time at which the last idle period ended, in ms.
     private let idleEndedAt: Int64
-    /// The shard states that the simulated cockpit (the query process) observed on its read-only replicas.
+    /// The shard states observed on the read-only replicas of the simulated cockpit (the query process).
     private let observations: [SimulatedCockpit.ShardObservation]
 
     init(
@@ -96,7 +96,7 @@ struct Auditor {
                     if shardAudit != nil && world.statistics.rebuilds == 0 && !wasJournalRecreated(index) {
                         throw Violation("shard \(index) has a second genesis")
                     }
-                    try checkRebuildEmitsNoTimerTwice(record, versions, expected)
+                    try checkRebuildDoesNotRepeatTimers(record, versions, expected)
                     if let violation = shardAudit?.suspensions.violation { throw Violation(violation) }
                     shardAudit = try ShardAudit(record, versions, model, world)
                 } else {
@@ -150,8 +150,9 @@ struct Auditor {
         }
     }
 
-    /// Checks that a rebuild cannot emit a timer event again: its genesis must cover the last one that was emitted.
-    private func checkRebuildEmitsNoTimerTwice(
+    /// Checks that a rebuild cannot re-emit a timer event. The new genesis must cover the last timer event that was
+    /// emitted.
+    private func checkRebuildDoesNotRepeatTimers(
         _ genesis: JournalRecord, _ versions: [Digest: Version], _ expected: Expected
     )
         throws(Violation)
@@ -167,7 +168,7 @@ struct Auditor {
                     let dueAt = CivilTime.parse(String(due)), dueAt > genesis.genesis.rebuiltUpTo
                 else { continue }
                 throw Violation(
-                    "shard \(genesis.shard) was rebuilt, and could emit the event of the timer at \(due) again")
+                    "shard \(genesis.shard) was rebuilt and could re-emit the timer event that was due at \(due)")
             }
         }
     }
@@ -236,7 +237,7 @@ struct Auditor {
                 }
                 if actual.count < expectedEvents.count {
                     throw Violation(
-                        "\(partition): \(expectedEvents.count - actual.count) events are missing, the first is \(String(decoding: expectedEvents[actual.count].value ?? [], as: UTF8.self))"
+                        "\(partition): \(expectedEvents.count - actual.count) events are missing; the first is \(String(decoding: expectedEvents[actual.count].value ?? [], as: UTF8.self))"
                     )
                 }
             }
@@ -251,7 +252,7 @@ struct Auditor {
             let handovers = expected.handovers[partition.partition] ?? []
             if actual != handovers {
                 throw Violation(
-                    "\(partition): its \(actual.count) states differ from the \(handovers.count) of the replay")
+                    "\(partition): the \(actual.count) relayed states differ from the \(handovers.count) expected ones")
             }
         }
     }
@@ -282,7 +283,7 @@ struct Auditor {
             $0.key.description < $1.key.description
         })
         where expected.offsets[partition] != nextOffset {
-            // A rebuild drops the inputs that the current rules do not name.
+            // A rebuild drops any inputs that are not listed in the current rules.
             if world.statistics.rebuilds > 0 && expected.offsets[partition] == nil { continue }
             throw Violation(
                 "\(partition): the committed offset is \(nextOffset), but the journal has \(expected.offsets[partition] ?? -1)"
@@ -340,7 +341,7 @@ struct Auditor {
         }
     }
 
-    /// Checks that the trimmed journal still has the records of as many snapshots as are to be kept.
+    /// Checks that trimming the journal left the records for at least `snapshotsKept` snapshots.
     private func checkTrimming(_ index: Int32, _ usable: [SnapshotIdentity]) throws(Violation) {
         let journal = world.cluster.log(TopicPartition(topic: World.outputs.journal, partition: index))
         if journal.start == 0 || world.disk.flippedBits > 0 || world.disk.wipes > 0 { return }
@@ -375,7 +376,7 @@ struct Auditor {
                 guard let nextOffset = expected.offsets[partition] else {
                     throw Violation("\(partition) does not appear in any journal record")
                 }
-                // The intake may write a filler (a record without effect) while the workers stop.
+                // While the workers are stopping, the intake may write a filler, which is a no-op record.
                 let unapplied = log.committed(from: nextOffset).first { ControlRecord($0.entry.value)?.kind != .filler }
                 if let unapplied {
                     throw Violation("\(partition): the record at \(unapplied.offset) was never applied")
@@ -392,8 +393,8 @@ struct Auditor {
         }
     }
 
-    /// Checks that the events equal those of one uninterrupted run over all records. This holds only with the event
-    /// clock and a single input.
+    /// Checks that the events match those from a single uninterrupted run over all records. This holds only with the
+    /// event clock and a single input.
     private func compareUninterrupted(_ shard: ShardAudit) throws(Violation) {
         let partition = TopicPartition(topic: world.options.topics[0], partition: shard.last.shard)
         let decisions = shard.uninterruptedEvents(world.cluster.log(partition))

@@ -3,7 +3,7 @@
 
 final class ClockSkews {
     private let world: World
-    /// The period during which a process's clock had a given skew, in ms. The keys are the process name and the skew.
+    /// The period during which each skew was in effect, keyed by process name and then by skew. Times are in ms.
     private var periods: [String: [Int64: (since: Int64, until: Int64)]] = [:]
 
     init(_ world: World) { self.world = world }
@@ -14,8 +14,8 @@ final class ClockSkews {
         periods[victim.name, default: [:]][victim.skew]?.until = now
         victim.skew += jump
         let skew = victim.skew
-        // A worker accepts a jump that lasts for `agreement` ms. If the clock returns to an earlier skew in less than
-        // that, the worker may not have read it in between, so both periods count as one jump.
+        // A worker accepts a jump that lasts for `agreement` ms. If the clock returns to an earlier skew in less time
+        // than that, the worker may not have read the clock in between, so both periods count as one jump.
         var since = now
         if let previous = periods[victim.name]?[skew], now - previous.until < agreement { since = previous.since }
         periods[victim.name, default: [:]][skew] = (since, now)

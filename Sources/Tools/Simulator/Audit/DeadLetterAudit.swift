@@ -2,8 +2,8 @@
 import Worker
 
 extension Expected.DeadLetter {
-    /// Returns true if `written`, a record of the dead-letter topic, is this dead letter. It may be truncated only if
-    /// it could be too large for the topic.
+    /// Returns true if `written`, a record from the dead-letter topic, matches this dead letter. Truncation is accepted
+    /// only if the original record might have exceeded the topic's size limit.
     func isMatched(by written: LogEntry, _ options: Options) -> Bool {
         let hasMatchingHeaders =
             written.errorHeader("reason") == reason && written.errorHeader("topic") == partition.topic

@@ -1,5 +1,5 @@
-// Checks that a shard (the customer state of one partition) uses fits in the order of their publication, even across
-// reassignments and rebuilds. A fit is a set of rule parameters that was estimated from the order history.
+// Checks that a shard uses fits in publication order, even across reassignments and rebuilds. A shard is the customer
+// state of one partition. A fit is a set of rule parameters estimated from the order history.
 import Codec
 import Engine
 import Model
@@ -7,7 +7,8 @@ import Rules
 
 struct FitAudit {
     private let published: [(fit: Fit, at: Int64)]
-    /// The index in `published` of the earliest entry that can be the shard's latest fit, or nil if it has had none.
+    /// The index of the shard's latest fit in `published`, or nil if the shard has not had a fit. If several entries
+    /// could match, this is the earliest.
     private var publicationIndex: Int?
 
     init(_ published: [(fit: Fit, at: Int64)]) { self.published = published }
@@ -23,7 +24,7 @@ struct FitAudit {
                 if needsFit && publicationIndex != nil { throw Violation("\(location): the shard lost its fit") }
                 continue
             }
-            if !needsFit { throw Violation("\(location): rules that need no fit have one") }
+            if !needsFit { throw Violation("\(location): the rules have a fit but do not need one") }
             publicationIndex = published[(publicationIndex ?? 0)...].firstIndex { $0.fit == fit && $0.at <= writtenAt }
             if publicationIndex == nil {
                 throw Violation(

@@ -18,7 +18,7 @@ struct IntakeAudit {
         var entry: LogEntry
         /// True if the record was deleted, possibly before the intake read it.
         var mayBeLost: Bool
-        /// The latest clock reading, in ms, at which an end offset request did not include this record yet.
+        /// The last time at which an end offset request showed that this record had not arrived yet, in ms.
         var lastAbsentAt: Int64
 
         var name: String { "\(partition), offset \(offset)" }
@@ -52,8 +52,8 @@ struct IntakeAudit {
         }
     }
 
-    /// Runs all checks. `isComplete` is true if all input was consumed. `clockAdvances` holds, for each advance of a
-    /// shard's clock, how far the shard had read the intake's events.
+    /// Runs all checks. `isComplete` is true if all input was consumed. `clockAdvances` records how far a shard had
+    /// read the intake's events each time its clock advanced.
     func run(isComplete: Bool, clockAdvances: [Expected.ClockAdvance]) throws(Violation) {
         var events: Set<Int64> = []
         if model == nil { events = try checkEvents() }
@@ -107,8 +107,8 @@ struct IntakeAudit {
 
     // MARK: Events and dead letters
 
-    /// Checks that each event comes from exactly one source record, has the customer's key and partition, and keeps the
-    /// order of its source. Returns the timestamps of the events.
+    /// Checks that each event comes from exactly one source record, has the customer's key and partition, and is in
+    /// source order. Returns the timestamps of the events.
     private func checkEvents() throws(Violation) -> Set<Int64> {
         var matchedTimestamps: Set<Int64> = []
         for index in 0..<world.options.shards {
@@ -228,12 +228,12 @@ struct IntakeAudit {
         }
     }
 
-    /// Checks that a shard advanced its clock to a time only after it had applied the events of all records that the
-    /// sources held at that time.
+    /// Checks that no shard advanced its clock too early. Before advancing to a given time, a shard must apply the
+    /// events for all records that the sources held at that time.
     private func checkClockAdvances(_ clockAdvances: [Expected.ClockAdvance]) throws(Violation) {
         for index in 0..<world.options.shards {
             let log = world.cluster.log(TopicPartition(topic: World.outputs.events, partition: index))
-            // These control records may have the intake's own time, and not that of a source record.
+            // These control records may carry the intake's own timestamp instead of a source record's.
             let ownKinds: [ControlRecord.Kind?] = [.join, .filler, .leave]
             let fromSources = log.committed().filter { !ownKinds.contains(ControlRecord($0.entry.value)?.kind) }
             let events = fromSources.compactMap { offset, entry in

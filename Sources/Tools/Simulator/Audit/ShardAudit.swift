@@ -1,5 +1,5 @@
-// Recomputes the state and the output of one shard (the customers of one partition) after a simulated run, using only
-// the brokers' logs. The shard's journal starts with a genesis record, followed by one record per committed batch. A
+// Recomputes one shard's state and output after a simulated run, using only the brokers' logs. A shard holds the
+// customers of one partition. Its journal starts with a genesis record, followed by one record per committed batch. A
 // batch consists of slices, each of which lists the offset ranges that were applied in one step.
 import Codec
 import Engine
@@ -192,8 +192,8 @@ struct ShardAudit {
         }
     }
 
-    /// Checks a query on a read-only replica that was evaluated for a time after the shard's clock. That is correct
-    /// only if no further record had arrived by then.
+    /// Checks a query that a read-only replica evaluated as of a time later than the shard's clock. The result is
+    /// correct only if no more records had arrived by that time.
     func check(_ observation: SimulatedCockpit.ShardObservation, _ expected: inout Expected) throws(Violation) {
         guard let asOf = observation.asOf, asOf > engine.clock ?? .max else { return }
         let location = "shard \(last.shard), the follower at batch \(last.batch)"
@@ -218,8 +218,7 @@ struct ShardAudit {
         return applier.apply(entry.value, context)
     }
 
-    /// Converts the engine's effects (its encoded segment changes and warnings) into the events that must have been
-    /// produced.
+    /// Converts the engine's effects into the expected events. Effects are encoded segment changes and warnings.
     private func collectEvents(_ record: JournalRecord, _ position: inout Int, _ expected: inout Expected)
         throws(Violation)
     {
@@ -264,8 +263,8 @@ struct ShardAudit {
     /// given as the JSON text after its id.
     func uninterruptedEvents(_ log: PartitionLog) -> [String: [[UInt8]: ArraySlice<Substring>]] {
         guard let (version, rules) = try? ShardAudit.resolveVersion(last.version, versions) else { return [:] }
-        // A run with merges must use its own hash key, because the customer states that merges transfer (in `join`
-        // records) contain order ids that were hashed with it.
+        // A run with merges must use the original run's hash key. Merges transfer customer state in `join` records, and
+        // that state contains order ids that were hashed with this key.
         let hashKey = world.options.hasIdentity ? last.genesis.hashKey : 1
         let engine = Engine(rules: rules, limits: version.limits, hashKey: hashKey, emitFrom: last.genesis.emitFrom)
         let applier = RecordApplier(engine: engine, version: version, controlTopic: World.outputs.events)

@@ -1,6 +1,5 @@
-// Checks a simulation run that merges and erases customers against the reference model, `IdentityModel`. It compares
-// the records that the intake (the mapping and repartition stage) wrote, the list of erased ids, and the customers that
-// the shards end with.
+// Checks a simulated run's merges and erasures against the reference model, `IdentityModel`. It compares the list of
+// erased ids, the shards' final customers, and the output of the intake (the mapping and repartition stage).
 //
 // In a merge, a `leave` record asks the old id's shard for that id's state. The shard replies on the relay topic, and
 // the intake forwards the state to the surviving customer's shard in a `join` record.
@@ -14,8 +13,8 @@ struct IdentityAudit {
     let world: World
     let model: IdentityModel
 
-    /// Reports the first violation of each check, so that a test can see which checks detect a mutation (a bug that is
-    /// injected on purpose).
+    /// Reports the first violation of each check, so that a test can see which checks detect a mutation (a deliberately
+    /// injected bug).
     func run(_ shards: [ShardAudit], _ expected: Expected, isComplete: Bool) {
         var violations = shards.compactMap(\.suspensions.violation)
         violations += [checkRelay(), checkReads(isComplete: isComplete), checkSteps(), checkErasedList()]
@@ -51,7 +50,8 @@ struct IdentityAudit {
         return nil
     }
 
-    /// Checks that the intake processed no source record twice and, in a complete run, missed none that was not lost.
+    /// Checks that the intake processed each source record at most once. In a complete run, it must have processed
+    /// every record except those that were lost.
     private func checkReads(isComplete: Bool) -> String? {
         for partition in world.sourcePartitions {
             for (offset, entry) in world.cluster.log(partition).committed() {
@@ -71,7 +71,7 @@ struct IdentityAudit {
             var steps = model.steps.filter { world.shard(of: $0.customer) == log.partition.partition }[...]
             for (offset, entry) in log.committed() {
                 let record = ControlRecord(entry.value)
-                // The model has no steps for filler records or for a repeated `leave`, which is the one without a time.
+                // The model has no steps for filler records or for a repeated `leave`, which has no `time`.
                 if record?.kind == .filler || record?.kind == .leave && record?.time == nil { continue }
                 let actual = IdentityModel.Step(
                     kind: record?.kind, customer: entry.keyText,
@@ -92,7 +92,8 @@ struct IdentityAudit {
     private func describe(_ step: IdentityModel.Step?) -> String {
         guard let step else { return "nothing" }
         let kind = step.kind.map { "\($0)" } ?? "event"
-        let origin = step.timestamp.map { "the record of \($0)" } ?? "the state \(Digest(of: step.state).short)"
+        let origin =
+            step.timestamp.map { "the record with timestamp \($0)" } ?? "the state \(Digest(of: step.state).short)"
         return "the \(step.isLast ? "last " : "")\(kind) for \(step.customer) from \(origin)"
     }
 
@@ -104,15 +105,15 @@ struct IdentityAudit {
         for (id, erasure) in model.erasures.sorted(by: { $0.key < $1.key }) {
             let stored = list[Array(id.utf8)]
             if stored?.cutoff != erasure.cutoff || stored?.returnedAt != erasure.returnedAt {
-                return "the list of erased ids does not have the erasure of \(id) up to \(erasure.cutoff)"
+                return "the list of erased ids has no matching entry for \(id) with cutoff \(erasure.cutoff)"
             }
         }
-        return list.count == model.erasures.count ? nil : "the list of erased ids has an id that was never erased"
+        return list.count == model.erasures.count ? nil : "the list of erased ids contains an id that was never erased"
     }
 
     // MARK: Final state
 
-    /// Returns the time and the net amount of the orders that count, by customer.
+    /// Returns the time and net amount of each unrefunded order, grouped by customer.
     private func customers(_ shards: [ShardAudit]) -> [String: [[Int64]]] {
         var customers: [String: [[Int64]]] = [:]
         for shard in shards {
@@ -128,16 +129,16 @@ struct IdentityAudit {
 
     private func checkCustomers(_ shards: [ShardAudit]) -> String? {
         for id in customers(shards).keys.sorted() {
-            if model.survivors[id] != nil { return "the alias \(id) is a customer" }
+            if model.survivors[id] != nil { return "the alias \(id) still exists as a customer" }
             if let erasure = model.erasures[id], erasure.returnedAt == nil {
-                return "the erased id \(id) is a customer"
+                return "the erased id \(id) still exists as a customer"
             }
         }
         return nil
     }
 
     private func checkMergesEnded(_ shards: [ShardAudit]) -> String? {
-        if let id = model.openMerges.keys.min() { return "the merge of \(id) never ended" }
+        if let id = model.openMerges.keys.min() { return "the merge of \(id) never completed" }
         guard let shard = shards.first(where: { $0.engine.suspendedCount > 0 }) else { return nil }
         return "shard \(shard.last.shard) ends with a suspended customer"
     }

@@ -1,9 +1,9 @@
-// A reference model of customer merges and erasures that shares no code with the production router or engine. It merges
-// states immediately, and works out what the intake (the mapping and repartition stage) must write and which orders
-// each person must end with.
+// A reference model of customer merges and erasures. It shares no code with the production router or engine, and it
+// merges states immediately. It computes each person's final orders and the expected output of the intake (the mapping
+// and repartition stage).
 //
 // An id that was merged is an alias, and the id that remains is its survivor. A link is a merge that is inferred from
-// an event's further ids. A merge is open until the intake has forwarded the alias's state in a `join` record.
+// the additional ids in an event. A merge is open until the intake has forwarded the alias's state in a `join` record.
 import Codec
 import Intake
 import Model
@@ -36,20 +36,20 @@ final class IdentityModel {
     private(set) var steps: [Step] = []
     /// The reason for each dead letter, by the timestamp of its source record.
     private(set) var rejections: [Int64: String] = [:]
-    /// The survivor of each record that links an id, by the record's timestamp.
+    /// The surviving id of each link, keyed by the timestamp of the record that caused the link.
     private(set) var linkingRecords: [Int64: String] = [:]
-    /// How often each source record was processed, by its timestamp.
+    /// The number of times each source record was processed, keyed by its timestamp.
     private(set) var reads: [Int64: Int] = [:]
     /// The survivor of each alias.
     private(set) var survivors: [String: String] = [:]
     private(set) var erasures: [String: Erasure] = [:]
-    /// The timestamp of the record that began each open merge, by its alias.
+    /// The timestamp of the record that started each open merge, keyed by alias.
     private(set) var openMerges: [String: Int64] = [:]
     private var explicitAliases: Set<String> = []
     private var persons: [String: Person] = [:]
-    /// The orders that move to whichever customer their latest update names, by order id.
+    /// Orders that can change owner, keyed by order id. Each belongs to the customer named in its latest update.
     private var movable: [String: (owner: String, order: CustomerAction.Order)] = [:]
-    /// The number that the intake gave each merge, by its alias and the timestamp of its record.
+    /// The number that the intake assigned to each merge, keyed by alias and then by record timestamp.
     private var mergeNumbers: [String: [Int64: Int64]] = [:]
 
     init(_ world: World) {
@@ -72,7 +72,7 @@ final class IdentityModel {
         }
     }
 
-    /// The time and the net amount of the orders of each survivor.
+    /// The time and net amount of each order, grouped by survivor.
     var orders: [String: [[Int64]]] {
         var orders: [String: [[Int64]]] = [:]
         for (id, person) in persons {
