@@ -9,7 +9,7 @@ import Model
 import TestSupport
 import Testing
 
-/// Returns a group of which `buyers` have spent 50.00 in one order.
+/// Returns a group in which `buyers` customers have each placed one order of 50.00.
 private func group(_ customers: Int, buyers: Int, rung: String = "") -> CampaignGroup {
     var group = CampaignGroup()
     group.entered = customers
@@ -69,7 +69,7 @@ private func matches(_ uplift: CampaignResult.Uplift?, _ low: Double, _ high: Do
             CampaignResult(campaign(["holdout": group(1_000, buyers: buyers), "a": group(1_000, buyers: 500)]))
         }
         #expect(result(9).verdict == .tooEarly && result(9).arms[0].profit?.interval == nil)
-        #expect(result(9).customersNeeded == 223, "a tenth buyer needs one ninth more customers")
+        #expect(result(9).customersNeeded == 223, "reaching ten buyers should take one ninth more customers")
         #expect(result(10).verdict == .pays)
     }
 
@@ -139,7 +139,8 @@ private func matches(_ uplift: CampaignResult.Uplift?, _ low: Double, _ high: Do
         #expect(result.byRung.allSatisfy { $0.arms[0].verdict == nil } && result.measured == 2_200)
     }
 
-    /// Each day, 60 customers enter and a tenth is held out. A quarter buy anyway, and their spend has a Pareto tail.
+    /// Each day, 60 customers enter and a tenth of them are held out. A quarter buy even without the campaign, and
+    /// spend has a Pareto tail.
     @Test(arguments: [1.0, 1.3])
     func intervalsStayValidWhenCheckedDaily(lift: Double) {
         let (runs, shape) = (150, 2.2)

@@ -1,4 +1,4 @@
-// Tests that later merges and erasures of customer ids (departures) are applied to the events collected for an
+// Tests that departures (merges and erasures of customer ids) are applied to the earlier events collected for an
 // analysis, and that a sample keeps all events of a merged customer together.
 import Codec
 import Engine

@@ -1,5 +1,5 @@
-// Tests fits (the churn model and the statistics that are estimated from a shop's orders) on small, young and
-// degenerate shops. It also tests the preview of the customers whom a fit would move to another rung (segment).
+// Tests fits on small, young and degenerate shops. A fit is the churn model and the statistics estimated from a shop's
+// orders. Also tests the preview of which customers a fit would move to another rung (segment).
 import Analysis
 import Engine
 import Model
@@ -14,7 +14,7 @@ import Testing
         try TestShop(SampleOrder.shop(customers: customers, days: days), today: start + days)
     }
 
-    /// Returns orders by `customers` customers on the days that `days` gives for each.
+    /// Returns orders for `customers` customers. `days` maps each customer's number to their order days.
     private func orders(_ customers: Int, cents: Int64 = 2_000, _ days: (Int64) -> [Int64]) -> [SampleOrder] {
         (0..<Int64(customers)).flatMap { id in days(id).map { SampleOrder("c\(id)", day: start + $0, cents: cents) } }
             .sorted { $0.day < $1.day }
@@ -89,7 +89,7 @@ import Testing
 
     /// These customers order every 60 days, so the longer they have been inactive, the more likely they are to order
     /// within the prediction horizon. The model's risk must still not fall.
-    @Test func theRiskNeverFallsDuringSilence() throws {
+    @Test func riskNeverFallsWhileACustomerIsInactive() throws {
         let shop = try TestShop(orders(300) { Array(stride(from: $0 % 60, through: 400, by: 60)) })
         let model = try #require(shop.fit(horizon: 14).model)
         #expect(model.isValid && (model.weights[0] == 0 || model.weights[1] == 0), "\(model)")
@@ -140,7 +140,7 @@ import Testing
             .max()
         let text = try #require(fit.statistics[name]??.text)
         #expect(abs((Double(text) ?? 2) - (highest ?? 0)) < 1e-6)
-        // The quintiles of the scores are computed although no rule reads a score.
+        // The score quintiles are computed even though no rule reads a score.
         #expect(ScoreSettings().quintiles.joined().allSatisfy { fit.statistics[$0.name]??.text != nil })
     }
 
@@ -167,7 +167,8 @@ import Testing
             moves.customers == 50 && moves.moved == 10 && moves.largestShare == 0.2
                 && moves.warningsRaisedWithoutEvent == 25)
 
-        // Neither customers without an order nor a change that only affects warnings may hide how much a fit changes.
+        // `largestShare` must not be diluted by customers without an order, and must reflect changes that affect only
+        // warnings.
         var diluted = moves
         (diluted.customers, diluted.customersWithoutOrder) = (500, 450)
         #expect(diluted.largestShare == 0.2)

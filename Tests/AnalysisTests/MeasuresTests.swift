@@ -1,5 +1,5 @@
-// Checks the statistics of the backtest (which compares past predictions with later orders), and the algorithms that
-// propose ladders (segmentations) and their rungs (segments), against values that were computed by hand.
+// Checks the backtest statistics and the ladder proposal algorithms against hand-computed values. A backtest compares
+// past predictions with later orders. A ladder is a segmentation, and its rungs are the segments.
 import Rules
 import Testing
 
@@ -8,7 +8,7 @@ import Testing
 private func isClose(_ value: Double?, _ expected: Double) -> Bool { value.map { abs($0 - expected) < 1e-12 } ?? false }
 
 @Suite struct MeasuresTests {
-    @Test func aucCountsTiesHalf() {
+    @Test func aucCountsTiesAsHalf() {
         // The churned customers have the scores 3, 2 and 1, and the others 2 and 0. Of six pairs, four are ranked
         // correctly and one is a tie.
         let churned = [true, false, true, true, false]
@@ -45,8 +45,8 @@ private func isClose(_ value: Double?, _ expected: Double) -> Bool { value.map {
         func separation(_ placed: [Int], _ revenue: [Double] = [0, 0, 10, 30]) -> Separation {
             Separation(names: ["a", "b", "c"], rungIndices: placed, revenue: revenue)
         }
-        // Over single customers the coefficient is 5/8. Over {0, 0} and {10, 30} it is 1/2, and with the last three
-        // customers on one rung it is 1/4.
+        // Across individual customers, the coefficient is 5/8. Across the groups {0, 0} and {10, 30} it is 1/2, and
+        // with the last three customers on one rung it is 1/4.
         #expect(isClose(separation([1, 1, 0, 0]).value, 0.8))
         #expect(isClose(separation([0, 2, 2, 2]).value, 0.4))
         #expect(isClose(separation([2, 2, 1, 0]).value, 1))
@@ -94,7 +94,7 @@ private func isClose(_ value: Double?, _ expected: Double) -> Bool { value.map {
             ])
     }
 
-    @Test func equalPercentilesMakeNoEmptyRung() {
+    @Test func equalPercentilesDoNotCreateAnEmptyRung() {
         let customers: [RFM] = (0..<100).map { [1, 1, $0 < 90 ? 5 : 9] }
         let rungs = ProposedLadder(percentilesOf: customers).source(name: "p", currencyExponent: 0).rungs
         #expect(rungs.map(\.name) == ["top_20", "rest"] && rungs[0].rule == "spend(365d) > 5")

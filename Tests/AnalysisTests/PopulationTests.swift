@@ -1,6 +1,6 @@
-// Tests `Population`, the customers' order histories from which the churn model is fitted: its view as of an earlier
-// day, and its sample of a large shop. Of rolled-up (old) orders, only the count, the sum and the date range are known.
-// A training cut is a past day on which the model is trained.
+// Tests `Population`, the customers' order histories to which the churn model is fitted. The tests cover viewing it as
+// of an earlier day, and sampling a large shop. For rolled-up (old) orders, only the count, the sum and the date range
+// are known. A training cut is a past day as of which the model is trained.
 import Analysis
 import Engine
 import Model
@@ -11,7 +11,7 @@ import Testing
 @Suite struct PopulationTests {
     private let start = SampleOrder.start
 
-    @Test func anEarlierDayEqualsAnEngineThatStoppedThere() throws {
+    @Test func anEarlierViewMatchesAnEngineStoppedOnThatDay() throws {
         let orders = SampleOrder.shop(customers: 300, days: 900)
         let (now, cut) = (try TestShop(orders, today: start + 900).population, start + 600)
         #expect(now.customers.contains { $0.rolledUp != nil } && now.isKnown(on: cut))
@@ -21,7 +21,7 @@ import Testing
         #expect(past.customers.map(\.lastDay) == stopped.customers.map(\.lastDay))
     }
 
-    @Test func theHistoryIsTheOneThatTheEngineScores() throws {
+    @Test func purchaseHistoryMatchesWhatTheEngineScores() throws {
         let shop = try TestShop(SampleOrder.shop(customers: 300, days: 900))
         let reader = CustomerReader(shop.engines[0])
         for ordinal in 0..<reader.customerCount {
@@ -48,7 +48,7 @@ import Testing
         #expect(
             population.trainingCuts(horizon: 90).map { population.today - $0 }
                 == Array(stride(from: 90, to: 400, by: 30)))
-        // As of an earlier day, the oldest cuts would fall among orders that have been rolled up since.
+        // As of an earlier day, the oldest cuts would fall among orders that have since been rolled up.
         let cuts = population.asOf(start + 700).trainingCuts(horizon: 90)
         #expect(cuts.first == start + 610 && cuts.allSatisfy { $0 >= start + 460 }, "\(cuts.map { $0 - start })")
     }

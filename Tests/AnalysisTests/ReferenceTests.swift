@@ -14,7 +14,7 @@ struct ReferenceTests {
         let shop = try TestShop(SampleOrder.cdnow(name), today: CivilTime.day(year: 1997, month: 9, day: 30))
         let (r, alpha, a, b) = PurchaseLikelihood(shop.population).maximum(isPenalised: false)
         for (found, expected) in zip([r, alpha / 7, a, b], published) {
-            #expect(abs(found - expected) <= (expected < 1 ? 0.0005 : 0.005), "\(found) is not \(expected)")
+            #expect(abs(found - expected) <= (expected < 1 ? 0.0005 : 0.005), "expected \(expected), got \(found)")
         }
     }
 
@@ -25,10 +25,10 @@ struct ReferenceTests {
         let model = try #require(shop.fit(horizon: 90).model)
         let parameters = [model.r, model.alpha, model.a, model.b, model.meanSpend]
         for (found, expected) in zip(parameters, [0.6054, 56.41, 0.6387, 1.176, 36.587]) {
-            #expect(abs(found / expected - 1) < 0.001, "\(found) is not \(expected)")
+            #expect(abs(found / expected - 1) < 0.001, "expected \(expected), got \(found)")
         }
         for (found, expected) in zip(model.coefficients, [0.583, 0.622, 0.229, -0.521, -0.257]) {
-            #expect(abs(found - expected) < 0.01, "\(found) is not \(expected)")
+            #expect(abs(found - expected) < 0.01, "expected \(expected), got \(found)")
         }
 
         let example = PurchaseHistory(days: 5, span: 200, spend: 200)
@@ -44,7 +44,8 @@ struct ReferenceTests {
         #expect(abs(areaUnderCurve(churned, stayed) - 0.8042) < 0.001, "\(areaUnderCurve(churned, stayed))")
     }
 
-    /// Returns the probability that a random value of `higher` exceeds one of `lower`. Ties count half.
+    /// Returns the probability that a random value from `higher` exceeds a random value from `lower`. Ties count as
+    /// half.
     private func areaUnderCurve(_ higher: [Double], _ lower: [Double]) -> Double {
         let sorted = lower.sorted()
         var (below, upTo, sum) = (0, 0, 0)

@@ -1,5 +1,4 @@
-// Engines that have applied a list of orders, for the tests that fit the churn model and the statistics to a shop's
-// orders.
+// Engines preloaded with a shop's orders, for the tests that fit the churn model and the statistics.
 import Analysis
 import Engine
 import Model
@@ -10,7 +9,7 @@ struct TestShop {
     let rules: Ruleset
     let engines: [Engine]
 
-    /// Applies the orders up to the end of `today`, which defaults to the day of the last one.
+    /// Applies the orders up to the end of `today`, which defaults to the day of the last order.
     init(_ orders: [SampleOrder], today: Int64? = nil, shards: Int = 1, rules: Ruleset? = nil) throws {
         let rules = try rules ?? TestShop.rules()
         let today = today ?? orders.last?.day ?? 0

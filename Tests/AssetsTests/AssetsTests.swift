@@ -1,4 +1,4 @@
-// Checks that the embedded files are the files in the repository.
+// Checks that the embedded files match the files in the repository.
 import Assets
 import Foundation
 import TestSupport
@@ -17,7 +17,7 @@ import Testing
         for name in names {
             let isUnchanged =
                 try Assets.file("\(folder)/\(name)") == Array(Data(contentsOf: directory.appending(path: name)))
-            #expect(isUnchanged, "\(name)")
+            #expect(isUnchanged, "the embedded \(name) should match the file in the repository")
         }
     }
 

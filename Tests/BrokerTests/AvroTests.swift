@@ -51,8 +51,8 @@ extension BrokerTests {
             try daemon.stop()
         }
 
-        /// The record is first rejected because its input bypasses the intake, the stage that decodes Avro and maps
-        /// records. Its dead letter keeps the binary headers.
+        /// The record is rejected at first because its input bypasses the intake, the stage that decodes Avro and maps
+        /// records. The dead letter keeps the record's binary headers.
         @Test func recordWithSchemaIDsInHeadersIsReadAfterAReplay() throws {
             let fields = #"[{"name":"note","type":["null","string"]},{"name":"at","type":"string"}]"#
             let registry = try MockSchemaRegistry([

@@ -22,8 +22,8 @@ extension BrokerTests {
             return NewRecord(customer, "\(text)\(padding)\"}", timestamp: at)
         }
 
-        /// The KiB that may be queued for each of the two partitions in short mode. Exceeding the default limit
-        /// would take minutes.
+        /// The queue limit in short mode, in KiB, for each of the two partitions. It would take minutes to exceed the
+        /// default limit.
         private static let queuedKilobytes = 16_384
 
         /// The memory bound. It adds up what docs/limits.md allows for the client's queue, the snapshot buffer and the

@@ -55,7 +55,7 @@ extension BrokerTests {
             let fixture = try DaemonFixture("bad", partitions: 1)
             let producer = try fixture.producer()
             for (_, record) in BadInput.invalidRecords { try producer.send(record, to: fixture.inputs[0]) }
-            // A tombstone and a type that the mapping does not name are skipped. A record without a key is rejected.
+            // A tombstone and a record of an unmapped type are skipped. A record without a key is rejected.
             try producer.send(
                 NewRecord(key: Array("gone".utf8), value: nil, timestamp: BadInput.noon), to: fixture.inputs[0])
             try producer.send(
@@ -97,8 +97,8 @@ extension BrokerTests {
                         "whale", purchase("whale", "w\(number)", "1", BadInput.noonText), timestamp: BadInput.noon),
                     to: fixture.inputs[0])
             }
-            // Old orders are rolled up, but they still count towards the total. Each one is later than the rolled-up
-            // orders, so it is not treated as a duplicate.
+            // Old orders are rolled up, but they still count towards the total. Each new order is later than those
+            // already rolled up, so it is not treated as a duplicate.
             for number in 0...50_001 {
                 let at = CivilTime.text(1_577_836_800_000 + Int64(number) * 1_000)
                 try producer.send(
@@ -116,9 +116,9 @@ extension BrokerTests {
             #expect(audit.counts.reasons[Int(RejectionReason.limitSpend.rawValue)] > 0)
         }
 
-        /// The dead-letter topic has a lower size limit than the input. A record that does not fit is replaced by a
-        /// reference to it. Records that fit stay intact, even if they exceed the limit together or fit only when
-        /// compressed.
+        /// The dead-letter topic has a lower size limit than the input. If a record does not fit, its dead letter holds
+        /// only a reference to the record. Records that fit stay intact, even if their combined size exceeds the limit
+        /// or they fit only when compressed.
         @Test func oversizedDeadLetterIsTruncated() throws {
             let fixture = try DaemonFixture("huge", partitions: 1)
             try fixture.cluster.create(

@@ -41,7 +41,7 @@ extension BrokerTests {
             #expect(try fixture.read(fixture.outputs.warnings).isEmpty)
         }
 
-        /// Checks that a client that shares no code with librdkafka sees the same committed records.
+        /// Checks that the Java client, which shares no code with librdkafka, sees the same committed records.
         @Test func javaConsumerSeesTheSameEvents() throws {
             let fixture = try DaemonFixture("java")
             var generator = EventGenerator(seed: 3, customers: 50, meanInterval: 3_600_000)
@@ -62,7 +62,7 @@ extension BrokerTests {
             #expect(java.outputText.split(separator: "\n").map(String.init).sorted() == expected)
         }
 
-        @Test func binaryModeHasTheAttributesInHeaders() throws {
+        @Test func binaryModePutsAttributesInHeaders() throws {
             let fixture = try DaemonFixture("binary")
             try fixture.producer().send(
                 [NewRecord("c7", purchase("c7", "e1", "120.00", "2025-01-01T10:00:00Z"), timestamp: 1_735_725_600_000)],

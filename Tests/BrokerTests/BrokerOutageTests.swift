@@ -27,7 +27,7 @@ extension BrokerTests {
             let load = try startLoad(fixture, seed: 5)
             // Use the default transaction timeout, which is longer than a killed broker needs to restart. The test
             // brokers check for timed-out transactions every second, so they hit the gap described in
-            // docs/development/decisions/0010 more often than other brokers.
+            // docs/development/decisions/0010 more often than other brokers do.
             let daemon = try fixture.startDaemon {
                 $0.properties.removeAll { $0.0 == "transaction.timeout.ms" }
                 // The daemon may reconnect before the collector does, and must not trim journal records that the
@@ -45,8 +45,8 @@ extension BrokerTests {
             #expect(audit.counts.consumed == UInt64(try fixture.inputs.flatMap { try fixture.read($0) }.count))
         }
 
-        /// The only broker is first restarted cleanly, then killed, and finally down when the daemon starts. It is
-        /// killed between transactions, because the outcome of an open transaction would depend on Kafka
+        /// The only broker is first restarted cleanly and then killed. Finally, it is down while the daemon starts. The
+        /// broker is killed between transactions, because the outcome of an open transaction would depend on Kafka
         /// (docs/development/decisions/0010).
         @Test func daemonSurvivesOutagesOfTheOnlyBroker() throws {
             let cluster = try TestCluster(brokers: 1)
@@ -87,7 +87,7 @@ extension BrokerTests {
             #expect(startedWhileDown.log.contains("'\(fixture.outputs.journal)'"), "\(startedWhileDown.log)")
             #expect(startedWhileDown.log.contains(/have one replica.* code=topic_single_replica/))
 
-            // If the daemon has no pending records, losing the broker must not block its shutdown or its final
+            // If the daemon has no pending records, losing the broker must not block the daemon's shutdown or final
             // snapshot. This holds even if a shard has skipped an aborted transaction since its last batch.
             let upstream = try TestProducer(cluster.bootstrap, transactionalID: "\(fixture.name)-shop")
             try upstream.begin()
@@ -122,8 +122,8 @@ extension BrokerTests {
         }
 
         /// The journal ends with an open transaction. Recovery waits for it to finish, but a shutdown does not. The
-        /// transaction could be the daemon's own, which nothing else would end, so the daemon aborts a transaction of
-        /// its own in that partition. Consumers see nothing of this.
+        /// transaction could be the daemon's own, in which case nothing else would end it. The daemon therefore writes
+        /// to that partition in a new transaction and aborts it. None of this is visible to consumers.
         @Test func shutdownDuringRecoveryIsClean() throws {
             let fixture = try DaemonFixture("recovering")
             try fixture.startDaemon().awaitReady().stop()

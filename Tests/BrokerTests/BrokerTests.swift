@@ -1,10 +1,10 @@
-// Tests that need real brokers. Most of them share one broker, and each has its own topics and consumer group.
+// Tests that need real brokers. Most of them share one broker, and each test has its own topics and consumer group.
 import Foundation
 import TestSupport
 import Testing
 import Worker
 
-/// These tests run serially, because the machine has few cores and time limits must be meaningful.
+/// These tests run serially, so that their time limits are meaningful on a machine with few cores.
 @Suite(.serialized, .enabled(if: Kafka.home != nil, Comment(rawValue: Kafka.skipReason))) struct BrokerTests {}
 
 /// Returns a purchase record: `{"type":"purchase",…}`.

@@ -1,5 +1,6 @@
-// Tests a shifted system clock: a week that passes while the daemon is stopped, and a jump while it runs. The tests
-// watch customers move down a ladder (a segmentation) whose rungs (segments) depend only on idle time.
+// Tests system clock changes: a week passes while the daemon is stopped, or the clock jumps while the daemon is
+// running. The tests watch customers move down a ladder (a segmentation) whose rungs (segments) depend only on idle
+// time.
 import Foundation
 import TestSupport
 import Testing

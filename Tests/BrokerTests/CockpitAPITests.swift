@@ -1,5 +1,6 @@
-// Tests what a running cockpit (rfmd's web UI and query API) offers to other programs: responses that match the OpenAPI
-// description, metrics, and an initial load (an export of all customers with Kafka offsets) that misses no event.
+// Tests what a running cockpit offers to other programs: responses that match the OpenAPI description, metrics, and an
+// initial load that misses no events. The cockpit is rfmd's web UI and query API. An initial load is an export of all
+// customers, together with Kafka offsets.
 import Foundation
 import TestSupport
 import Testing
@@ -67,8 +68,8 @@ extension BrokerTests {
             }
         }
 
-        /// After the daemon has stopped, nothing reports that the intake (the stage that maps and repartitions records)
-        /// is idle. A query then returns the state of the last batch.
+        /// After the daemon has stopped, nothing reports that the intake is idle, so a query returns the state as of
+        /// the last batch. The intake is the stage that maps and repartitions records.
         @Test(.timeLimit(.minutes(2))) func queriesWorkAfterTheDaemonStops() throws {
             let shop = try ShopWithCockpit("stopped")
             shop.clock = "wall"

@@ -1,5 +1,5 @@
-// Tests that a real cockpit (rfmd's web UI and query API) records and measures a playbook (an automated campaign) that
-// a reload adds, and keeps its results.
+// Tests that a real cockpit records and measures a playbook that is added by a reload, and keeps the results. The
+// cockpit is rfmd's web UI and query API, and a playbook is an automated campaign.
 import Foundation
 import TestSupport
 import Testing

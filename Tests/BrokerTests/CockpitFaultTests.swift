@@ -30,7 +30,7 @@ extension BrokerTests {
             try awaitHistory(first)
             let page = try #require(try sql("SELECT rootpage FROM sqlite_schema WHERE name = 'changes'"))
             try first.stop()
-            // Move all pages from the write-ahead log to the file, and then destroy one.
+            // Move all pages from the write-ahead log to the file, and then corrupt one page.
             let checkpoint =
                 "import sqlite3, sys; sqlite3.connect(sys.argv[1]).execute('PRAGMA wal_checkpoint(TRUNCATE)')"
             _ = try Command.run("python3", ["-c", checkpoint, file.path])
@@ -66,7 +66,7 @@ extension BrokerTests {
             }
             try awaitReadiness("both to be ready") { $0.status == 200 }
             cluster.signal(0, SIGSTOP)
-            try awaitReadiness("both to report the brokers") { $0.status == 503 && $0.body.contains("[-]brokers") }
+            try awaitReadiness("both to fail the broker check") { $0.status == 503 && $0.body.contains("[-]brokers") }
             cluster.signal(0, SIGCONT)
             try awaitReadiness("both to be ready again") { $0.status == 200 }
         }

@@ -1,5 +1,5 @@
-// Tests that the aggregates and the history of the cockpit (rfmd's web UI and query API) match the state that the
-// engine computes from the events up to each day.
+// Tests that the cockpit's aggregates and history match the state that the engine computes from the events up to each
+// day. The cockpit is rfmd's web UI and query API.
 import Foundation
 import TestSupport
 import Testing
@@ -152,7 +152,8 @@ extension BrokerTests {
             try checkFollowUpMarks(shop)
             try checkListDelivery(shop)
             try checkAlerts(shop)
-            // The cockpit is down for some days, and later loses its database. It must recover everything from Kafka.
+            // The cockpit is down for several days, and later loses its database. It must recover everything from
+            // Kafka.
             try cockpit.kill9()
             try shop.simulate(days: 7)
             try shop.fixture.awaitDrained(daemon)

@@ -1,4 +1,4 @@
-// Tests kill -9 at named points: between any two calls of a batch's transaction, while Kafka requests are in flight,
+// Tests `kill -9` at named points: between any two calls in a batch's transaction, while Kafka requests are in flight,
 // and at every step of a snapshot.
 import Foundation
 import Model
@@ -8,8 +8,8 @@ import Worker
 
 extension BrokerTests {
     @Suite struct CrashPoints {
-        /// The crash points. Each is passed up to `maxHits` times before the crash, so that there is work to lose by
-        /// then.
+        /// The crash points. The daemon passes each point up to `maxHits` times before it crashes, so that it has work
+        /// to lose.
         private static let points: [(point: String, maxHits: Int)] = [
             ("before rd_kafka_init_transactions", 1), ("after rd_kafka_init_transactions", 1),
             ("sent InitProducerId", 1), ("sent JoinGroup", 1), ("sent SyncGroup", 1), ("sent OffsetFetch", 1),
@@ -99,7 +99,7 @@ extension BrokerTests {
         }
 
         /// A worker is killed, or suspended for longer than its session timeout, after it has sent its offsets but
-        /// before its commit completes. Its shards move to another worker, and then it rejoins.
+        /// before its commit completes. Its shards move to another worker, and then the failed worker rejoins.
         @Test func shardsMoveWhenAWorkerFailsBetweenOffsetsAndCommit() throws {
             let fixture = try DaemonFixture("mid-commit", partitions: 4)
             let load = LoadGenerator(

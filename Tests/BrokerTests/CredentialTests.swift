@@ -40,7 +40,7 @@ extension BrokerTests {
             try first.awaitReady()
             let collector = try JournalCollector(fixture)
 
-            // In this time, each connection expires and is re-established at least twice.
+            // During this loop, each connection expires and is re-established at least twice.
             let producer = try fixture.producer()
             let startedAt = Date()
             while Date().timeIntervalSince(startedAt) < 8 {

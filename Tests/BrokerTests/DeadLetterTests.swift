@@ -10,7 +10,8 @@ extension BrokerTests {
         private static let noon = 1_735_732_800_000 as Int64
         private static let noonText = "2025-01-01T12:00:00Z"
 
-        /// A shop that sends a currency before its rate is configured, and one record that no configuration can fix.
+        /// A shop that sends purchases in a currency whose exchange rate is not configured yet, plus one record that no
+        /// configuration can fix.
         private struct Shop {
             let fixture: DaemonFixture
             let folder: TemporaryFolder
@@ -177,7 +178,7 @@ extension BrokerTests {
             #expect(records.last?.headers.map(\.name) == ["rfmd-replayed-from"])
         }
 
-        /// The dead letter contains only a reference, so the record is read from its input.
+        /// The dead letter contains only a reference, so the full record is read from the input topic.
         @Test func truncatedDeadLetterIsReplayedInFull() throws {
             let shop = try Shop("dlq-truncated")
             try shop.fixture.cluster.create(

@@ -31,8 +31,8 @@ extension BrokerTests {
             deinit { source.close() }
         }
 
-        /// Closes the consumer and checks that its client is destroyed, which cannot happen while any of its records
-        /// are held.
+        /// Closes the consumer and checks that its client is destroyed. A client cannot be destroyed while any of its
+        /// records are held.
         private func expectCleanClose(_ holder: RecordHolder) {
             holder.source.close()
             #expect(holder.source.freeQueue.count == 0)
@@ -55,8 +55,7 @@ extension BrokerTests {
         @Test func remainingRecordsAreFreedOnClose() throws {
             let holder = try RecordHolder(Kafka.shared.get(), 500)
             holder.source.unassign()
-            // Fetching has stopped, so no response frees the records, except possibly that of a fetch that was already
-            // in flight.
+            // Fetching has stopped, so only a fetch that was already in flight could still free the records.
             holder.source.release(holder.held[...])
             expectCleanClose(holder)
         }
@@ -70,7 +69,8 @@ extension BrokerTests {
             #expect(holder.source.freeQueue.count == 0)
         }
 
-        /// These queues are not attached to a client, so only their limits and `freeAll` free records.
+        /// These queues are not attached to a client, so they free records only when a limit is exceeded or `freeAll`
+        /// is called.
         @Test func recordsOverTheQueueLimitAreFreedImmediately() throws {
             let holder = try RecordHolder(Kafka.shared.get(), 500)
             let byCount = DeferredFreeQueue(maxRecords: 150)

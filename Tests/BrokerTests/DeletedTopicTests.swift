@@ -14,7 +14,7 @@ extension BrokerTests {
         /// Deletes the only input and recreates it with a few records.
         private func recreateInput(_ fixture: DaemonFixture) throws {
             try delete(fixture)
-            // A broker accepts the name again only when the old topic has been fully deleted.
+            // A broker accepts the name again only after the old topic has been fully deleted.
             try wait(for: "the topic to be recreated", seconds: 30) {
                 do {
                     try fixture.cluster.create(fixture.inputs, partitions: fixture.partitions)
@@ -38,7 +38,7 @@ extension BrokerTests {
         private func expectRefusal(_ daemon: DaemonProcess, _ fixture: DaemonFixture, _ before: [StoredRecord]) throws {
             #expect(try daemon.waitForExit(seconds: 90) == 1)
             for part in [fixture.inputs[0], "deleted and recreated", "a new kafka.group"] {
-                #expect(daemon.log.contains(part), "\(part) in:\n\(daemon.log.suffix(2_000))")
+                #expect(daemon.log.contains(part), "expected '\(part)' in:\n\(daemon.log.suffix(2_000))")
             }
             #expect(try fixture.events().count == before.count)
         }
@@ -57,7 +57,7 @@ extension BrokerTests {
             let (fixture, daemon, _) = try startAndDrain("deleted")
             try delete(fixture)
             // The consumer that reads the topic reports the error. If a batch was still uncommitted, the worker's next
-            // session reports it when it subscribes.
+            // session reports the error on subscribing.
             try wait(for: "a log line about the deleted topic", context: daemon.log) {
                 daemon.log.contains("cannot fetch from") || daemon.log.contains("code=inputs_unavailable")
                     || daemon.log.contains("Subscribed topic not available")
@@ -66,8 +66,8 @@ extension BrokerTests {
             #expect(try daemon.waitForExit(seconds: 20) == 0)
         }
 
-        /// The topic's events are lost, and later events wait for it. The log names the topic, and a restart recreates
-        /// it.
+        /// The events in the deleted topic are lost, and later events are held until it exists again. The log names the
+        /// topic, and a restart recreates it.
         @Test func deletedOutputTopicIsReportedAndRecreated() throws {
             let (fixture, daemon, _) = try startAndDrain("output")
             let topic = try #require(fixture.outputs.ladders["tier"])

@@ -1,5 +1,5 @@
-// Tests that `rfmd deliver` reads actions from a real broker, and sends none that has expired or been withdrawn. An
-// action is an event with which a playbook (an automated campaign) asks for a customer to be contacted.
+// Tests that `rfmd deliver` reads actions from a real broker, and does not send expired or withdrawn actions. An action
+// is an event from a playbook (an automated campaign) that requests contact with a customer.
 import Foundation
 import KafkaTransport
 import Model
@@ -9,7 +9,7 @@ import Worker
 
 extension BrokerTests {
     @Suite struct DeliverActions {
-        /// Returns an action event of the type "due" or "withdrawn". `age` and `expiresIn` are in ms.
+        /// Returns a `due` or `withdrawn` action event. `age` and `expiresIn` are in ms.
         private func record(
             _ type: String, _ customer: String, arm: String = "coupon", age: Int64 = 0, expiresIn: Int64 = 3_600_000
         ) -> NewRecord {
@@ -38,7 +38,7 @@ extension BrokerTests {
                     playbooks:
                       - { name: call, trigger: { ladder: tier, from: high_value }, arms: [{ name: coupon, to: hook }, { name: other }] }
                     """
-            // The queue is full from the first action on, and withdrawals must still be read.
+            // The first action fills the queue, but withdrawals must still be read.
             try fixture.add("hook", "queue: 1")
             let sender = try fixture.start()
             let producer = try TestProducer(fixture.topics.cluster.bootstrap, transactionalID: fixture.topics.name)
@@ -60,7 +60,7 @@ extension BrokerTests {
             try receivers.set("hook", .init())
             try fixture.run("retry", "hook")
             try fixture.awaitSettled("hook", read: 7)
-            // The withdrawal is passed on if it was read during one of the attempts to connect.
+            // The withdrawal is forwarded if it was read during a connection attempt.
             let ids = Set(try receivers.events("hook").map(\.id)).subtracting(["withdrawn-ordered"])
             #expect(ids == ["due-first", "due-patient", "withdrawn-first"])
 

@@ -1,6 +1,6 @@
-// Tests that `rfmd deliver` (the sender) delivers tag events under a customer's email address, which it looks up in the
-// cockpit (rfmd's web dashboard and query API), and that it never stores or logs that address. All three processes are
-// real.
+// Tests that the sender, `rfmd deliver`, delivers tag events under a customer's email address and never stores or logs
+// that address. It looks the address up in the cockpit, rfmd's web dashboard and query API. The daemon, the cockpit and
+// the sender are all real processes.
 import Foundation
 import TestSupport
 import Testing
@@ -37,7 +37,7 @@ extension BrokerTests {
                     #""type":"purchase","order_id":"o-\#(customer)","amount":"9.00","attributes":{\#(values)}"#)
             }
 
-            // The marketing systems skip the customer who refused consent. The messages of the other two customers
+            // The marketing systems skip the customer who refused consent. The messages for the other two customers
             // wait, because the cockpit is not running yet.
             for kind in kinds {
                 try fixture.awaitStatus(kind) { $0.state == "stalled" && $0["waiting"] == 2 && $0["skipped"] == 1 }
@@ -45,7 +45,7 @@ extension BrokerTests {
             // This receiver quotes the address in its errors.
             try fixture.receivers.set("klaviyo", .init(faults: ["fail"]))
             let cockpit = try DaemonProcess(fixture.baseYAML, subcommand: "cockpit")
-            try wait(for: "an error of the receiver", context: sender.log) {
+            try wait(for: "an error from the receiver", context: sender.log) {
                 try fixture.run("list", "klaviyo", "--all").contains("cannot serve")
             }
             var written = try fixture.page("/status") + fixture.page("/metrics") + fixture.run("list", "--all")
@@ -75,7 +75,7 @@ extension BrokerTests {
             #expect(synced.map(\.customer).sorted() == ["ann@private.example", "cat@private.example"])
             #expect(synced.allSatisfy { $0.tags == ["buyer": true, "regular": false] })
 
-            // After a sync, a tag that the filter leaves out still updates the profile.
+            // After a sync, a tag that the filter excludes still updates the profile.
             try send("c1", "again", #""type":"purchase","order_id":"o2","amount":"9.00""#)
             try wait(for: "the second tag on the profile", context: sender.log) {
                 try fixture.receivers.taken("customerio").flatMap(\.profiles).contains { $0.tags == ["regular": true] }

@@ -38,7 +38,7 @@ extension BrokerTests {
                 produced += records.map { String(decoding: $0.value ?? [], as: UTF8.self) }
                 try producer.begin()
                 try producer.send(records, to: fixture.tierTopic)
-                // A chat digest (one message that summarises several events) lists at most ten customers, so send few
+                // A chat digest summarises several events in one message, and lists at most ten customers. Send few
                 // enough warnings for each one to appear.
                 if round % 5 == 0 {
                     warnings.append(2 * total + round)
@@ -60,7 +60,7 @@ extension BrokerTests {
                 #expect(Set(numbers).symmetricDifference(0..<total).isEmpty, "\(name)")
                 #expect(firstOutOfOrder(numbers, customers: customers) == nil, "\(name)")
                 let attempts = Dictionary(grouping: try receivers.requests(name).flatMap(\.events), by: \.number)
-                #expect(attempts.values.contains { $0.count > 1 }, "\(name) saw no repeat")
+                #expect(attempts.values.contains { $0.count > 1 }, "expected a retried event at \(name)")
                 #expect(attempts.values.first { all in all.contains { $0 != all[0] } } == nil, "\(name)")
             }
             #expect(Set(try receivers.requests("hook").compactMap(\.fault)) == Set(faults))
@@ -71,12 +71,14 @@ extension BrokerTests {
                 let status = try fixture.awaitSettled(name, read: expected.count)
                 #expect(status["done"] + status["in_doubt"] == expected.count, "\(status)")
                 let (arrived, listed) = (try arrivals(), try fixture.run("list", name, "--json"))
-                #expect(!arrived.isEmpty && Set(arrived).count == arrived.count, "\(name) got nothing, or a repeat")
+                #expect(
+                    !arrived.isEmpty && Set(arrived).count == arrived.count,
+                    "expected \(name) to receive events, each at most once")
                 #expect(Set(arrived).isSubset(of: expected))
                 let unexplained = Set(expected).subtracting(arrived).filter {
                     !listed.contains("\"\(DeliveryFixture.id($0))\"")
                 }
-                #expect(unexplained.isEmpty, "\(name) lacks events that are not in doubt")
+                #expect(unexplained.isEmpty, "every event missing from \(name) should be listed as in doubt")
             }
             try expectAtMostOnce("braze", of: Array(0..<total)) { try receivers.events("braze").map(\.number) }
             #expect(firstOutOfOrder(try receivers.events("braze").map(\.number), customers: customers) == nil)
@@ -160,7 +162,7 @@ extension BrokerTests {
                 try fixture.awaitStatus("small") { $0["waiting"] == small && $0.lag == numbers.upperBound - small }
                 return try sender.memory().current
             }
-            // The events after the first measurement take 40 MB or more.
+            // The events sent after the first measurement total at least 40 MB.
             let (early, late) = (try memory(after: 0..<total / 3), try memory(after: total / 3..<total))
             #expect(late - early < 24 << 20, "the sender grew from \(early >> 20) to \(late >> 20) MiB")
 

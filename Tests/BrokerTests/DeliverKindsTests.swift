@@ -121,7 +121,7 @@ extension BrokerTests {
             try Data(fixture.yaml.utf8).write(to: URL(filePath: sender.configuration))
             sender.signal(SIGHUP)
             try fixture.awaitStatus("second") { $0.lag != nil }
-            // From here on, the receiver demands a valid signature under each secret.
+            // From here on, the receiver requires a valid signature for each secret.
             try fixture.receivers.set("first", .init(secrets: secrets))
             try producer.send([DeliveryFixture.change(1, of: "c1")], to: fixture.tierTopic)
             try fixture.awaitSettled("first", read: 2)

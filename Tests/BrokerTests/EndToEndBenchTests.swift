@@ -1,5 +1,5 @@
-// Runs `rfmd bench end-to-end` and `latency` against a real broker. They compare the daemon with a raw consumer and
-// with a plain topic copy.
+// Runs `rfmd bench end-to-end` and `rfmd bench latency` against a real broker. They compare the daemon with a raw
+// consumer and with a plain topic copy.
 import Foundation
 import KafkaTransport
 import TestSupport

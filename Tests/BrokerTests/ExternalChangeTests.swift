@@ -1,4 +1,4 @@
-// Tests outside changes to the daemon's topics and snapshot folder. If the daemon cannot continue, it must exit with
+// Tests external changes to the daemon's topics and snapshot folder. If the daemon cannot continue, it must exit with
 // one message that explains what happened and what to do.
 import Foundation
 import KafkaTransport
@@ -36,7 +36,9 @@ extension BrokerTests {
             #expect(try daemon.waitForExit(seconds: 60) == 1, sourceLocation: location)
             let last = daemon.log.split(separator: "\n").last { $0.contains("code=fatal_error") } ?? ""
             for part in parts {
-                #expect(last.contains(part), "\(part) in:\n\(daemon.log.suffix(3_000))", sourceLocation: location)
+                #expect(
+                    last.contains(part), "expected '\(part)' in:\n\(daemon.log.suffix(3_000))", sourceLocation: location
+                )
             }
         }
 
@@ -90,8 +92,8 @@ extension BrokerTests {
             #expect(try fixture.events().count == before)
         }
 
-        /// Copies in a snapshot of another group and input, both under its own name and under the name of this group's
-        /// newest snapshot.
+        /// Copies a snapshot from another group with another input into the folder, once under its original name and
+        /// once under the name of this group's newest snapshot.
         @Test func aSnapshotOfAnotherGroupIsNotUsed() throws {
             let fixture = try DaemonFixture("own", partitions: 1)
             let other = try DaemonFixture("other", partitions: 1)

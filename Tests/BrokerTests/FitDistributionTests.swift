@@ -37,7 +37,7 @@ extension BrokerTests {
             return String(try #require(match, "\(run.outputText)\(run.errorText)").1)
         }
 
-        /// Sends eight months of events from 400 customers, and returns the generator of later ones.
+        /// Sends eight months of events from 400 customers, and returns the generator so that the caller can send more.
         @discardableResult
         private func sendHistory(_ fixture: DaemonFixture) throws -> EventGenerator {
             var generator = EventGenerator(seed: 7, customers: 400, meanInterval: 3_600_000)
@@ -45,8 +45,8 @@ extension BrokerTests {
             return generator
         }
 
-        /// Returns the rules versions that each shard has used, in order, since its latest genesis (the first batch of
-        /// its journal).
+        /// Returns the rules versions that each shard has used, in order, since its latest genesis. A genesis is the
+        /// first batch of a shard's journal.
         private func versions(_ fixture: DaemonFixture, _ collector: JournalCollector) throws -> [[Version]] {
             let (entries, stored) = try collector.catchUp(fixture)
             return entries.values.map { shard in
@@ -101,7 +101,7 @@ extension BrokerTests {
             #expect(try metrics(restarted).contains("rfmd_fit_info{id=\"\(second)\"} 1"))
             for daemon in [survivor, restarted] { try daemon.stop() }
 
-            // A fit that is restored while every daemon is stopped is in force from the next start.
+            // A fit that is restored while every daemon is stopped takes effect at the next start.
             #expect(try publishedID(try run(fixture, yaml, "fit", "--restore", first)) == first)
             let last = try DaemonProcess(yaml).awaitReady()
             try awaitFit(first, fixture, collector)
@@ -111,7 +111,8 @@ extension BrokerTests {
             let shards = try versions(fixture, collector)
             for shard in shards { #expect(shard.map(\.fit?.id) == [nil, first, second, first]) }
             #expect(try !fixture.read(fixture.outputs.downgrades).isEmpty)
-            // The first fit raises warnings without events. The second one's shorter horizon raises more, with events.
+            // The first fit raises warnings without emitting events. The second fit's shorter horizon raises more
+            // warnings, and these do emit events.
             let raisedByAFit = try fixture.read(fixture.outputs.warnings).filter {
                 $0.valueText.contains("raised.v1") && $0.valueText.contains("\"cause\":{\"kind\":\"version\"")
             }
@@ -138,8 +139,8 @@ extension BrokerTests {
             try awaitFit(first, fixture, collector)
             try expectNoNewFit("\(first) stays in force")
 
-            // Publish a fit that is old enough for a refit to be due, and that counts nearly everyone as high_value.
-            // The refit would move so many customers that it is held back.
+            // Publish a fit that is old enough for a refit to be due, and that classifies nearly everyone as
+            // `high_value`. The refit would move so many customers that it is held back.
             var old = try #require(try versions(fixture, collector)[0].last?.fit)
             old.statistics = old.statistics.mapValues { _ in Model.Decimal(coefficient: 1, scale: 0) }
             let record = FitRecord(old, publishedAt: wallClockMilliseconds() - 31 * CivilTime.millisecondsPerDay)
@@ -182,7 +183,7 @@ extension BrokerTests {
             try recounted.stop()
         }
 
-        /// An installation of an earlier release has the preset four-tier and a genesis in journal format 2.
+        /// An installation of an earlier release has the `four-tier` preset and a genesis in journal format 2.
         @Test func anEarlierInstallationKeepsItsTopicsAndItsJournalFormat() throws {
             let fixture = try DaemonFixture("fit-none", partitions: 1)
             let yaml = Self.yaml(fixture, preset: "four-tier")

@@ -1,6 +1,6 @@
-// Runs the deterministic simulation of rfmd for one random seed: a phase with fault injection, a phase without, a
-// graceful shutdown, and a check of the invariants. Some runs include a cockpit, the query process that replicates the
-// daemon's state by replaying its journal of committed batches.
+// Runs the deterministic simulation of rfmd for one random seed: a fault injection phase, a fault-free phase, a
+// graceful shutdown, and invariant checks. Some runs include a cockpit, the query process that replicates the daemon's
+// state by replaying its journal of committed batches.
 import CFiber
 import Codec
 import Model
@@ -19,8 +19,8 @@ public struct Outcome: Sendable {
 }
 
 public enum Simulation {
-    /// The limits on the steps of a run, and on the time after the last fault in ms. A run that exceeds them has failed
-    /// to catch up.
+    /// A run has failed to catch up if it exceeds this many steps in total, or `maxCatchUpMilliseconds` after the last
+    /// fault.
     private static let maxSteps = 600_000
     private static let maxCatchUpMilliseconds: Int64 = 240_000
 
@@ -76,7 +76,7 @@ public enum Simulation {
 
         private var scheduler: Scheduler { world.scheduler }
 
-        /// Runs the scheduler until `isDone`, which is polled periodically, returns true. Returns false if a limit is
+        /// Runs the scheduler, polling `isDone` periodically, until it returns true. Returns false if a limit is
         /// reached or a violation is reported first.
         private func runScheduler(until limit: Int64, _ isDone: () -> Bool) -> Bool {
             while scheduler.now < limit && scheduler.steps < maxSteps && world.violations.isEmpty {
@@ -131,8 +131,8 @@ public enum Simulation {
             finish(refused: false, idleEndedAt: idleEndedAt)
         }
 
-        /// Runs an idle period, during which timers must fire without any input. A worker may only now discover that it
-        /// was fenced while it was paused, and start a new session. In that case the idle period is repeated. Returns
+        /// Runs an idle period, during which timers must fire without any input. A worker that was fenced while paused
+        /// may not find out until now, and then starts a new session. In that case the idle period is repeated. Returns
         /// false if the run has ended.
         private func runIdlePeriod(until limit: Int64) -> Bool {
             var startedAt: Int64
@@ -196,7 +196,7 @@ public enum Simulation {
                 } && world.openMergeCount == 0
         }
 
-        /// Returns the group's committed offset, or the offset in the journal if the committed one has expired.
+        /// Returns the group's committed offset, or, if that has expired, the offset in the journal.
         private func committedOffset(_ partition: TopicPartition) -> Int64? {
             if let committedOffset = world.cluster.group.committed[partition] { return committedOffset }
             let journal = world.cluster.log(

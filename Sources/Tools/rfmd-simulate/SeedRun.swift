@@ -1,5 +1,5 @@
 // Runs the simulation for many random seeds on all cores. The seeds are split into parts, and each part runs in a child
-// process, so that a seed that traps only ends its own part.
+// process, so that a trap in one seed ends only that seed's part.
 import Glibc
 import Simulator
 import Synchronization
@@ -37,7 +37,7 @@ enum SeedRun {
 
     private struct Progress {
         var next: UInt64
-        /// The remaining seeds of the parts that were ended by a trap.
+        /// The seeds left over from parts that ended in a trap.
         var pendingParts: [Range<UInt64>] = []
         var failed = 0
         var statistics = Statistics()
@@ -48,7 +48,7 @@ enum SeedRun {
     private final class Shared: Sendable {
         let options: SimulateOptions
         let progress: Mutex<Progress>
-        /// Serialises spawning, so that no child inherits the pipe of another.
+        /// Serialises spawning, so that no child inherits another child's pipe.
         private let spawning = Mutex(())
 
         init(_ options: SimulateOptions) {

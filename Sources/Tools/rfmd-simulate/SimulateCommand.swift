@@ -73,7 +73,7 @@ enum SimulateCommand {
         return outcome.passed ? 0 : 1
     }
 
-    /// Prints, for each mutation, the first seed that detects it.
+    /// Prints the first seed that detects each mutation.
     private static func findMutations(_ options: SimulateOptions) -> Int32 {
         var missed = 0
         for mutation in Mutation.allCases {
@@ -102,8 +102,8 @@ enum TrapHandler {
     nonisolated(unsafe) private static var length = 0
 
     static func install() {
-        // The parent may have left signals blocked. A trap whose signal is blocked would end the process without
-        // running the handler.
+        // The parent may have left signals blocked. If a trap's signal were blocked, the trap would end the process
+        // without running the handler.
         var emptySet = sigset_t()
         sigemptyset(&emptySet)
         sigprocmask(SIG_SETMASK, &emptySet, nil)

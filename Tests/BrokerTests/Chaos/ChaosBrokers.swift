@@ -63,7 +63,7 @@ final class ChaosBrokers: @unchecked Sendable {
         }
     }
 
-    /// Shuffles the replicas of every partition, including those of the coordinators, and then elects the preferred
+    /// Shuffles the replicas of every partition, including the coordinators' partitions, and then elects the preferred
     /// leaders.
     private func moveLeaders() throws {
         let internalTopics: [(name: String, partitions: Int32)] = [

@@ -1,4 +1,4 @@
-// Compares the events of two runs by customer and partition, and reports lost, duplicated or reordered ones with
+// Compares the events of two runs by customer and partition, and reports lost, duplicated or reordered events with
 // their offsets.
 import Foundation
 import Testing

@@ -3,7 +3,7 @@ import Foundation
 import Synchronization
 import TestSupport
 
-/// The faults of a daemon. `weight` is the percentage of draws that select each one.
+/// The faults that can be injected into a daemon. `weight` is each fault's probability, in percent.
 enum DaemonFault: String, CaseIterable {
     case kill = "daemon killed (-9)"
     case stop = "daemon stopped (SIGTERM)"
@@ -26,8 +26,8 @@ enum DaemonFault: String, CaseIterable {
     }
 }
 
-/// This class is `Sendable` because only the fault thread accesses `process` during the fault phase, and only the run's
-/// thread does afterwards.
+/// This class is `Sendable` because `process` is accessed only by the fault thread during the fault phase, and only by
+/// the run's own thread afterwards.
 final class ChaosDaemon: @unchecked Sendable {
     /// Durations in seconds that exceed the session timeout of 6 s and the transaction timeout of 10 s
     /// (`DaemonFixture.Options`).
@@ -62,7 +62,7 @@ final class ChaosDaemon: @unchecked Sendable {
             if !random.one(in: 4) {
                 let limit = Date().addingTimeInterval(20)
                 while process.isRunning, !process.isReady, Date() < limit, !isOver() { usleep(20_000) }
-                // Most runs are short, but an occasional longer one lets the daemon make progress.
+                // The daemon usually runs only briefly, but an occasional longer stretch lets the daemon make progress.
                 pause(Double(random.int(0...(random.one(in: 4) ? 6_000 : 1_500))) / 1_000, isOver)
             } else {
                 pause(Double(random.int(0...500)) / 1_000, isOver)
@@ -74,10 +74,10 @@ final class ChaosDaemon: @unchecked Sendable {
         }
     }
 
-    /// Restarts a daemon that was fenced, as the service manager would, and returns whether it did.
+    /// Restarts the daemon if it was fenced, as a service manager would. Returns true if the daemon was restarted.
     ///
-    /// This is the only expected exit. If the network delays a JoinGroup request until after its retry, the broker
-    /// treats the two requests as two processes. Any other exit is a failure.
+    /// Being fenced is the only expected reason to exit. If the network delays a JoinGroup request until after its
+    /// retry, the broker treats the two requests as coming from two processes. Any other exit is a failure.
     func restartIfFenced() throws -> Bool {
         if process.isRunning { return false }
         let code = try process.waitForExit()
@@ -91,7 +91,7 @@ final class ChaosDaemon: @unchecked Sendable {
     }
 
     /// Waits until the daemon is running. A request that was delayed during the fault phase may still arrive and fence
-    /// it.
+    /// the daemon.
     func awaitRunning() throws {
         try wait(for: "\(name) to run", seconds: 120, context: String(process.log.suffix(2_000))) {
             try !restartIfFenced() && process.status.hasPrefix("running; ")
@@ -166,7 +166,7 @@ final class ChaosDaemon: @unchecked Sendable {
         try report.appendLog(log, of: name)
     }
 
-    /// The log fragments that indicate a recovery, each with the name under which it is counted.
+    /// The log fragments that indicate a recovery, each with its counter name.
     private static let recoveries = [
         ("from=\"snapshot of batch", "shards recovered from a snapshot"),
         ("from=genesis", "shards recovered from the genesis"),

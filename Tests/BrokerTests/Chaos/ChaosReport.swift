@@ -1,4 +1,5 @@
-// Records a chaos run: a timestamped trace, the count of each fault, the failures, and the folder that keeps them.
+// Records a chaos run: a timestamped trace, the count of each fault, the failures, and the folder in which they are
+// saved.
 import Foundation
 import Synchronization
 import TestSupport

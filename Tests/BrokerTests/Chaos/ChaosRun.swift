@@ -1,5 +1,5 @@
-// A chaos run with three brokers and two groups of two daemons under load. It injects faults for a while, lets the
-// daemons recover, and then audits the output.
+// A chaos run with three brokers and two consumer groups of two daemons each, all under load. It injects faults for a
+// while, lets the daemons recover, and then audits the output.
 import Foundation
 import Synchronization
 import TestSupport
@@ -23,8 +23,8 @@ private final class ChaosGroup {
             let name = "\(label)-\(number)"
             let yaml = fixture.yaml {
                 $0.instance = name
-                // The journal is trimmed up to the oldest snapshot. Keep enough snapshots for the collector to read it
-                // first, even over a bad network.
+                // The journal is trimmed up to the oldest snapshot. Keep enough snapshots for the collector to read the
+                // journal before it is trimmed, even over a bad network.
                 $0.snapshotsKept = 10
                 $0.snapshotEvery = "5s"
                 configure(&$0)
@@ -66,7 +66,7 @@ final class ChaosRun {
         random = RandomSource(seed: seed)
         let names = ["event-1", "event-2", "wall-1", "wall-2"]
         network = try TestNetwork.make((0..<3).map(TestCluster.host) + names)
-        if network == nil { print("chaos: no root or no /dev/net/tun: skipping network faults") }
+        if network == nil { print("chaos: skipping network faults, which need root and /dev/net/tun") }
         cluster = try TestCluster(brokers: 3, network: network)
         try cluster.start()
     }
@@ -178,8 +178,8 @@ final class ChaosRun {
         try compareWithBaseline(groups[0], recordsByTopic)
     }
 
-    /// Checks that the Java consumer reads the same records as librdkafka. The auditor has already compared those with
-    /// the journal.
+    /// Checks that the Java consumer reads the same records as librdkafka. The auditor has already compared
+    /// librdkafka's records with the journal.
     private func compare(_ java: [StoredRecord], _ librdkafka: [StoredRecord]) {
         for (left, right) in zip(java, librdkafka)
         where left.partition != right.partition || left.offset != right.offset || left.key != right.key
@@ -195,7 +195,7 @@ final class ChaosRun {
         }
     }
 
-    /// Checks that the events of each customer equal those of a daemon that ran without faults.
+    /// Checks that each customer's events match the events from a daemon that ran without faults.
     private func compareWithBaseline(_ group: ChaosGroup, _ recordsByTopic: [String: [StoredRecord]]) throws {
         let fixture = group.fixture
         let baseline = try DaemonFixture(

@@ -11,7 +11,7 @@ extension BrokerTests {
             if: TestMode.isLong || ProcessInfo.processInfo.environment["RFMD_CHAOS_MINUTES"] != nil,
             "it takes minutes: run `make long` or `make chaos`"))
     struct Chaos {
-        /// The duration of the fault phase: RFMD_CHAOS_MINUTES, or a short default.
+        /// The duration of the fault phase: `RFMD_CHAOS_MINUTES`, or a short default.
         private static let minutes =
             ProcessInfo.processInfo.environment["RFMD_CHAOS_MINUTES"].flatMap { Double($0) } ?? 0.25
 

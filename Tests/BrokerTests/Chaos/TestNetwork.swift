@@ -6,9 +6,10 @@ import Synchronization
 import TestSupport
 
 /// Each host has its own addresses and ports. The hosts are connected through TUN devices that this process reads and
-/// writes. This needs only namespaces and TUN from the kernel, whereas tc's netem is a module that many kernels lack.
+/// writes. This requires only kernel support for namespaces and TUN, whereas tc's netem is a module that many kernels
+/// lack.
 final class TestNetwork: Sendable {
-    /// The conditions that apply to the packets from and to a host.
+    /// The conditions that apply to packets to and from a host.
     struct LinkConditions: Sendable {
         var delayMilliseconds: Int64 = 0
         var lossPercent: UInt64 = 0
@@ -27,8 +28,8 @@ final class TestNetwork: Sendable {
     private let hosts: Mutex<[Host]>
     private let isClosed = Atomic<Bool>(false)
 
-    /// Returns nil without root or TUN. In that case this process and its children share one host, and no network
-    /// faults are injected.
+    /// Returns nil if the process is not root or TUN is unavailable. In that case this process and its children share
+    /// one host, and no network faults are injected.
     static func make(_ names: [String]) throws -> TestNetwork? {
         guard getuid() == 0, access("/dev/net/tun", R_OK | W_OK) == 0 else { return nil }
         return try TestNetwork(names)
@@ -93,7 +94,7 @@ final class TestNetwork: Sendable {
         if result.status != 0 { throw UnmetExpectation("ip \(arguments.joined(separator: " ")): \(result.errorText)") }
     }
 
-    /// Deletes a namespace, which is mounted on a file that has its name.
+    /// Deletes a namespace, which is mounted on a file of the same name.
     private static func delete(_ namespace: String) {
         umount2("/run/netns/\(namespace)", Int32(MNT_DETACH))
         unlink("/run/netns/\(namespace)")

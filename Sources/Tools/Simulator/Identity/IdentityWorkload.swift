@@ -1,5 +1,5 @@
-// Generates the input of a simulation run that merges and erases customers: orders, events that link several ids of one
-// person, merge and erase requests, and records that are sent again.
+// Generates the input for a simulation run that merges and erases customers: orders, events that link a person's ids,
+// merge and erase requests, and duplicate records.
 import Intake
 import Model
 
@@ -8,7 +8,7 @@ import Model
 struct CustomerAction {
     enum Kind: String { case purchase, refund, order, click, merge, erase }
 
-    /// An order. Its amount is a whole number of units of its currency, so that no conversion rounds.
+    /// An order. Amounts are whole currency units, so currency conversion never has to round.
     struct Order {
         var id: String
         var placedAt: Int64
@@ -24,7 +24,9 @@ struct CustomerAction {
     /// The time of the event. For an order update, it is the time of the update.
     var time: Int64
     var order: Order?
+    /// Other ids of the same person.
     var also: [String] = []
+    /// The surviving id of a merge.
     var into = ""
     var isWholePerson = false
     /// True for an order update without `updated_at`.
@@ -58,19 +60,18 @@ extension Options {
         return policy
     }
 
-    /// The erasure settings of this seed. With the shorter deadline, the periodic cleanup runs every five seconds.
+    /// The erasure settings for this seed. With the shorter deadline, the periodic cleanup runs every five seconds.
     var erasurePolicy: ErasurePolicy {
         ErasurePolicy(within: SeededRandom(seed, 647).pick([150_000, 30 * CivilTime.millisecondsPerDay]))
     }
 }
 
-/// Generates random actions. The ids of accounts start with "a", those of guests with "g", and those of devices with
-/// "d".
+/// Generates random actions. Account ids start with "a", guest ids with "g", and device ids with "d".
 final class IdentityWorkload {
     private let random: SeededRandom
     private var count = 0
     private var purchases: [CustomerAction] = []
-    /// The latest update of each order that can move to another customer.
+    /// The latest update of each order. A further update can move the order to another customer.
     private var updates: [CustomerAction] = []
     private var requests: [CustomerAction] = []
 
@@ -80,8 +81,8 @@ final class IdentityWorkload {
 
     init(seed: UInt64) { random = SeededRandom(seed, 648) }
 
-    /// Returns the next actions. They are sent together, so that a later one can arrive while the merge that an earlier
-    /// one started is still under way.
+    /// Returns the next actions. They are sent together, so that an action can arrive while a merge started by an
+    /// earlier action is still in progress.
     func next(at now: Int64) -> [CustomerAction] {
         switch random.int(0...99) {
         case 0..<26: return [purchase(by: anyID(), at: now)]
@@ -92,9 +93,9 @@ final class IdentityWorkload {
         case 36..<46 where !purchases.isEmpty: return [refund(of: random.pick(purchases), at: now)]
         case 46..<58: return [update(at: now)]
         case 58..<66 where !purchases.isEmpty:
-            var again = random.pick(random.pick([purchases, purchases + updates, purchases + requests]))
-            if again.kind == .purchase && random.one(in: 3) { (again.customer, again.also) = (id("a"), []) }
-            return [again]
+            var resent = random.pick(random.pick([purchases, purchases + updates, purchases + requests]))
+            if resent.kind == .purchase && random.one(in: 3) { (resent.customer, resent.also) = (id("a"), []) }
+            return [resent]
         case 66..<82: return merges(at: now)
         case 82..<88: return [erase(anyID(), at: now)]
         case 88..<94 where !requests.isEmpty: return [purchase(by: random.pick(requests).customer, at: now)]

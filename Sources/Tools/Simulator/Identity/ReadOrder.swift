@@ -1,7 +1,7 @@
-// Records the sequence in which the intake (the mapping and repartition stage) processes the records of all its
-// partitions, because the reference model, `IdentityModel`, must see them in the same sequence. The simulator adds a
-// note that lists the processed records to each of the intake's transactions. The note is written to the intake's state
-// topic, where the intake itself ignores it.
+// Records the order in which the intake processes records across all its partitions, because the reference model,
+// `IdentityModel`, must see them in the same order. The intake is the mapping and repartition stage. The simulator adds
+// a note to each intake transaction, listing the processed records. The note goes to the intake's state topic, and the
+// intake itself ignores it.
 import Worker
 
 final class ReadOrder {
@@ -12,7 +12,7 @@ final class ReadOrder {
 
     func clear() { released = [] }
 
-    /// Returns the note for a transaction that commits these offsets, or nil if it has processed no record.
+    /// Returns the note for a transaction that commits these offsets, or nil if no records were processed.
     func note(for inputs: InputOffsets, _ world: World) -> LogEntry? {
         // Keep only the records that these offsets cover, and only the last release of each. The intake also releases
         // records that it discards, and processes those later or not at all.

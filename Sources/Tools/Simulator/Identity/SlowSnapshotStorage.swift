@@ -44,7 +44,7 @@ private final class SlowSnapshotSink: SnapshotSink, @unchecked Sendable {
     private let world: World
     private unowned let process: SimulatedProcess
     private let busyUntil: Int64
-    /// The number of customer removals that the shard had applied when the previous chunk was written.
+    /// The shard's count of customer removals when the previous chunk was written.
     private var removals: Int
 
     init(_ real: any SnapshotSink, shard: Int32, _ world: World, _ process: SimulatedProcess) {
@@ -67,8 +67,8 @@ private final class SlowSnapshotSink: SnapshotSink, @unchecked Sendable {
         if latest > removals {
             removals = latest
             world.statistics[.removalDuringSnapshot] += 1
-            // This chunk holds the saved copies of the customers who changed after the snapshot began. The mutation (a
-            // bug that is injected on purpose) drops it.
+            // This chunk holds the saved copies of the customers who changed after the snapshot began. The
+            // `removalNotPreserved` mutation injects a bug by dropping it.
             if world.mutation == .removalNotPreserved { return }
         }
         real.write(chunk)

@@ -1,4 +1,4 @@
-// Checks the suspension of customers during merges, while a shard's journal is replayed. The surviving customer of a
+// Checks, while replaying a shard's journal, that customers stay suspended during merges. The surviving customer of a
 // merge is suspended from the `suspend` record until the last `join` record, which delivers a merged id's state. The
 // rules must not be evaluated for the customer in between, and must be evaluated once at that `join`.
 import Codec
@@ -10,7 +10,7 @@ struct SuspensionAudit {
     private let world: World
     private let model: IdentityModel?
     private let shard: Int32
-    /// False if the shard was rebuilt from a later offset than the start of the events topic.
+    /// True unless the shard was rebuilt from partway through the events topic.
     let hasAllRecords: Bool
     private var suspended: Set<String> = []
     /// The first violation.
@@ -21,13 +21,13 @@ struct SuspensionAudit {
         hasAllRecords = genesis.genesis.startOffsets[World.outputs.events] == 0
     }
 
-    /// Checks one record and its effects, which are those of the engine from the byte offset `start` on.
+    /// Checks one record and its effects, which begin at byte offset `start` in the engine's effect buffer.
     mutating func check(_ entry: LogEntry, _ disposition: Disposition, _ engine: Engine, from start: Int) {
         guard let model else { return }
         let (record, customer) = (ControlRecord(entry.value), entry.keyText)
         if record != nil && disposition != .control { fail("a control record for \(customer) was refused") }
-        // The customer must already be suspended when an event that links another id to them is applied. Take that from
-        // the model, so that the check also detects a missing or late `suspend` record.
+        // The customer must already be suspended when an event that links another id to them is applied. Take the
+        // suspension from the model, so that the check also detects a missing or late `suspend` record.
         if record == nil && hasAllRecords && model.linkingRecords[entry.timestamp] == customer {
             suspended.insert(customer)
         }
@@ -52,7 +52,7 @@ struct SuspensionAudit {
             guard effect.kind == .rungChanged, effect.cause == .merge else { continue }
             world.statistics[.decisionAfterMerge] += 1
             if customer != survivor || !changedLadders.insert(Array(effect.name)).inserted {
-                fail("a merge changed a rung of \(customer) twice, or outside their last join")
+                fail("a merge changed a rung of \(customer) twice, or at a record other than their last join")
             }
         }
     }

@@ -1,4 +1,4 @@
-// Gives access to the topics and the merge progress of a simulation run that merges and erases customers.
+// Exposes the topics and the merge progress of a simulation run that merges and erases customers.
 import Codec
 import Model
 import Worker
@@ -26,7 +26,7 @@ extension World {
         var isOpen: [String: Bool] = [:]
         for entry in cluster.log(World.intakeStatePartition).entries
         where entry.isVisible && entry.key?.starts(with: "alias/".utf8) == true {
-            // The record of a merged id has a fourth part, the merge's number, only while the merge is under way.
+            // A merged id's record has a fourth part, the merge number, only while the merge is in progress.
             isOpen[entry.keyText] = entry.value?.split(separator: 0xFF).count == 4
         }
         return isOpen.values.filter { $0 }.count
@@ -34,8 +34,8 @@ extension World {
 }
 
 extension SimulatedProcess {
-    /// Tracks the records that one of the process's consumers has finished with. For the intake it records their
-    /// sequence, and for a worker it counts those that remove a customer.
+    /// Tracks the records that one of the process's consumers has finished with. For the intake, it notes the
+    /// processing order. For a worker, it counts the records that remove a customer.
     func noteReleased(_ records: ArraySlice<RawRecord>, byIntake: Bool) {
         if byIntake {
             readOrder?.add(records)

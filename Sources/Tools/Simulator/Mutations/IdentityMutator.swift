@@ -1,5 +1,5 @@
-// Injects deliberate bugs into merges and erasures, by rewriting the transactions of a worker or of the intake (the
-// stage that maps and repartitions records). Mutation.swift lists the mutations.
+// Injects deliberate bugs into merges and erasures, by rewriting worker or intake transactions. The intake is the stage
+// that maps and repartitions records. Mutation.swift lists the mutations.
 //
 // A merge uses control records. `suspend` stops decisions about the survivor (the id that remains). `leave` makes the
 // old id's shard write that customer's state to the relay topic. `join` passes the state to the survivor, and the last
@@ -9,7 +9,7 @@ import Model
 import Worker
 
 final class IdentityMutator {
-    /// A message of the transaction.
+    /// A message in the transaction.
     private struct Record {
         var topic: String
         var partition: Int32
@@ -22,7 +22,7 @@ final class IdentityMutator {
 
     private let mutation: Mutation
     private let world: World
-    /// The suspended customers, each with the time of its `suspend`.
+    /// The time at which each suspended customer was suspended.
     private var suspended: [[UInt8]: Int64] = [:]
     private var heldEvents: [Record] = []
     private var lastErasedAt: Int64?
@@ -55,7 +55,7 @@ final class IdentityMutator {
         transaction.messages.append(message)
     }
 
-    /// Returns the records that replace a record, or nil to keep it.
+    /// Returns the replacements for a record, or nil to leave it unchanged.
     private func rewrite(_ record: Record, among records: [Record]) -> [Record]? {
         if mutation == .erasedListNotStored { return record.topic == World.outputs.erased ? [] : nil }
         if mutation == .stateLostInRebuild {
@@ -75,7 +75,8 @@ final class IdentityMutator {
         switch (mutation, control.kind) {
         case (.suspendDropped, .suspend), (.joinDropped, .join): return []
         case (.aliasNotErased, .erase):
-            // Keep only the first `erase` with this timestamp, which is the survivor's, and drop those of the aliases.
+            // Keep only the first `erase` with this timestamp, which is the survivor's, and drop the aliases' `erase`
+            // records.
             return exchange(&lastErasedAt, with: record.timestamp) == record.timestamp ? [] : nil
         case (.eventsHeldBack, .join) where control.isLast:
             let held = heldEvents.filter { $0.key == record.key }
@@ -134,21 +135,21 @@ final class IdentityMutator {
             key: customer, value: join.encoded)
     }
 
-    /// Returns the transaction's journal records of shards that have been rebuilt.
+    /// Returns the journal records in this transaction that belong to rebuilt shards.
     private func rebuiltBatches(_ records: [Record]) -> [JournalRecord] {
         records.filter { $0.topic == World.outputs.journal }
             .compactMap { record in record.value.withUnsafeBytes { JournalRecord($0) } }
             .filter { !$0.genesis.rebuiltOffsets.isEmpty }
     }
 
-    /// Reverses a state's table of exchange rates, as if its entries had the indexes of another shard's table
+    /// Reverses a state's exchange rate table, as if it used another shard's indexes
     /// (docs/development/formats/intake.md).
     private func swapRates(in state: inout [UInt8]) {
         let rateBytes = 20
         let table = state.withUnsafeBytes { (bytes: UnsafeRawBufferPointer) -> (start: Int, count: Int)? in
             var reader = ByteReader(bytes)
             do throws(ByteReader.CorruptDataError) {
-                // Skip the format, the ids, three times, the rolled-up orders and the activity.
+                // Skip the format, the ids, three timestamps, the rolled-up orders and the activity.
                 _ = try reader.readBytes(1)
                 _ = try reader.readLengthPrefixed()
                 _ = try reader.readBytes(24)

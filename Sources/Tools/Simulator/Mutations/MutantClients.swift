@@ -76,8 +76,8 @@ final class MutantSink: TransactionSink, @unchecked Sendable {
     private var lastOffsets: [TopicPartition: Int64] = [:]
     /// The messages of the open transaction. They are buffered because most mutations need to see all of them.
     private var buffered = BufferedTransaction()
-    /// The records with source offsets that were held back from the previous transaction of the intake (the stage that
-    /// maps and repartitions source topics).
+    /// The source offset records held back from the previous intake transaction. The intake is the stage that maps and
+    /// repartitions source topics.
     private var heldOffsetRecords: [(key: [UInt8], value: [UInt8])] = []
     private let identityMutator: IdentityMutator
 
@@ -301,8 +301,8 @@ final class MutantReader: LogReader, @unchecked Sendable {
     func close() { real.close() }
 }
 
-/// A faulty clean-up that trims the journal (the topic that describes each committed batch) up to the newest known
-/// batch.
+/// A faulty clean-up that trims the journal up to the newest known batch. The journal is the topic that describes each
+/// committed batch.
 final class MutantHousekeeper: Housekeeper, @unchecked Sendable {
     private let real: SimulatedHousekeeper
     private let world: World

@@ -8,7 +8,7 @@ final class MutantStorage: SnapshotStorage, @unchecked Sendable {
     private let real: any SnapshotStorage
     private let mutation: Mutation
     private let world: World
-    /// The falsified identities that `list` returned, each with the real one.
+    /// The falsified identities that `list` returned, each paired with the real identity.
     private var substitutions: [(reported: SnapshotIdentity, real: SnapshotIdentity)] = []
 
     init(_ real: any SnapshotStorage, _ mutation: Mutation, _ world: World) {
@@ -25,7 +25,7 @@ final class MutantStorage: SnapshotStorage, @unchecked Sendable {
     func list(group: String, shard: Int32) -> (usable: [SnapshotIdentity], damaged: [SnapshotFailure]) {
         let (usable, damaged) = real.list(group: group, shard: shard)
         if mutation == .firedAgain { return (usable, damaged) }
-        // Report each snapshot as that of the committed batch with the same number, regardless of the file's header.
+        // Report each snapshot as belonging to the committed batch with the same number, whatever the file header says.
         let log = world.cluster.log(TopicPartition(topic: World.outputs.journal, partition: shard))
         var committed: [UInt64: (Digest, [UInt8])] = [:]
         for (_, entry) in log.committed(from: log.start) {

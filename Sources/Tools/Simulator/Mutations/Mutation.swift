@@ -1,37 +1,38 @@
-// Lists the mutations: deliberate bugs that prove that the simulator's checks can detect such bugs. Each one wraps a
-// single interface, such as the producer or the snapshot storage, between the real code and the simulation.
+// Lists the mutations: bugs that are injected on purpose to prove that the simulator's checks can catch them. Each one
+// wraps a single interface, such as the producer or the snapshot storage, between the real code and the simulation.
 //
 // A shard is the customer state of one partition, and its journal is the log of its committed batches. A follower is a
 // read-only replica of shards. The intake is the stage that maps and repartitions source topics.
 //
-// While two customer ids are merged, the survivor (the id that remains) is suspended. The old id's shard relays that
+// While two customer ids are being merged, the surviving id (the survivor) is suspended. The old id's shard relays that
 // customer's state, a `join` record passes it to the survivor, and the last `join` ends the suspension.
 import SnapshotStore
 import Worker
 
-/// A bug that is injected as if the daemon had it. None of this is in the shipped code.
+/// An injected bug that appears to come from the daemon. None of this is in the shipped code.
 public enum Mutation: String, CaseIterable, Sendable {
     /// A commit does not wait for all messages to be flushed, so an event is occasionally lost.
     case commitBeforeFlush
     /// Like `commitBeforeFlush`, but a dead letter is lost.
     case letterLost
-    /// A committed offset is too small, or too large, by one.
+    /// A committed offset is off by one.
     case offsetTooSmall, offsetTooLarge
     /// A snapshot is renamed to its final name before its contents are synced.
     case fileNotSynced
     /// The directory is not synced after a snapshot is renamed.
     case folderNotSynced
-    /// A snapshot is used although its digest does not match the committed journal.
+    /// A snapshot is used even though its digest does not match the committed journal.
     case digestNotCompared
     /// A snapshot is published before its batch is committed, and its digest is not compared.
     case abortedSnapshot
-    /// A batch whose commit has an unknown outcome is committed again.
+    /// A batch is committed again after a commit with an unknown outcome.
     case committedAgain
     /// Recovery loads an older snapshot than the one it selected, so the timers in between fire again.
     case firedAgain
-    /// The time to which the clock advanced is not recorded in the journal.
+    /// Clock advances are not recorded in the journal.
     case clockNotJournaled
-    /// A batch is committed with the group metadata of the current generation instead of its own.
+    /// A batch is committed with the current generation's group metadata instead of the generation in which the batch
+    /// was read.
     case laterGeneration
     /// The journal is read up to its last stable offset instead of its high watermark, without waiting for the two to
     /// become equal.
@@ -40,10 +41,10 @@ public enum Mutation: String, CaseIterable, Sendable {
     case leftOpenIgnored
     /// A batch that only fires timers commits no offsets.
     case positionsLeftOut
-    /// The journal is trimmed up to the newest batch that has or may get a snapshot, instead of up to the oldest
+    /// The journal is trimmed up to the newest batch with a finished or pending snapshot, instead of up to the oldest
     /// snapshot.
     case trimmedTooFar
-    /// An input's end offset is dated by the time of the response instead of the time of the request.
+    /// An input's end offset is stamped with the response time instead of the request time.
     case endTooLate
     /// A record is lost between the broker and the shard.
     case recordLost
@@ -51,7 +52,7 @@ public enum Mutation: String, CaseIterable, Sendable {
     case unstablePositions
     /// A worker that has lost a shard trims the shard's journal, based on stale offsets.
     case trimmedByLoser
-    /// Records of open or aborted transactions are consumed.
+    /// Records from open or aborted transactions are consumed.
     case uncommittedRead
     /// A record is delivered to the shard twice.
     case recordTwice
@@ -67,15 +68,16 @@ public enum Mutation: String, CaseIterable, Sendable {
     case readUntilTooEarly
     /// The source offsets that the intake stores lag one transaction behind its events.
     case sourcePositionsLate
-    /// Shards treat the end of the intake's events as the end of its sources, or they read the watermark only after
-    /// they have requested that end offset.
-    case readUntilIgnored, readUntilHeardLate
-    /// Shards treat the last stable offset of the intake's events as the end offset, so their clocks move past events
-    /// that an open transaction hides.
+    /// Shards ignore the watermark, and treat the end of the intake's events topic as the end of the source topics.
+    case readUntilIgnored
+    /// Shards read the watermark only after they have requested the end offset of the intake's events topic.
+    case readUntilHeardLate
+    /// Shards treat the last stable offset of the intake's events topic as its end offset, so their clocks move past
+    /// events that are hidden by an open transaction.
     case hiddenEventsPassed
     /// The shard receives a truncated record, while the follower receives the complete one.
     case recordCutShort
-    /// A follower reads batches and records of open or aborted transactions.
+    /// A follower reads batches and records from open or aborted transactions.
     case uncommittedFollowed
     /// A query advances the follower's clock.
     case answerMovesClock
@@ -85,17 +87,17 @@ public enum Mutation: String, CaseIterable, Sendable {
     case fitsNotWatched
     /// Every `join` is marked as the last one of its merge.
     case everyJoinLast
-    /// A customer's state is passed to the survivor although an erasure has ended the merge.
+    /// A customer's state is passed to the survivor even though an erasure has ended the merge.
     case stateAfterErasure
-    /// A rebuilt shard relays the states that it had relayed before.
+    /// A rebuilt shard relays customer states that it has already relayed.
     case stateRelayedAgain
     /// A rebuilt shard relays no state, not even for a new merge.
     case stateLostInRebuild
-    /// The events of a suspended customer wait for the last `join`.
+    /// A suspended customer's events are held back until the last `join`.
     case eventsHeldBack
-    /// The events of a suspended customer are dropped.
+    /// A suspended customer's events are dropped.
     case eventsDropped
-    /// A relayed state refers to exchange rates by the indexes of another shard's table.
+    /// A relayed state indexes into another shard's exchange rate table.
     case sendersRateIndex
     /// A survivor is not suspended, so events, timers and new rules can change their segments during a merge.
     case suspendDropped
@@ -103,15 +105,14 @@ public enum Mutation: String, CaseIterable, Sendable {
     case joinDropped
     /// A timeout ends a suspension.
     case suspensionTimedOut
-    /// A snapshot that is being written lacks a customer who was removed after it began.
+    /// A snapshot omits a customer who was removed while the snapshot was being written.
     case removalNotPreserved
-    /// An erasure is not passed on for the person's aliases.
+    /// An erasure is not propagated to the person's aliases.
     case aliasNotErased
     /// The list of erased ids is not stored.
     case erasedListNotStored
 
-    /// True if runs with this mutation configure `identity` (merges) and `erasure`. Runs with any other mutation have
-    /// neither.
+    /// Whether runs with this mutation configure `identity` (merges) and `erasure`.
     var needsIdentity: Bool {
         switch self {
         case .everyJoinLast, .stateAfterErasure, .stateRelayedAgain, .stateLostInRebuild, .eventsHeldBack,
@@ -122,10 +123,10 @@ public enum Mutation: String, CaseIterable, Sendable {
         }
     }
 
-    /// True if runs with this mutation have fits. Runs with any other mutation have none.
+    /// Whether runs with this mutation publish fits.
     var needsFits: Bool { self == .newestFitOverlooked || self == .fitsNotWatched }
 
-    /// True if runs with this mutation have a follower. Runs with any other mutation have none.
+    /// Whether runs with this mutation have a follower.
     var needsFollower: Bool {
         switch self {
         case .recordCutShort, .uncommittedFollowed, .answerMovesClock: true
@@ -133,7 +134,7 @@ public enum Mutation: String, CaseIterable, Sendable {
         }
     }
 
-    /// True if runs with this mutation have an intake. Runs with any other mutation have one only for `identity`.
+    /// Whether this mutation requires an intake. A run also gets an intake if `needsIdentity` is true.
     var needsIntake: Bool {
         switch self {
         case .readUntilTooEarly, .sourcePositionsLate, .readUntilIgnored, .readUntilHeardLate, .hiddenEventsPassed:
@@ -142,7 +143,7 @@ public enum Mutation: String, CaseIterable, Sendable {
         }
     }
 
-    /// The number of seeds, counted from 1, within which the mutation must be detected.
+    /// The mutation must be detected within this many seeds, starting from seed 1.
     public var seedBudget: Int {
         switch self {
         case .commitBeforeFlush, .letterLost, .offsetTooSmall, .offsetTooLarge, .committedAgain, .clockNotJournaled,
@@ -196,7 +197,7 @@ public enum Mutation: String, CaseIterable, Sendable {
         case .hiddenEventsPassed:
             faults = [.replayKilled]
             options.faultMilliseconds = 600
-        // Inject no faults, because a recovery would detect this mutation as well as the follower, or hide it.
+        // Inject no faults. A recovery could hide the mutation, or detect it in place of the follower.
         case .recordCutShort, .fitsNotWatched: faults = []
         case .newestFitOverlooked: faults = [.kill, .scale]
         case .uncommittedFollowed:

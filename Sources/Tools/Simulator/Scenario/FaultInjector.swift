@@ -1,4 +1,4 @@
-// Injects the faults of a simulated run, repairs them later, and restarts dead processes.
+// Injects faults into a simulated run, repairs them later, and restarts dead processes.
 import Worker
 
 /// Acts as both the fault injector and the process supervisor. No fault is injected after `heal`.
@@ -14,15 +14,16 @@ final class FaultInjector {
     /// True if, from the operator's point of view, state was lost permanently. A process may then refuse to start.
     private(set) var mayRefuseToStart = false
     private var usesRebuild = false
-    /// True if an input was deleted and recreated. `--rebuild` cannot accept that, so a process must refuse to start.
+    /// True if an input was deleted and recreated. `--rebuild` cannot recover from that, so a process must refuse to
+    /// start.
     private(set) var mustRefuseToStart = false
     private var hasRecreatedTopic = false
     /// While this is true, no process is started.
     private var areStartsBlocked = false
     private let skews: ClockSkews
-    /// True if a process refused to start and the operator does not use `--rebuild` or cannot. This ends the run.
+    /// True if a process refused to start and the operator cannot or will not use `--rebuild`. This ends the run.
     private(set) var hasRefusedToStart = false
-    /// The instance names that a second process took while the first was still alive.
+    /// The instance names that were taken by a second process while the first was still alive.
     private(set) var duplicatedInstances: Set<String> = []
     /// The instance names for which the supervisor keeps one process running.
     private var desiredInstances: [String]
@@ -150,7 +151,7 @@ final class FaultInjector {
         for name in desiredInstances { startLater(name) }
     }
 
-    /// The input topics of a process that starts now.
+    /// The input topics that a process would read if it started now.
     var inputs: [String] { options.topics(options.rules[rulesIndex]) }
 
     // MARK: Fault injection
@@ -324,7 +325,7 @@ final class FaultInjector {
         case .clockJump:
             guard let victim = alive.isEmpty ? nil : random.pick(alive) else { return }
             let jump = random.pick([3_600_000, -3_600_000, 86_400_000, -86_400_000, 10_000, -10_000, 800])
-            // A clock that stays wrong by more than a day causes records to be rejected
+            // A clock that stays off by more than a day causes records to be rejected
             // (docs/development/decisions/0026).
             if abs(victim.skew + Int64(jump)) > 86_900_000 { return }
             traceFault("the clock of \(victim.name) jumps by \(jump) ms")
@@ -370,14 +371,14 @@ final class FaultInjector {
                 before: random.int64(log.start...max(log.start, offset)) + (includingUnread ? random.int64(0...3) : 0))
             if log.start <= offset { continue }
             traceFault(
-                "\(partition): records from \(offset) to \(log.start) are deleted, which the intake may not have read"
+                "\(partition): records from \(offset) to \(log.start) are deleted, possibly before the intake read them"
             )
             world.recordLoss(partition, offset..<log.start)
             mayRefuseToStart = true
         }
     }
 
-    /// True if none of this run's faults can destroy a snapshot that was written.
+    /// True if none of this run's faults can destroy a completed snapshot.
     var keepsSnapshots: Bool { options.faults.allSatisfy { ![.wipe, .bitRot, .misnamedFile].contains($0) } }
 
     /// Stops every process gracefully, and starts no new one until `emptyInputs` is called.
@@ -391,8 +392,8 @@ final class FaultInjector {
     func emptyInputs() {
         traceFault("the inputs are emptied, and every process is killed")
         areStartsBlocked = false
-        // With erasure, the intake may write a filler (a record without effect) at any time, and only the workers may
-        // trim its events topic, so that topic is not emptied here.
+        // In runs with erasure, leave the intake's events topic alone. The intake may write a no-op filler record to it
+        // at any time, and only the workers may trim it.
         for (partition, log) in world.cluster.logs
         where options.topics.contains(partition.topic) && !options.hasIdentity {
             log.delete(before: log.lastStableOffset)
@@ -418,8 +419,8 @@ final class FaultInjector {
         // Wait until every open transaction has ended.
         scheduler.after(options.transactionMilliseconds + 3_000) { [self] in
             areStartsBlocked = false
-            // Pick an input that all rules versions read. Otherwise a process with other rules could start and
-            // correctly notice nothing.
+            // Pick an input that all rules versions read. Otherwise a process with other rules could start and,
+            // correctly, detect no problem.
             let topics = options.topics(0).filter { $0 != World.outputs.events }
             if isInput && topics.isEmpty { return }
             let topic = isInput ? random.pick(topics) : World.outputs.journal

@@ -1,4 +1,4 @@
-// Publishes fits at random moments of a simulated run, as `rfmd fit` does, and records the ones that workers must
+// Publishes fits at random times during a simulated run, as `rfmd fit` does, and records the ones that workers must
 // adopt. A fit is a set of rule parameters that was estimated from the order history.
 import Codec
 import Model
@@ -12,12 +12,13 @@ final class FitPublisher {
     private let statistics: [Statistic]
     private var fitCount: Int64 = 0
     private var isStopped = false
-    /// The fits that workers must adopt, in order, with the true time of their publication in ms. A fit that is
-    /// published again appears again.
+    /// The fits that workers must adopt, in order, each with its true publication time in ms. A republished fit appears
+    /// once per publication.
     private(set) var published: [(fit: Fit, at: Int64)] = []
 
-    /// Returns true for one seed in three, whose rules then need fits. The random stream number is chosen to exclude
-    /// the regression seeds that found a bug without fits (Tests/SimulatorTests/SeedTests.swift).
+    /// Returns true if this seed's rules need fits, which is the case for one seed in three. The random stream number
+    /// was chosen so that regression seeds that found a bug without fits still run without them
+    /// (Tests/SimulatorTests/SeedTests.swift).
     static func isEnabled(_ seed: UInt64) -> Bool { SeededRandom(seed, 301).one(in: 3) }
 
     init(_ world: World) {
@@ -54,7 +55,7 @@ final class FitPublisher {
         case 4 where !published.isEmpty: fit = random.pick(published).fit
         default: break
         }
-        write(fit, "must come into force")
+        write(fit, "must take effect")
         published.append((fit, world.scheduler.now))
         world.statistics.fits += 1
     }

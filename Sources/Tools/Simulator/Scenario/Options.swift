@@ -1,38 +1,47 @@
-// The scenario that a seed determines before a simulated run starts: configuration, batch size limits, timings and
-// enabled faults. Some runs have an intake, the stage that maps source topics to events and repartitions them.
+// The scenario of a simulated run, derived from its seed before the run starts: configuration, batch size limits,
+// timings and enabled faults. Some runs have an intake, the stage that maps source topics to events and repartitions
+// them.
 import Model
 import Worker
 
-/// A kind of fault. Each seed enables a random subset, so that runs differ in kind and not only in detail.
+/// A kind of fault. Each seed enables a random subset, so that runs cover very different scenarios.
 enum Fault: CaseIterable {
-    /// A process gets SIGKILL, between two scheduler steps or during a Kafka or disk call. It is restarted after a
-    /// delay.
+    /// A process gets SIGKILL, either between scheduler steps (`kill`) or during a Kafka or disk call (`killAtPoint`).
+    /// It is restarted after a delay.
     case kill, killAtPoint
     /// Every process dies, and the disk may lose any data that was not synced.
     case powerLoss
     /// A process gets SIGSTOP, and later SIGCONT. Half of the pauses outlast the session timeout.
     case pause
-    /// One process, or every process, cannot reach the brokers for a while.
+    /// The brokers are temporarily unreachable from one process (`cutOff`) or from all of them (`brokersAway`).
     case cutOff, brokersAway
-    /// Responses are lost, so requests are retried; or the outcome of a commit stays unknown.
-    case lostAnswers, doubtfulCommits
-    /// A producer hangs before it commits, either for ever or until its worker has stopped waiting.
+    /// Responses are lost, so requests are retried.
+    case lostAnswers
+    /// The outcome of a commit stays unknown.
+    case doubtfulCommits
+    /// A producer hangs before it commits, either forever or until its worker has stopped waiting.
     case silentClient
     /// The brokers write transaction markers up to 2 s late.
     case slowMarkers
     /// The broker completes aborts without writing their markers, which can happen with a single replica
     /// (docs/development/decisions/0010).
     case skippedMarkers
-    /// A process restarts gracefully; a process is added or removed; a second process takes the name of a paused one,
-    /// which becomes a zombie.
-    case restart, scale, takeOver
+    /// A process restarts gracefully.
+    case restart
+    /// A process is added or removed.
+    case scale
+    /// A second process takes the name of a paused process, which becomes a zombie.
+    case takeOver
     case diskFull, diskBroken, diskUnreadable, slowDisk, bitRot
     /// A snapshot file is copied to a name that does not match its contents.
     case misnamedFile
-    /// In this order: retention deletes consumed input records, it also deletes unread ones, and the group's committed
-    /// offsets expire.
-    case retention, unreadLost, expiredPositions
-    /// The journal (the topic that describes each committed batch) or an input is deleted and recreated.
+    /// Retention deletes consumed input records.
+    case retention
+    /// Retention deletes unread input records as well.
+    case unreadLost
+    /// The group's committed offsets expire.
+    case expiredPositions
+    /// The journal or an input is deleted and recreated. The journal is the topic that describes each committed batch.
     case journalRenewed, inputRenewed
     case clockJump
     /// The operator deploys the next rule set.
@@ -66,37 +75,37 @@ struct Options {
     /// True if Kafka timestamps are set by the producer (CreateTime) instead of by the broker.
     var hasCreateTime: Bool
     var emitFrom: Int64?
-    /// The interval between two snapshots, in ms.
+    /// The interval between snapshots, in ms.
     var snapshotEvery: Int64
     var snapshotsKept: Int
     var bounds = BatchBounds()
-    /// The factor by which waits last longer than requested, which simulates a slow machine.
+    /// A multiplier for wait times, which simulates a slow machine.
     var slowness: Int64
     /// The maximum one-way latency of a request or a response, in ms.
     var latency: Int64
-    /// The time for which a clock jump must last before a worker accepts it, in ms.
+    /// How long a clock jump must last before a worker accepts it, in ms.
     var agreement: Int64
     var sessionMilliseconds: Int64
     var transactionMilliseconds: Int64
     var messageBytes: Int
-    /// The numbers of the rule sets, in the order in which they are deployed.
+    /// The rule set numbers, in deployment order.
     var rules: [Int]
     /// The state limits of each rule set.
     var limits: [StateLimits]
     var customers: Int
     var records: Int
     var faults: [Fault]
-    /// The mean interval between two faults, in ms.
+    /// The mean interval between faults, in ms.
     var faultMilliseconds: Int64
-    /// The length of the phase in which faults are injected.
+    /// The duration of the fault injection phase.
     var chaosMilliseconds: Int64
     /// True if the operator restarts with `--rebuild` after a process has refused to start.
     var rebuilds: Bool
     /// True if rule set 0 reads one input fewer than the others, so that a new rules version can add or remove an
     /// input.
     var variesInputs: Bool
-    /// True if the rules delay downgrades with a grace period and a margin, and need fits (parameters estimated from
-    /// the order history). Fits are then published during the run.
+    /// True if the rules need fits, which are then published during the run. A fit is a set of parameters estimated
+    /// from the order history. These rules also delay downgrades with a grace period and a margin.
     var hasFits = false
     /// True if two of the rule sets declare portraits (customer attributes), tags and playbooks (automated campaigns).
     var hasPortraits = false
@@ -111,7 +120,7 @@ struct Options {
         return hasIntake && SeededRandom(seed, 16).one(in: 2) ? Array(topics.dropFirst()) : topics.dropLast()
     }
 
-    /// True if the last input is the topic that the intake writes.
+    /// True if the last input is the intake's output topic.
     var hasIntake: Bool { topics.last == World.outputs.events }
 
     init(seed: UInt64) {
@@ -143,7 +152,7 @@ struct Options {
         transactionMilliseconds = random.pick([1_500, 4_000])
         messageBytes = random.pick([1_500, 1 << 20, 1 << 20])
         rules = [random.int(0...2)]
-        // Use a separate generator, so that a seed that predates limits still produces the same run.
+        // Use a separate generator, so that a seed that predates state limits still produces the same run.
         let limitsRandom = SeededRandom(seed, 7)
         limits = (0...2).map { _ in
             guard limitsRandom.chance(25) else { return StateLimits() }
@@ -163,13 +172,13 @@ struct Options {
         // On its own, a late request must not end any process. Combined with other faults, a transaction may time out
         // at the same moment, which looks like being fenced by a second process.
         if lateRandom.chance(20) { faults = lateRandom.one(in: 3) ? [.lateRequest] : faults + [.lateRequest] }
-        // Only the producer that left a transaction hanging can end it. With several workers, another one may own the
-        // shard by then and would wait for ever.
+        // Only the producer that left a transaction hanging can end it. With several workers, another worker may own
+        // the shard by then and would wait forever.
         if processes == 1 && workers == 1 && SeededRandom(seed, 8).chance(50) {
             faults.removeAll { $0 == .scale }
             faults.append(.skippedMarkers)
-            // No dead letter may be too large here. Its transaction would be aborted in the middle of a session, and
-            // only recovery checks for hanging transactions.
+            // Avoid oversized dead letters here. One would cause a transaction to be aborted mid-session, and only
+            // recovery checks for hanging transactions.
             messageBytes = 1 << 20
         }
         if faults.contains(.newVersion) { rules += [random.int(0...2), random.int(0...2)] }
@@ -188,7 +197,7 @@ struct Options {
 struct SourceOptions {
     /// The name and initial partition count of each source.
     var topics: [(name: String, partitions: Int32)] = []
-    /// The time after the start, in ms, at which a partition is added to the first source.
+    /// The delay before a partition is added to the first source, in ms from the start of the run.
     var growsAfter: Int64?
     /// True if some records can only be decoded with a schema from the registry.
     var hasRegistry = false
@@ -203,7 +212,8 @@ struct SourceOptions {
         hasRegistry = options.faults.contains(.registryAway)
     }
 
-    /// Returns true for one seed in three, whose run then has an intake. The random stream number is chosen to exclude
-    /// the regression seeds that found a bug without an intake (Tests/SimulatorTests/SeedTests.swift).
+    /// Returns true if this seed's run has an intake, which is the case for one seed in three. The random stream number
+    /// was chosen so that regression seeds that found a bug without an intake still run without one
+    /// (Tests/SimulatorTests/SeedTests.swift).
     static func isEnabled(_ seed: UInt64) -> Bool { SeededRandom(seed, 39).one(in: 3) }
 }

@@ -1,13 +1,13 @@
-// Adds playbooks (automated campaigns) to the rule sets of a simulated run with portraits (customer attributes). A
-// customer enters a playbook up to an hour after its trigger. On the wall clock that happens only after a clock jump,
-// so most customers are still waiting when a fault strikes.
+// Adds playbooks (automated campaigns) to the rule sets of simulated runs that have portraits (customer attributes). A
+// customer enters a playbook up to an hour after it is triggered. On the wall clock that happens only after a clock
+// jump, so most customers are still waiting when a fault strikes.
 import Codec
 import Model
 import Rules
 
 enum SimulatedPlaybooks {
-    /// Rule set 1 reorders the playbooks of rule set 0, removes one playbook and one arm (variant) of another, and
-    /// changes the contact policy. Rule set 2 has none.
+    /// Rule set 1 reorders the playbooks of rule set 0, removes one of them, drops an arm (variant) from another, and
+    /// changes the contact policy. Rule set 2 has no playbooks.
     static func add(to version: inout Version, number: Int) {
         if number == 2 { return }
         let day = CivilTime.millisecondsPerDay

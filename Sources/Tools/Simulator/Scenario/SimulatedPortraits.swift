@@ -1,11 +1,11 @@
 // Adds portraits (customer attributes and preferences) and tags to a simulated run. It declares them in the rules, and
-// adds their fields to the records of the inputs that the workers read directly.
+// adds portrait fields to the input records that the workers read directly.
 import Codec
 import Model
 import Rules
 
 final class SimulatedPortraits {
-    /// A separate generator, so that portraits do not change the timing and the faults of a seed.
+    /// A separate generator, so that portraits do not change a seed's timing or faults.
     private let random: SeededRandom
 
     init(seed: UInt64) { random = SeededRandom(seed, 429) }
@@ -14,8 +14,8 @@ final class SimulatedPortraits {
     /// (Tests/SimulatorTests/SeedTests.swift).
     static func isEnabled(_ seed: UInt64) -> Bool { SeededRandom(seed, 428).one(in: 3) }
 
-    /// Adds the declarations to a rule set. Rule set 1 reorders those of rule set 0, changes the type of one and
-    /// removes some. Rule set 2 has none.
+    /// Adds the declarations to a rule set. Rule set 1 reorders the declarations of rule set 0, changes one attribute's
+    /// type and removes some declarations. Rule set 2 has none.
     static func add(to version: inout Version, number: Int, isEventClock: Bool) {
         if number == 2 { return }
         var schema = PortraitSchema(
@@ -42,8 +42,7 @@ final class SimulatedPortraits {
     /// Adds random portrait fields to a record in rfmd's own format, and turns some clicks into profile events.
     func decorate(_ record: String) -> String {
         guard record.hasSuffix("\"}") else { return record }
-        // Most runs on the wall clock cross midnight into 2 March 2026, the 18th birthday for the first value of
-        // `born`.
+        // Most wall-clock runs cross midnight into 2 March 2026, when a customer with the first `born` value turns 18.
         let attributes: [(name: String, values: [String])] = [
             ("region", ["\"east\"", "\"east\"", "\"west\"", "null"]),
             ("born", ["\"2008-03-02\"", "\"1990-01-01\"", "\"soon\""]),

@@ -34,9 +34,9 @@ enum SimulatedRules {
         return version
     }
 
-    /// Gives rule sets 0 and 1 a grace period and a margin for downgrades, and rules that read different parts of a fit
-    /// (parameters estimated from the order history). Rule set 2 has none of them, so that a change of rules can also
-    /// start and end the need for a fit.
+    /// Adds a grace period and a margin for downgrades to rule sets 0 and 1, along with rules that read different parts
+    /// of a fit. A fit is a set of parameters estimated from the order history. Rule set 2 is left unchanged, so that a
+    /// rules change can also introduce or remove the need for a fit.
     private static func addFittedRules(
         _ number: Int, _ options: Options, _ ladders: inout [LadderSource], _ warnings: inout [WarningSource]
     ) {

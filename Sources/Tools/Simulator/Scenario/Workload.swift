@@ -1,13 +1,13 @@
 // Generates the input of a simulated run: purchases, refunds, clicks, order updates, duplicates, late and unusable
-// records, and idle periods. If the run has an intake (the stage that maps and repartitions records), part of the input
-// goes to the intake's source topics.
+// records, and idle periods. Some runs have an intake, the stage that maps and repartitions records. In those runs,
+// part of the input goes to the intake's source topics.
 import Model
 import Worker
 
 final class Workload {
     private let world: World
     private let random: SeededRandom
-    /// A separate generator for order updates, so that they do not change the timing and the faults of existing seeds.
+    /// A separate generator for order updates, so that they do not change the timing or faults of existing seeds.
     private let orderRandom: SeededRandom
     private let portraits: SimulatedPortraits?
     private let identity: IdentityWorkload?
@@ -16,8 +16,8 @@ final class Workload {
     private var isStopped = false
     /// The current event time in runs that replay old data with the event clock, in ms.
     private var eventTime: Int64
-    /// The Kafka timestamps used in source topics. Each record gets a unique one, by which the auditor finds its event
-    /// or dead letter.
+    /// The Kafka timestamps used in source topics. Each record gets a unique timestamp, which the auditor uses to find
+    /// the record's event or dead letter.
     private var usedTimestamps: Set<Int64> = []
     private var recentPurchases: [(customer: String, order: String, json: String, topic: String)] = []
 
@@ -120,8 +120,7 @@ final class Workload {
     // MARK: Records
 
     private func makeRecords(_ identity: IdentityWorkload) -> [Record] {
-        // No order may become old enough to be rolled up into totals, because the auditor compares the orders one by
-        // one.
+        // The auditor compares individual orders, so orders must not get old enough to be rolled up into totals.
         if world.options.isEventClock { eventTime += random.int64(0...random.pick([3_600_000, 80 * 3_600_000])) }
         let now = world.options.isEventClock ? eventTime : world.scheduler.now - random.int64(0...20)
         let actions = identity.next(at: now)

@@ -5,12 +5,12 @@ import CFiber
 /// A cooperatively scheduled thread. `Scheduler` owns it, and reuses its stack for later fibers.
 final class Fiber {
     let name: String
-    /// The process that owns this fiber and ends it on dying, or nil if the fiber belongs to the simulation itself.
+    /// The process that owns this fiber, or nil if the simulation itself owns it. The fiber ends when its process dies.
     let process: SimulatedProcess?
     private var body: (() -> Void)?
     private let stack: FiberStack
     fileprivate(set) var hasEnded = false
-    /// The number of completed waits. A timeout compares it to detect that its wait is already over.
+    /// The number of completed waits. A timeout checks this count to detect that its wait has already ended.
     var waitCount = 0
     var isWaiting = false
 

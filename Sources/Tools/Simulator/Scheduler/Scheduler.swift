@@ -3,7 +3,7 @@
 /// Runs the simulation step by step. A step fires the timers that are due, and then resumes one runnable fiber at
 /// random. Time advances when no fiber is runnable, or when a fiber calls `advanceTime`.
 final class Scheduler {
-    /// The true time, in ms. The clock of a process may be skewed against it.
+    /// The true time, in ms. A process's clock may be skewed relative to it.
     private(set) var now: Int64
     let random: SeededRandom
     let trace: Trace

@@ -24,7 +24,7 @@ final class SeededRandom {
     /// Returns true with a probability of 1 in `n`.
     func one(in n: Int) -> Bool { n <= 1 || next() % UInt64(n) == 0 }
 
-    /// Returns true with a probability of `percent` in 100.
+    /// Returns true `percent` percent of the time.
     func chance(_ percent: Int) -> Bool { next() % 100 < UInt64(max(0, percent)) }
 
     func pick<Element>(_ elements: [Element]) -> Element { elements[int(0...elements.count - 1)] }

@@ -1,4 +1,4 @@
-// A simulated broker's log of one partition: records, transaction markers and the last stable offset.
+// A partition log on a simulated broker: records, transaction markers and the last stable offset.
 import Model
 import Worker
 
@@ -10,7 +10,7 @@ struct LogEntry {
     /// The producer id, or 0 for a non-transactional record.
     var producer = 0
     var outcome = TransactionOutcome.committed
-    /// The Kafka timestamp, ms.
+    /// The Kafka timestamp, in ms.
     var timestamp: Int64
     /// The key and the value point into the run's arena.
     var key: UnsafeRawBufferPointer?
@@ -27,12 +27,12 @@ struct LogEntry {
     var isVisible: Bool { !isMarker && outcome == .committed }
 }
 
-/// The log of one partition. It keeps all records for the checks after the run: those that retention deleted lie below
-/// `start`, and those from before the topic was recreated are in `previousLogs`.
+/// The log of one partition. It keeps every record for the post-run checks. Records deleted by retention lie below
+/// `start`, and records from before the topic was recreated are in `previousLogs`.
 final class PartitionLog {
     let partition: TopicPartition
     private(set) var entries: [LogEntry] = []
-    /// The contents of the log at each time that the topic was deleted and recreated.
+    /// The log's earlier contents, one element for each time the topic was deleted and recreated.
     private(set) var previousLogs: [[LogEntry]] = []
     /// The log start offset.
     private(set) var start: Int64 = 0
@@ -98,7 +98,7 @@ final class PartitionLog {
     /// The entries from before the first recreation, or the current entries if there was none.
     var originalEntries: [LogEntry] { previousLogs.first ?? entries }
 
-    /// Deletes the records before `offset`, but at most up to the high watermark.
+    /// Deletes the records before `offset`, but never beyond the high watermark.
     func delete(before offset: Int64) {
         start = max(start, min(offset, end))
         startOffsets.insert(start)

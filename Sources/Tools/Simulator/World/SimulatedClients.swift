@@ -1,5 +1,5 @@
-// The simulated dependencies of a worker other than its consumer: the network, the transactional producer, the log
-// reader, the clean-up of old snapshots, and the background executors.
+// A worker's simulated dependencies, apart from its consumer: the network, the transactional producer, the log reader,
+// the clean-up of old snapshots, and the background executors.
 import Codec
 import Model
 import SnapshotStore
@@ -77,8 +77,8 @@ final class SimulatedSink: TransactionSink, @unchecked Sendable {
     /// The messages of the open transaction. They are sent with the commit, because a real client may buffer them until
     /// then.
     private var messages: [Message] = []
-    /// Records the order in which the intake (the stage that maps and repartitions records) processes its input. It is
-    /// set only for the intake's producer in a run that merges customer ids.
+    /// Records the order in which the intake processes its input. The intake is the stage that maps and repartitions
+    /// records. This is set only on the intake's producer, in runs that merge customer ids.
     var readOrder: ReadOrder?
 
     convenience init(_ world: World, _ process: SimulatedProcess, worker: Int) {
@@ -112,7 +112,7 @@ final class SimulatedSink: TransactionSink, @unchecked Sendable {
         }
     }
 
-    /// One request of a transaction. Other clients may run between two steps.
+    /// One request in a transaction. Other clients may run between steps.
     private enum Step {
         case produce(TopicPartition, [Int])
         case offsets
@@ -175,8 +175,8 @@ final class SimulatedSink: TransactionSink, @unchecked Sendable {
 
     private typealias Message = (partition: TopicPartition, entry: LogEntry, isTracked: Bool)
 
-    /// Sends the messages and the input offsets. Returns the offsets of the messages, and, if the broker rejects a
-    /// partition's batch as too large, the indexes of the messages in that batch.
+    /// Sends the messages and the input offsets. Returns the offset of each message. If the broker rejects a
+    /// partition's batch as too large, `tooLarge` holds the indexes of the messages in that batch.
     private func send(_ messages: [Message], _ inputs: InputOffsets) throws(TransportFailure) -> (
         offsets: [Int64], tooLarge: [Int]?
     ) {
@@ -214,7 +214,7 @@ final class SimulatedSink: TransactionSink, @unchecked Sendable {
 
     private func sendOffsets(_ inputs: InputOffsets) throws(TransportFailure) {
         guard let membership = inputs.membership as? SimulatedMembership else {
-            throw .fatal("not a membership of the simulation")
+            throw .fatal("expected a SimulatedMembership")
         }
         let (cluster, id, epoch) = (world.cluster, id, epoch)
         _ = try sendRequest("send offsets") { cluster.commitOffsets(id, epoch, inputs.offsets, membership) }
@@ -324,8 +324,8 @@ final class SimulatedReader: LogReader, @unchecked Sendable {
     func close() {}
 }
 
-/// Deletes old snapshots and trims the journal (the topic that describes each committed batch). Like the daemon, it
-/// does this in the background.
+/// Deletes old snapshots and trims the journal in the background, as the daemon does. The journal is the topic that
+/// describes each committed batch.
 final class SimulatedHousekeeper: Housekeeper, @unchecked Sendable {
     private let world: World
     private unowned let process: SimulatedProcess
@@ -347,7 +347,7 @@ final class SimulatedHousekeeper: Housekeeper, @unchecked Sendable {
                 identity.journalRecord.withUnsafeBytes { JournalRecord($0)?.genesis.id } == genesis
             }
             guard let oldest, let offset = offsets[oldest] else { return }
-            let eventsOffset = trimmedEvents(group: group, shard: shard, genesis: genesis, batch: oldest)
+            let eventsOffset = eventsTrimOffset(group: group, shard: shard, genesis: genesis, batch: oldest)
             process.crashPoint("trim")
             let (log, scheduler) = (world.cluster.log(journal), world.scheduler)
             _ = process.link.call(5_000) { [world = self.world] in
@@ -361,9 +361,9 @@ final class SimulatedHousekeeper: Housekeeper, @unchecked Sendable {
         }
     }
 
-    /// Returns the offset before which the intake's events are deleted, because the snapshot of this batch covers them.
-    /// Returns nil if the run has no erasure, since only erasure trims that topic.
-    private func trimmedEvents(group: String, shard: Int32, genesis: Digest, batch: UInt64) -> Int64? {
+    /// Returns the offset up to which the intake's events topic can be trimmed, because this batch's snapshot covers
+    /// the earlier events. Returns nil if the run has no erasure, since only erasure trims that topic.
+    private func eventsTrimOffset(group: String, shard: Int32, genesis: Digest, batch: UInt64) -> Int64? {
         guard world.options.hasIdentity else { return nil }
         let kept = storage.list(group: group, shard: shard).usable.first { identity in
             identity.batch == batch
@@ -419,8 +419,8 @@ struct SimulatedExecutorFactory: ExecutorFactory, @unchecked Sendable {
     }
 }
 
-/// Executors for the checks after a run, which read snapshots while no simulated time passes. The caller that waits for
-/// the work runs it inline.
+/// Executors for the post-run checks, which read snapshots without advancing simulated time. Work runs inline in the
+/// caller that waits for it.
 final class InlineExecutorFactory: ExecutorFactory, @unchecked Sendable {
     private var queue: [@Sendable () -> Void] = []
 

@@ -8,8 +8,8 @@ final class SimulatedCluster {
     let random: SeededRandom
     let arena = Arena()
     let group: SimulatedGroup
-    /// The consumer group of the intake (the stage that maps and repartitions source topics). It has a single partition
-    /// to assign.
+    /// The consumer group of the intake, the stage that maps and repartitions source topics. The group has a single
+    /// partition to assign.
     let intakeGroup: SimulatedGroup
     var groups: [SimulatedGroup] { [group, intakeGroup] }
     private(set) var logs: [TopicPartition: PartitionLog] = [:]

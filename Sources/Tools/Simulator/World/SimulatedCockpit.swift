@@ -1,6 +1,6 @@
 // Simulates the cockpit, the process behind rfmd's web UI, and queries it continuously. Its followers keep read-only
 // replicas of the shards (the customer state of each partition) by replaying the daemon's journal of committed batches.
-// Like the other processes, it is killed, paused and cut off from the brokers.
+// Like the other processes, the cockpit is killed, paused and cut off from the brokers.
 import Codec
 import Engine
 import Model
@@ -17,7 +17,7 @@ final class SimulatedCockpit: @unchecked Sendable {
         var chain: Digest
         /// The digest of the shard's state.
         var state: Digest
-        /// The time for which the query was evaluated, or nil while the shard has no customers.
+        /// The time as of which the query was evaluated, or nil while the shard has no customers.
         var asOf: Int64?
     }
 
@@ -31,8 +31,9 @@ final class SimulatedCockpit: @unchecked Sendable {
     /// The rule sets that a what-if query may evaluate on all customers.
     private let rules: [Ruleset]
 
-    /// Returns true for one seed in three, whose run then has a cockpit. The random stream number is chosen to exclude
-    /// the regression seeds that found a bug without a cockpit (Tests/SimulatorTests/SeedTests.swift).
+    /// Returns true if this seed's run has a cockpit, which is the case for one seed in three. The random stream number
+    /// was chosen so that regression seeds that found a bug without a cockpit still run without one
+    /// (Tests/SimulatorTests/SeedTests.swift).
     static func isEnabled(_ seed: UInt64) -> Bool { SeededRandom(seed, 48).one(in: 3) }
 
     init(_ world: World) {

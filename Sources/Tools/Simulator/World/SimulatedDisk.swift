@@ -157,7 +157,7 @@ final class SimulatedDisk: @unchecked Sendable {
 
     // MARK: System calls
 
-    /// Returns the system calls for `process` to use.
+    /// Returns the simulated system calls for `process`.
     func calls(_ process: SimulatedProcess) -> FileCalls {
         var calls = FileCalls()
         let name: @Sendable (String) -> String = { path in String(path.dropFirst(SimulatedDisk.folder.count + 1)) }

@@ -71,7 +71,7 @@ final class SimulatedGroup: @unchecked Sendable {
             member.lastSeenAt = scheduler.now
             let isSame = member.client === client && member.id == client.member
             if !isSame {
-                // A static member rejoins, which fences the previous holder of its name.
+                // A static member rejoins, which fences the previous member with the same instance name.
                 lastID += 1
                 member.id = lastID
                 if let old = member.client, old !== client, old.isJoining {
@@ -98,8 +98,8 @@ final class SimulatedGroup: @unchecked Sendable {
         finishIfAllJoined()
     }
 
-    /// Delivers a delayed JoinGroup request after its own retry. The coordinator treats it as another process with this
-    /// name, and the response reaches no client.
+    /// Delivers a delayed JoinGroup request after its own retry. The coordinator takes the request to be from another
+    /// process with the same name, and the response reaches no client.
     func deliverLateJoin(_ name: String) {
         guard let member = members.first(where: { $0.instance.hasPrefix(name) && $0.client != nil }) else { return }
         lastID += 1
@@ -187,7 +187,7 @@ final class SimulatedGroup: @unchecked Sendable {
 
     // MARK: Offsets
 
-    /// Returns the reason why this member may not commit offsets, or nil if it may.
+    /// Returns the error for an offset commit from this member, or nil if the commit is allowed.
     func offsetCommitError(of membership: SimulatedMembership) -> String? {
         guard let member = member(membership.instance) else { return "unknown member" }
         if member.id != membership.member { return "another member has this instance's name" }
@@ -201,7 +201,7 @@ final class SimulatedGroup: @unchecked Sendable {
         }
     }
 
-    /// Stores the offsets of an open transaction until it ends.
+    /// Holds an open transaction's offsets until the transaction ends.
     func addPendingOffsets(_ offsets: [(TopicPartition, Int64)], producer: Int) {
         if let index = pendingOffsets.firstIndex(where: { $0.producer == producer }) {
             pendingOffsets[index].offsets += offsets

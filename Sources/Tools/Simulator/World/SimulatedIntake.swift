@@ -1,6 +1,6 @@
-// Connects the intake (the stage that maps source records to events and repartitions them) to the simulated cluster.
-// This file also simulates the schema registry and the reader of the intake's watermark, which is the time up to which
-// all sources have been read.
+// Connects the intake to the simulated cluster. The intake is the stage that maps source records to events and
+// repartitions them. This file also simulates the schema registry and the reader of the intake's watermark, which is
+// the time up to which all sources have been read.
 import Codec
 import Intake
 import Model
@@ -95,7 +95,8 @@ enum SimulatedIntake {
 final class SimulatedRegistry: SchemaSource {
     /// The Avro field that holds the event as a string.
     static let field = "text"
-    /// The ids of the only schema. There are many, so that the intake has to fetch it more than once.
+    /// The schema ids, which all refer to the same schema. Using many ids makes the intake fetch the schema more than
+    /// once.
     private static let schemaIDs: ClosedRange<Int> = 1...20
     private let world: World
     private let process: SimulatedProcess
@@ -109,8 +110,8 @@ final class SimulatedRegistry: SchemaSource {
         return .schema(RegisteredSchema(text: #"{"type":"record","name":"Event","fields":\#(fields)}"#))
     }
 
-    /// Encodes a string in the registry's wire format: a zero byte, the schema id, the length as an Avro number, and
-    /// the bytes.
+    /// Encodes a string in the registry's wire format: a zero byte, the schema id, the Avro-encoded length, and the
+    /// bytes.
     static func encodeAvro(_ text: String, _ random: SeededRandom) -> [UInt8] {
         var (bytes, length) = ([0, 0, 0, 0, UInt8(random.int(schemaIDs))], text.utf8.count * 2)
         while length > 127 {

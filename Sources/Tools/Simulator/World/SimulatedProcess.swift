@@ -20,30 +20,32 @@ final class SimulatedProcess: @unchecked Sendable {
     /// True if the process is paused, as by SIGSTOP. Its runnable fibers then wait in `pausedFibers`.
     private(set) var isPaused = false
     var pausedFibers: [Fiber] = []
-    /// True if this process alone cannot reach the brokers.
+    /// True if this particular process is cut off from the brokers.
     var isCutOff = false
     /// If true, the next commit by one of this process's producers hangs.
     var hasHungProducer = false
-    /// The number of crash points that the process still passes before it is killed.
+    /// The number of crash points that the process will pass before it is killed.
     var crashPointsLeft: Int?
 
-    /// The offset of the wall clock from true time, in ms. `monotonicClockOffset` is the same for the monotonic clock.
+    /// The offset of the wall clock from true time, in ms.
     var skew: Int64
+    /// The offset of the monotonic clock from true time, in ms.
     private let monotonicClockOffset: Int64
     private var unwindMilliseconds: Int64 = 0
 
     private(set) var clock: TrustedClock
     private(set) var workers: [Worker] = []
-    /// The stage that maps and repartitions source topics. It is nil in runs without such topics, and so is
-    /// `intakeFollower`, which reads its watermark.
+    /// The stage that maps and repartitions source topics. It is nil in runs without source topics.
     private(set) var intake: IntakeStage?
+    /// The reader of the intake's watermark. It is nil in runs without source topics.
     var intakeFollower: SimulatedWatermarkReader?
     /// The records that the intake's current producer has yet to commit. It is nil unless the run merges customer ids.
     var readOrder: ReadOrder?
-    /// The number of records that remove a customer (`erase`, or `leave` in a merge) that the workers have applied, by
-    /// shard.
+    /// The number of customer removals that the workers have applied, by shard. A removal is an `erase` record, or a
+    /// `leave` record in a merge.
     var removals: [Int32: Int] = [:]
-    /// The read-only replicas of the workers' state. Only a cockpit (query) process has them, and it has no workers.
+    /// The read-only replicas of the workers' state. Only a cockpit (query) process has followers, and a cockpit has no
+    /// workers.
     var followers: [Follower] = []
     private let fits = FitCatalog()
     private var fitWatcher: FitWatcher?
@@ -246,7 +248,7 @@ private struct TraceObserver: WorkerObserver, @unchecked Sendable {
     let world: World
     let name: String
 
-    /// Describes an event without reflection, which would cost more than all the rest of a run's trace.
+    /// Describes an event without using reflection, which would cost more than the rest of the tracing combined.
     private static func describe(_ event: WorkerEvent) -> String {
         switch event {
         case .assigned(let shards): "is assigned shards " + shards.map { String($0) }.joined(separator: ", ")

@@ -2,8 +2,8 @@
 import Model
 import Worker
 
-/// A consumer that uses timers for the work of librdkafka's background threads: heartbeats, fetching and end offset
-/// requests. The timers only act while the process is running and can reach the brokers.
+/// A consumer that uses timers to simulate the work of librdkafka's background threads: heartbeats, fetching and end
+/// offset requests. The timers only act while the process is running and can reach the brokers.
 ///
 /// This class can be `Sendable` because a simulation is single-threaded.
 final class SimulatedSource: RecordSource, @unchecked Sendable {
@@ -40,7 +40,7 @@ final class SimulatedSource: RecordSource, @unchecked Sendable {
     private var isSignalled = false
     private var waitingFiber: Fiber?
     private var isDown = false
-    /// True if a deliberately injected bug makes this consumer also deliver the records of uncommitted transactions.
+    /// True if a deliberately injected bug makes this consumer also deliver records from uncommitted transactions.
     private var seesUncommitted: Bool {
         world.mutation == (group == nil ? .uncommittedFollowed : .uncommittedRead)
     }
@@ -155,7 +155,7 @@ final class SimulatedSource: RecordSource, @unchecked Sendable {
     }
 
     /// Fences this consumer because another client has joined under its name. A consumer that is waiting for its
-    /// JoinGroup response learns this immediately, and any other with its next heartbeat.
+    /// JoinGroup response finds out immediately. Any other consumer finds out on its next heartbeat.
     func replaced() {
         if isDefunct || state == .replaced { return }
         state = .replaced
@@ -262,7 +262,7 @@ final class SimulatedSource: RecordSource, @unchecked Sendable {
         }
         // Skip the markers and aborted records that follow the last record.
         while next < stable && !log.entries[Int(next)].isVisible && !seesUncommitted { next += 1 }
-        // Often the consumer skips those markers and aborted records only with the next fetch response.
+        // Often the consumer does not skip those markers and aborted records until the next fetch response.
         if records.count > count, let last = records.last, world.random.one(in: 2) { next = last.offset + 1 }
         positions[partition] = next
         guard next == stable, reportedEndOffsets[partition] != next else { return nil }
@@ -290,8 +290,8 @@ final class SimulatedSource: RecordSource, @unchecked Sendable {
         let epoch = assignmentEpoch
         for partition in positions.keys.sorted(by: { $0.description < $1.description }) {
             let requestedAt = process.clock.now()
-            // For the topic that the intake stage writes, read the intake's watermark before requesting the end offset,
-            // as the real consumer does.
+            // For the intake's output topic, read the intake's watermark before requesting the end offset, as the real
+            // consumer does.
             let isEvents = partition.topic == World.outputs.events
             let readUntil = isEvents ? process.intakeFollower?.readUntil : nil
             scheduler.after(world.random.delay(20)) { [weak self] in

@@ -1,5 +1,5 @@
 // The state of one simulated run: the brokers, the disk, the processes, and the facts that are needed to check the
-// invariants afterwards. Some runs have an intake, the stage that maps and repartitions the topics called sources.
+// invariants afterwards. Some runs have an intake, the stage that maps and repartitions source topics.
 import Codec
 import Model
 import Worker
@@ -37,28 +37,28 @@ final class World: @unchecked Sendable {
     private var inputs: [TopicPartition] = []
     /// The partitions that the intake reads.
     private(set) var sourcePartitions: [TopicPartition] = []
-    /// The offsets of source records that were deleted before the intake had committed them as read.
+    /// The offsets of source records that were deleted before the intake had committed past them.
     private(set) var lostSourceRecords: [TopicPartition: [Range<Int64>]] = [:]
     /// The true time at which each new partition was added to a source, in ms.
     private(set) var partitionCreationTimes: [TopicPartition: Int64] = [:]
     /// All responses to end offset requests, by partition.
     private(set) var endOffsetSamples: [TopicPartition: [EndOffsetSample]] = [:]
-    /// The customer action that each source record describes, by its Kafka timestamp. Only runs that merge customer ids
-    /// have them.
+    /// The customer action in each source record, keyed by the record's Kafka timestamp. It is empty unless the run
+    /// merges customer ids.
     var customerActions: [Int64: CustomerAction] = [:]
     /// True while the schema registry is unavailable.
     var isRegistryDown = false
-    /// The percentage of responses that are lost. `inDoubtCommitPercent` is the percentage of commits whose request or
-    /// response is lost on every attempt.
+    /// The percentage of responses that are lost.
     var lostResponsePercent = 0
+    /// The percentage of commits whose request or response is lost on every attempt.
     var inDoubtCommitPercent = 0
     /// The largest forward clock skew that a correct worker may have accepted, in ms.
     var maxTrustedSkew: Int64 = 50
 
     // The results of the run, for the auditor and for the report.
     var statistics = Statistics()
-    /// The true time of the latest disruption, in ms: a worker started a new session, was fenced, or will have detected
-    /// that its producer hangs.
+    /// The true time of the latest disruption, in ms. A disruption is a worker starting a new session, being fenced, or
+    /// detecting a hung producer. For a hung producer, the time may be in the future.
     private(set) var lastDisruption = Int64.min
     private(set) var violations: [String] = []
     var onEnd: (SimulatedProcess, [WorkerEnding]) -> Void = { _, _ in }
@@ -132,7 +132,8 @@ final class World: @unchecked Sendable {
         watch(partition)
     }
 
-    /// Returns the next offset that the intake reads from a source partition, according to its last committed state.
+    /// Returns the next offset that the intake will read from a source partition, according to its last committed
+    /// state.
     func committedOffset(ofSource partition: TopicPartition) -> Int64 {
         let name = Array("positions/\(partition.topic)".utf8)
         let stateRecord = cluster.log(World.intakeStatePartition).entries.last { entry in
@@ -147,8 +148,8 @@ final class World: @unchecked Sendable {
         lostSourceRecords[partition, default: []].append(offsets)
     }
 
-    /// True if the intake has consumed every source record and every customer state that a shard relayed for a merge,
-    /// and no open transaction hides such a state or an event.
+    /// True if the intake has consumed every source record and every customer state relayed for a merge, and neither
+    /// the relay topic nor the events topic has an open transaction.
     var hasReadSources: Bool {
         (sourcePartitions + relayPartitions).allSatisfy { partition in
             let log = cluster.log(partition)
@@ -250,18 +251,21 @@ public struct Statistics: Sendable {
     public var refusals = 0
     public var clockJumps = 0
     public var versions = 0
-    /// The number of fits (sets of estimated rule parameters) that workers had to adopt. `downgradeEvents` counts the
-    /// events about pending downgrades.
+    /// The number of fits (sets of estimated rule parameters) that workers had to adopt.
     public var fits = 0
+    /// The number of events about pending downgrades.
     public var downgradeEvents = 0
     public var tagEvents = 0
     public var actionEvents = 0
-    /// How often a process became the intake, had to wait at a source record, and skipped lost source records.
+    /// The number of times that a process was assigned the intake.
     public var intakes = 0
+    /// The number of times that the intake was blocked on a source record.
     public var intakeWaits = 0
+    /// The number of times that the intake skipped lost source records.
     public var sourcesLost = 0
-    /// How often a follower was queried, and how often it dropped a shard.
+    /// The number of times that a follower was queried.
     public var followerQueries = 0
+    /// The number of times that a follower dropped a shard.
     public var droppedShards = 0
     private var situations = [Int](repeating: 0, count: IdentitySituation.allCases.count)
 
