@@ -75,7 +75,8 @@ extension BrokerTests {
             var places: [StorageLocation]
         }
 
-        /// Starts a broker that deletes and compacts segments at once, and returns it with its data folder.
+        /// Starts a broker that deletes and compacts segments almost immediately. Returns the broker and its data
+        /// folder.
         private func eagerBroker() throws -> (TestCluster, String) {
             let cluster = try TestCluster(brokers: 1)
             try cluster.start()
@@ -208,7 +209,7 @@ extension BrokerTests {
             for process in [cockpit, daemon] { try process.stop() }
         }
 
-        @Test func customersAreMergedButNotErasedWithIdentityAlone() throws {
+        @Test func identityAloneEnablesMergesButNotErasures() throws {
             let shop = try ShopFixture("merged", "identity: { max_ids: 2 }")
             let (daemon, cockpit) = (try shop.start(), try shop.start("cockpit"))
             try shop.order(1, of: "old", at: yesterday)

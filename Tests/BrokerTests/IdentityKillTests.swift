@@ -1,6 +1,6 @@
 // Tests customer merges and erasures with real daemons that are killed, restarted or reconfigured. One test compares
 // the result with `rfmd replay` and with the oracle, an independent Python implementation. The survivor of a merge is
-// the id that remains, and a merge is open until the old id's state has been forwarded to the survivor's shard.
+// the id that remains. A merge stays open until the old id's state has been forwarded to the survivor's shard.
 import Codec
 import Engine
 import Foundation
@@ -58,7 +58,7 @@ extension BrokerTests {
             var random = TestRandom("killsLoseNoOrderAndRepeatNoMerge")
             let (fixture, folder) = (try DaemonFixture("merges", ladders: ["reach"]), try TemporaryFolder())
             (fixture.hasIdentity, fixture.hasErasure) = (true, true)
-            // The script fails unless the state file of `rfmd replay` is what the oracle expects.
+            // The script checks the state file from `rfmd replay` against the oracle, and fails if they differ.
             let script = try Command.run(
                 "python3",
                 [
@@ -89,7 +89,7 @@ extension BrokerTests {
             for daemon in daemons { try daemon.awaitCurrentStatus("running; 1 shards") }
             let perRound = records.count / 4 + 1
             for (round, first) in stride(from: 0, to: records.count, by: perRound).enumerated() {
-                // One partition keeps the records in the order of the file.
+                // Send everything to one partition to keep the records in file order.
                 try producer.send(Array(records[first...].prefix(perRound)), to: fixture.inputs[0], partition: 0)
                 // This sleep picks the moment of the crash. It does not wait for anything.
                 usleep(UInt32(random.nextInt(400)) * 1_000)
@@ -128,7 +128,7 @@ extension BrokerTests {
             fixture.hasIdentity = true
             let settings = [Self.identity, "warnings: [{ name: silent, severity: low, when: \"since_order >= 10d\" }]"]
             func start(_ instance: String) throws -> DaemonProcess {
-                // A long session keeps the other daemon from taking over the dead one's shard.
+                // A long session timeout keeps the surviving daemon from taking over the killed daemon's shard.
                 let text = yaml(fixture, instance, settings).replacing("\"6000\"", with: "\"60000\"")
                 return try DaemonProcess(text).awaitReady()
             }
@@ -144,35 +144,37 @@ extension BrokerTests {
             let names = (0..<24).map { "c\($0)" }
             try send(names.map { purchase($0, "first-\($0)", "20.00", "2025-01-01T00:00:00Z") })
             try awaitSettled(fixture, daemons[0])
-            // The range assignor gives shard 0 and the intake (the stage that routes records to shards) to the first
-            // instance, so killing the second one stops only shard 1.
+            // The range assignor gives the first instance both shard 0 and the intake, which routes records to shards.
+            // Killing the second instance therefore stops only shard 1.
             let mapped = try fixture.read(fixture.outputs.events)
             func customers(on shard: Int32) -> [String] {
                 mapped.filter { $0.partition.partition == shard }.map { String(decoding: $0.key ?? [], as: UTF8.self) }
             }
-            let (old, near) = (try #require(customers(on: 1).first), customers(on: 0))
-            try #require(near.count >= 3)
+            let (old, onLiveShard) = (try #require(customers(on: 1).first), customers(on: 0))
+            try #require(onLiveShard.count >= 3)
             try daemons[1].kill9()
             try send([
                 purchase(old, "second", "20.00", "2025-01-09T00:00:00Z"),
-                #"{"type":"merge","customer_id":"\#(old)","into":"\#(near[0])","occurred_at":"2025-01-09T01:00:00Z"}"#,
-                click(near[1], "k1", "2025-01-15T00:00:00Z"),
+                #"{"type":"merge","customer_id":"\#(old)","into":"\#(onLiveShard[0])","occurred_at":"2025-01-09T01:00:00Z"}"#,
+                click(onLiveShard[1], "k1", "2025-01-15T00:00:00Z"),
             ])
             try awaitOpenMerges(1, fixture, daemons[0])
-            try wait(for: "the warning of a neighbour", context: daemons[0].log) { try warned().contains(near[2]) }
+            try wait(for: "a warning for another customer on shard 0", context: daemons[0].log) {
+                try warned().contains(onLiveShard[2])
+            }
             daemons[1] = try start("two")
             try awaitSettled(fixture, daemons[0])
-            #expect(try !warned().contains(near[0]))
+            #expect(try !warned().contains(onLiveShard[0]))
 
-            try send([click(near[1], "k2", "2025-01-20T00:00:00Z")])
-            try wait(for: "the survivor's warning", context: daemons[0].log) { try warned().contains(near[0]) }
-            let raised = try fixture.read(fixture.outputs.warnings).filter { $0.key == Array(near[0].utf8) }
+            try send([click(onLiveShard[1], "k2", "2025-01-20T00:00:00Z")])
+            try wait(for: "the survivor's warning", context: daemons[0].log) { try warned().contains(onLiveShard[0]) }
+            let raised = try fixture.read(fixture.outputs.warnings).filter { $0.key == Array(onLiveShard[0].utf8) }
             #expect(raised.map { $0.valueText.contains(#""raised_at":"2025-01-19T00:00:00.000Z""#) } == [true])
             for daemon in daemons { try daemon.stop() }
         }
 
         /// An order moves from one customer to another, and the two are then merged. The former owner's shard has the
-        /// later clock, but the removal of the order there must not count as the newer update.
+        /// later clock, but removing the order from that shard must not count as the newer update.
         @Test func aMovedOrderWithoutAnUpdateTimeSurvivesAMerge() throws {
             let fixture = try DaemonFixture("merge-undated")
             fixture.hasIdentity = true
@@ -203,7 +205,7 @@ extension BrokerTests {
             #expect(try fixture.read(fixture.outputs.events).count { $0.header("rfm-undated") != nil } == 3)
         }
 
-        /// The `returned` amount of an update covers the refunds up to its time, and no later ones.
+        /// An update's `returned` amount covers only the refunds made up to the time of the update.
         @Test func anUndatedUpdateCoversOnlyEarlierRefundsEvenAfterARestart() throws {
             let fixture = try DaemonFixture("merge-undated-refund", partitions: 1)
             fixture.hasIdentity = true
@@ -277,8 +279,8 @@ extension BrokerTests {
             }
             try run([], purchase("c7", "o1", "20.00", "2025-01-01T00:00:00Z"))
             fixture.hasErasure = true
-            // The test broker keeps records for ever, so the daemon refuses to start with `erasure`. Run the commands
-            // that its error message suggests to change the topics' retention.
+            // The test broker keeps records forever, so the daemon refuses to start with `erasure`. Change the topics'
+            // retention by running the commands from the daemon's error message.
             let early = try DaemonProcess(yaml(fixture, "a", [Self.erasure]))
             #expect(try early.waitForExit() != 0)
             let commands = try #require(early.log.firstMatch(of: /kafka-configs\.sh [^'"\n]*\d/)?.0)

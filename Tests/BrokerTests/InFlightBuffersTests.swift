@@ -1,4 +1,4 @@
-// Checks that a buffer that librdkafka reads from is not reused until all of its messages have a delivery report.
+// Checks that a buffer handed to librdkafka is reused only after every message in it has had its delivery report.
 import Model
 import Testing
 
@@ -22,7 +22,7 @@ import Testing
                 let (block, bytes) = [UInt8](repeating: byte, count: length).withUnsafeBytes {
                     buffers.store($0, messages: messages)
                 }
-                #expect(inUse[block] == nil, "block \(block) is in use")
+                #expect(inUse[block] == nil, "block \(block) was reused while still in flight")
                 #expect(bytes.count == length && bytes.baseAddress != nil)
                 inUse[block] = (byte, bytes, messages)
                 peakBlocks = max(peakBlocks, block + 1)
@@ -36,7 +36,7 @@ import Testing
         #expect(peakBlocks <= 8, "blocks must be reused")
     }
 
-    /// Delivery reports for many buffers can arrive late and all at once. Their memory must not be retained
+    /// Delivery reports for many buffers can arrive late and all at once. The freed buffers must not be retained
     /// indefinitely.
     @Test func memoryFreedByLateDeliveryReportsIsReleased() {
         let buffers = InFlightBuffers()

@@ -1,6 +1,5 @@
-// Tests the intake, the stage that maps the records of source topics to events and repartitions them by customer id.
-// Source records become events exactly once, and no customer is evaluated before the records that are waiting in a
-// source have been counted.
+// Tests the intake, the stage that maps source records to events and repartitions them by customer id. Source records
+// become events exactly once, and any backlog in a source topic is counted before customers are evaluated.
 import Foundation
 import TestSupport
 import Testing
@@ -110,7 +109,7 @@ extension BrokerTests {
             #expect(ids.count == 20_000 && Set(ids).count == 20_000)
         }
 
-        /// An invalid record becomes a dead letter that has the source's topic and offset. Tombstones and added
+        /// An invalid record becomes a dead letter that carries the source topic and offset. Tombstones and added
         /// partitions are handled normally.
         @Test func deadLettersNameTheSourceAndNewPartitionsAreRead() throws {
             let fixture = try makeFixture("odd-records", partitions: 2)
@@ -142,7 +141,7 @@ extension BrokerTests {
             let late = try fixture.producer()
             try late.send(NewRecord(key: nil, value: Array(click("c2", "e2", now()).utf8)), to: topic, partition: 3)
             try late.flush()
-            try wait(for: "the event of a new partition", context: daemon.log) {
+            try wait(for: "the event from the new partition", context: daemon.log) {
                 Set(try mappedEventIDs(fixture)) == ["e1", "e2"]
             }
             try daemon.stop()
@@ -181,7 +180,7 @@ extension BrokerTests {
         }
 
         /// The daemon refuses to use another group's intake topics, which describe other customers. It also refuses to
-        /// start if the events topic was deleted, because the intake's state is useless without it.
+        /// start if the events topic was deleted, because the intake's state is useless without that topic.
         @Test func foreignOrDeletedIntakeTopicsAreRefused() throws {
             let fixture = try makeFixture("intake-owner", partitions: 2)
             let producer = try fixture.producer()
@@ -216,7 +215,7 @@ extension BrokerTests {
             }
         }
 
-        /// If records need the intake and it is not enabled, both the log and the dead letters explain why.
+        /// If records need the intake but it is disabled, both the log and the dead letters explain why.
         @Test func recordsThatNeedTheIntakeAreReported() throws {
             let fixture = try DaemonFixture("needs-mapping", partitions: 1)
             let producer = try fixture.producer()
@@ -235,8 +234,9 @@ extension BrokerTests {
             #expect(deadLetter.header("__rfmd.errors.exception.message")?.contains("intake: true") == true)
         }
 
-        /// The shards can read only some of an input's records. After switching to `intake: true` and replaying the
-        /// dead letters, every record is counted once. This also holds if the group's offsets have expired.
+        /// Without the intake, the shards reject some of this input's records. After the test sets `intake: true` and
+        /// replays the dead letters, every record has been counted once. This also holds if the group's offsets have
+        /// expired.
         @Test(arguments: [false, true]) func intakeResumesADirectInputAtTheShardOffsets(offsetsExpired: Bool) throws {
             let shops = ["north", "south"].map { "taken-over.\($0)-\(UUID().uuidString.prefix(6))" }
             let fixture = try DaemonFixture("taken-over", inputs: shops, partitions: 2)
@@ -267,8 +267,8 @@ extension BrokerTests {
             try daemon.stop()
             #expect(try mappedEventIDs(fixture).sorted() == (5..<10).map { "e\($0)" })
 
-            // Switching back is refused. The shards would resume the first input at their old offsets, and count the
-            // records that the intake has read since then a second time.
+            // Switching back is refused. The shards would resume the first input at their old offsets, and double-count
+            // everything that the intake has read since.
             let reverted = try fixture.startDaemon {
                 $0.inputYAML = "  - { topic: \(shops[0]) }\n  - { topic: \(shops[1]), intake: true }"
                 $0.extraYAML += "\npartitions: \(fixture.partitions)"
@@ -329,8 +329,8 @@ extension BrokerTests {
             }
         }
 
-        /// A killed dead-letter replay can leave a transaction open. It hides the events that the intake writes after
-        /// it, even though the intake has read its sources to the end.
+        /// A killed dead-letter replay can leave a transaction open. That transaction hides any events that the intake
+        /// writes afterwards, even though the intake has caught up with its sources.
         @Test func timersWaitWhileAnOpenTransactionHidesEvents() throws {
             let fixture = try makeFixture("hidden", partitions: 1, ladders: ["pulse"])
             let producer = try fixture.producer()
@@ -354,8 +354,8 @@ extension BrokerTests {
             #expect(try fixture.events().filter(isCold).count == 1)
         }
 
-        /// The intake's watermark is the time up to which it has read every source. The shards rely on it, so it must
-        /// not pass a record in a partition that the intake has not discovered yet.
+        /// The intake's watermark is the time up to which it has read every source. The shards rely on the watermark,
+        /// so it must not advance past a record in a partition that the intake has not discovered yet.
         @Test func watermarkDoesNotPassARecordInANewPartition() throws {
             let fixture = try makeFixture("new-partition", partitions: 1, ladders: ["pulse"])
             let daemon = try fixture.startDaemon(withIdleLadder(fixture, 10)).awaitReady()
@@ -376,11 +376,12 @@ extension BrokerTests {
             let watermarks = intakeRecords[..<readIndex].filter { $0.key == Array("read-until".utf8) }.compactMap {
                 Int64($0.valueText)
             }
-            #expect(watermarks.allSatisfy { $0 <= storedAt }, "\(watermarks), but the record was stored by \(storedAt)")
+            #expect(
+                watermarks.allSatisfy { $0 <= storedAt }, "expected no watermark after \(storedAt), got \(watermarks)")
         }
 
-        /// An order arrives while the daemon is down. After the restart it is counted before any timer fires, so the
-        /// customer is not wrongly reported as inactive.
+        /// An order arrives while the daemon is down. After the restart, the order is counted before any timer fires,
+        /// so the customer is not wrongly reported as inactive.
         @Test func sourceBacklogIsCountedBeforeTimersFire() throws {
             let fixture = try makeFixture("backlog", partitions: 2, ladders: ["pulse"])
             let producer = try fixture.producer()

@@ -1,5 +1,5 @@
-// Tests that `rfmd fit` computes the same fit (churn model and statistics) whether it queries the cockpit (rfmd's web
-// dashboard and query API) or loads the state itself.
+// Tests that `rfmd fit` computes the same churn model and statistics whether it loads the state itself or queries the
+// cockpit, rfmd's web dashboard and query API.
 import Foundation
 import TestSupport
 import Testing
@@ -12,15 +12,15 @@ extension BrokerTests {
             let daemon = try shop.startDaemon().awaitReady()
             try shop.fixture.awaitDrained(daemon)
             let arguments = ["fit", "--output", "-", "--config", try shop.writeConfiguration()]
-            let alone = try Command.run(try Repository.binary(), arguments)
-            #expect(alone.errorText.contains("no cockpit is running"), "\(alone.errorText)")
-            #expect(alone.outputText.contains("customers: 120\n") && alone.outputText.contains("\nmodel:\n"))
+            let standalone = try Command.run(try Repository.binary(), arguments)
+            #expect(standalone.errorText.contains("no cockpit is running"), "\(standalone.errorText)")
+            #expect(standalone.outputText.contains("customers: 120\n") && standalone.outputText.contains("\nmodel:\n"))
 
             let cockpit = try shop.startCockpit()
             try shop.awaitExpectedState(cockpit)
             let served = try Command.run(try Repository.binary(), arguments)
             #expect(!served.errorText.contains("no cockpit is running"), "\(served.errorText)")
-            #expect(served.outputText == alone.outputText, "\(served.errorText)")
+            #expect(served.outputText == standalone.outputText, "\(served.errorText)")
         }
     }
 }

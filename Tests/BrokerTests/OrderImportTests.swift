@@ -40,8 +40,8 @@ extension BrokerTests {
                 uniqueKeysWithValues: all.map { ($0.customerId, "\($0.ordersTotal) \($0.spendTotal)") })
         }
 
-        /// Returns 20 weeks of orders. With a fit (the model and statistics learned from these orders), a fifth of the
-        /// customers are in the High value tier. Without one, more than half are.
+        /// Returns 20 weeks of orders. Once the model and statistics have been fitted to these orders, a fifth of the
+        /// customers are in the High value tier. Without a fit, more than half are.
         private func weeklyOrders(customers: Int) -> String {
             var rows = "order_id,customer_id,created_at,total,currency\n"
             for customer in 0..<customers {
@@ -99,7 +99,7 @@ extension BrokerTests {
             try daemon.stop()
         }
 
-        @Test(arguments: [false, true]) func aMissingTopicGetsAdviceThatCreatesIt(hasIntake: Bool) throws {
+        @Test(arguments: [false, true]) func theErrorForAMissingTopicSaysHowToCreateIt(hasIntake: Bool) throws {
             let fixture = try DaemonFixture("import-missing", createsInputs: false)
             let folder = try TemporaryFolder()
             let yaml = fixture.yaml {
@@ -221,8 +221,8 @@ extension BrokerTests {
             try daemon.stop()
         }
 
-        /// Inputs are sorted by name, which must not affect where the import writes. An input that is read directly
-        /// would delete records as old as the imported ones.
+        /// Inputs are sorted by name, but that order must not affect where the import writes. On a directly read input
+        /// topic, retention would delete records as old as the imported ones.
         @Test func importWritesToTheIntakeTopicRegardlessOfInputNames() throws {
             let fixture = try DaemonFixture(
                 "mixed", inputs: ["hooks", "till"].map { "\($0)-\(UUID().uuidString.prefix(6))" }, partitions: 1)

@@ -1,5 +1,5 @@
-// Kills two daemons that run playbooks (automated campaigns), and checks on the output topics that no action is lost or
-// repeated, and that holdouts, unsubscribes, quiet hours and contact limits are respected.
+// Kills two daemons while they run playbooks (automated campaigns). The output topics must show that no action was lost
+// or repeated, and that holdouts, unsubscribes, quiet hours and contact limits were respected.
 import Foundation
 import Model
 import TestSupport
@@ -36,8 +36,8 @@ extension BrokerTests {
             var time: Int64 { CivilTime.parse(self["decided_at"]) ?? 0 }
         }
 
-        /// Returns generated records with an unsubscribe after every 100th, and the time at which each of those
-        /// customers unsubscribed.
+        /// Generates records and inserts an unsubscribe after every 100th. Also returns the unsubscribe times by
+        /// customer.
         private func records(seed: UInt64) -> (all: [NewRecord], unsubscribed: [String: Int64]) {
             var generator = EventGenerator(seed: seed, customers: 500, meanInterval: 300_000)
             var (records, unsubscribed) = ([NewRecord](), [String: Int64]())

@@ -95,8 +95,8 @@ extension BrokerTests {
             #expect(try fixture.read(fixture.name + ".tier").count == 1)
         }
 
-        /// The records are larger than the fetch size, and larger than the response size that a client accepts unless
-        /// that limit is raised.
+        /// The records are larger than the fetch size, and also exceed the client's response size limit unless that
+        /// limit is raised.
         @Test func hugeRecordsAreProcessedOrDeadLetteredIntact() throws {
             let fixture = try DaemonFixture("large", partitions: 1, createsInputs: false)
             try fixture.cluster.create(

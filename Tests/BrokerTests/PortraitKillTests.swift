@@ -1,5 +1,5 @@
-// Kills a daemon that keeps portraits (customers' attributes, tags and preferences), and checks that consumers see the
-// same events as from an uninterrupted run.
+// Kills a daemon that keeps portraits: each customer's attributes, tags and preferences. Consumers must see the same
+// events as in an uninterrupted run.
 import Foundation
 import Model
 import TestSupport

@@ -11,8 +11,8 @@ import Testing
         sizes.enumerated().map { .init(index: $0.offset, bytes: $0.element, wasRejectedLocally: wasRejectedLocally) }
     }
 
-    /// Brokers reject whole batches, so the producer tries smaller ones until the rejected message is alone in its
-    /// batch.
+    /// Brokers reject whole batches, so the producer shrinks its batches until the oversized message is in a batch of
+    /// its own.
     @Test func batchesShrinkUntilTheOversizedMessageIsIsolated() {
         var limits = ProducerSizeLimits(messageBytes: 1 << 20, batchBytes: 1_000_000)
         #expect(limits.adjust(after: ProducerSizeLimitsTests.rejected([1_100, 1_100, 200_000])) == [])

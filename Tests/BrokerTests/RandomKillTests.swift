@@ -1,4 +1,4 @@
-// Kills the daemon with SIGKILL at random times, and checks that consumers see the same output as from an uninterrupted
+// Kills the daemon with SIGKILL at random times, and checks that consumers see the same output as in an uninterrupted
 // run.
 import Foundation
 import Model
@@ -11,8 +11,9 @@ extension BrokerTests {
         private static let snapshotRecoveryLog = "from=\"snapshot of batch"
         private static let maxKills = 40
 
-        /// Starts and kills a daemon `times` times under load: before it is ready, just after, and while it is
-        /// processing. On a slow machine it continues until one recovery has started from a snapshot.
+        /// Starts and kills a daemon `times` times under load. A kill can come before the daemon is ready, just after,
+        /// or while it is processing. On a slow machine, the kills continue until at least one recovery has started
+        /// from a snapshot.
         private func killRepeatedly(
             _ fixture: DaemonFixture, times: Int, _ random: inout TestRandom,
             _ configure: (inout DaemonFixture.Options) -> Void
@@ -49,7 +50,7 @@ extension BrokerTests {
                 fixture, times: TestMode.choose(short: 6, long: 20), &random
             ) { _ in }
             try load.stop()
-            #expect(log.contains(RandomKills.snapshotRecoveryLog), "no recovery started from a snapshot")
+            #expect(log.contains(RandomKills.snapshotRecoveryLog), "expected at least one recovery from a snapshot")
             let last = try fixture.startDaemon().awaitReady()
             try fixture.awaitDrained(last)
             try last.stop()

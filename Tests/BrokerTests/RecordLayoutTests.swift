@@ -4,7 +4,8 @@ import Testing
 @testable import KafkaTransport
 
 @Suite struct RecordLayoutTests {
-    /// The bytes of a record in format v2, starting at its key, and the ranges of its key and value.
+    /// The bytes of a record in format v2, from the key onwards, together with the byte ranges of the key and the
+    /// value.
     private struct EncodedRecord {
         var bytes: [UInt8]
         var key: Range<Int>
@@ -45,8 +46,7 @@ import Testing
 
     @Test(arguments: lengths) func recordWithHeadersIsNotHeaderless(length: Int) {
         let value = [UInt8](repeating: 0x7B, count: length)
-        // The first record has one header. The second has a header count that takes two bytes, with the low seven bits
-        // all 0.
+        // The first record has one header. The second has a two-byte header count whose low seven bits are all 0.
         #expect(!EncodedRecord(key: [0x63], value: value, headers: [2, 2, 0x61, 1]).hasNoHeaders)
         #expect(!EncodedRecord(key: [0x63], value: value, headers: [0x80, 1]).hasNoHeaders)
     }

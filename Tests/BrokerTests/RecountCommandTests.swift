@@ -1,4 +1,4 @@
-// Tests `rfmd recount`, which recomputes the state after a mapping was fixed, without emitting past events again.
+// Tests `rfmd recount`, which recomputes the state after a mapping has been fixed, without re-emitting past events.
 import Foundation
 import KafkaTransport
 import TestSupport
@@ -134,7 +134,7 @@ extension BrokerTests {
             #expect(try dlq("replay", "--all", "--force", "--dry-run").hasPrefix("1 dead letter would be replayed"))
         }
 
-        /// If a recount would lose customers, the command reports that before it deletes anything.
+        /// If a recount would lose customers, the command says so before it deletes anything.
         @Test func recountRefusesWhenInputRecordsWereDeleted() throws {
             let fixture = try DaemonFixture("truncated-input", partitions: 2)
             let producer = try fixture.producer()

@@ -1,4 +1,4 @@
-// Tests configuration changes by restart and by reload, including changes that must be rejected.
+// Tests configuration changes that are applied by a restart or a reload, including changes that must be rejected.
 import Codec
 import Foundation
 import TestSupport
@@ -66,7 +66,7 @@ extension BrokerTests {
                 $0.extraYAML = RulesChanges.rulesWithGoldTier
                 $0.inputYAML = bothInputs
             }.awaitReady()
-            // A member with different inputs joins as a new member, so the group first waits for the old one to time
+            // A member with different inputs joins as a new member, so the group first waits for the old member to time
             // out.
             #expect(withAddedInput.log.contains("code=group_waiting"))
             try fixture.awaitDrained(withAddedInput, inputs: fixture.inputs + [added])
@@ -133,7 +133,7 @@ extension BrokerTests {
                 RulesChanges.rulesWithGoldTier
                 + "\n  - { name: \(name), rungs: [{ name: big, when: \"spend_total > 1\" }, { name: small }] }"
             #expect(try daemon.reload(yaml(rulesWithNewLadder)) == nil)
-            try wait(for: "events of the new ladder", seconds: 60, context: daemon.log.suffix(4_000).description) {
+            try wait(for: "the new ladder's events", seconds: 60, context: daemon.log.suffix(4_000).description) {
                 try fixture.read("rfm.\(name)-changes").count == 50
             }
 
@@ -195,8 +195,8 @@ extension BrokerTests {
             try daemon.stop()
         }
 
-        /// The shards have read only backfill when their input is switched to the intake (the mapping and repartition
-        /// stage). From then on they no longer fetch that input themselves.
+        /// The shards read nothing but backfill, and their input is then switched to the intake (the mapping and
+        /// repartition stage). After the switch, the shards no longer fetch that input themselves.
         @Test(arguments: [false, true]) func backfilledShardsContinueWithoutTheirInput(changesRules: Bool) throws {
             let fixture = try DaemonFixture("moved", partitions: 1)
             let producer = try fixture.producer()
@@ -221,7 +221,7 @@ extension BrokerTests {
             try moved.stop()
         }
 
-        /// The daemon is killed before its first snapshot, so its records must be replayed, and they are in the old
+        /// The daemon is killed before its first snapshot, so recovery has to replay records that are in the old
         /// currency.
         @Test func currencyChangeIsRefusedBeforeProcessingStarts() throws {
             let fixture = try DaemonFixture("currency", partitions: 1)

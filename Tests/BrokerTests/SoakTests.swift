@@ -1,4 +1,4 @@
-// Checks that a long-running daemon whose state has a constant size uses no more memory at the end than after warm-up.
+// Checks that a long-running daemon's memory use stops growing after warm-up, given a constant amount of state.
 import Foundation
 import Model
 import TestSupport
@@ -9,8 +9,8 @@ extension BrokerTests {
     @Suite struct Soak {
         /// Customers and event types both rotate. With this count, every customer gets every type of event.
         private static let customers = 2_001
-        /// The time between two events, in ms. It makes 90 days pass in a twelfth of the shortest run, after which
-        /// orders start to leave the longest window.
+        /// The time between two events, in ms. At this rate, 90 days pass in a twelfth of the shortest run. After that,
+        /// orders start to drop out of the longest window.
         private static let eventInterval: Int64 = 230_000
         private static let blocks = 12
 
@@ -18,11 +18,11 @@ extension BrokerTests {
         private static let events =
             ProcessInfo.processInfo.environment["RFMD_SOAK_EVENTS"].flatMap { Int($0) } ?? 420_000
 
-        /// The time of the first event. It is chosen so that the last event falls at the end of 2025, because an event
-        /// whose time is ahead of its Kafka timestamp is rejected.
+        /// The time of the first event. It is chosen so that the last event falls at the end of 2025, because rfmd
+        /// rejects events that are dated later than their Kafka timestamp.
         private static let start = 1_767_225_600_000 - Int64(events) * eventInterval
 
-        /// The memory growth in bytes that is allowed between the middle and the last third of the run. The allocator's
+        /// The allowed memory growth between the middle third and the last third of the run, in bytes. The allocator's
         /// free memory varies by a few MB. A long run detects a leak of one byte per ten events, and the short run
         /// detects one small allocation per event.
         private static let tolerance = 12 << 20
@@ -69,7 +69,8 @@ extension BrokerTests {
             let middleMedian = Array(resident[4..<8]).sorted()[2]
             let finalMedian = Array(resident[8..<12]).sorted()[2]
             #expect(
-                finalMedian - middleMedian < Soak.tolerance, "KiB after each twelfth of \(events) events: \(samples)")
+                finalMedian - middleMedian < Soak.tolerance,
+                "memory kept growing; KiB after each twelfth of \(events) events: \(samples)")
             let last = try #require(daemon.log.split(separator: "\n").last { $0.contains("refused_at_limits=") })
             #expect(last.contains("records=\(events) "), "\(daemon.log.suffix(4_000))")
         }

@@ -13,7 +13,9 @@ extension BrokerTests {
         ) throws {
             #expect(try daemon.waitForExit(seconds: 60) == 1, sourceLocation: location)
             for part in parts {
-                #expect(daemon.log.contains(part), "\(part) in:\n\(daemon.log.suffix(2_000))", sourceLocation: location)
+                #expect(
+                    daemon.log.contains(part), "expected '\(part)' in:\n\(daemon.log.suffix(2_000))",
+                    sourceLocation: location)
             }
             #expect(!daemon.isReady, sourceLocation: location)
         }
@@ -28,7 +30,7 @@ extension BrokerTests {
                 try fixture.startDaemon(), mentioning: [fixture.inputs[0], fixture.inputs[1], "2", "3", "same number"])
         }
 
-        /// A broker learns of a new topic shortly after it is created, so the daemon retries before it gives up.
+        /// A new topic takes a moment to become visible on every broker, so the daemon retries before giving up.
         @Test func inputCreatedJustAfterStartIsFound() throws {
             let fixture = try DaemonFixture("late", createsInputs: false)
             let daemon = try fixture.startDaemon()
@@ -65,7 +67,7 @@ extension BrokerTests {
                 mentioning: [compactedInput.inputs[0], "compacted", "min.compaction.lag.ms"])
         }
 
-        /// Checks that need no broker run before any topic is created.
+        /// The daemon runs its local checks before it creates any topic.
         @Test func noTopicIsCreatedIfTheSnapshotFolderIsUnusable() throws {
             let fixture = try DaemonFixture("folder")
             let file = try fixture.folder.write("", to: "file")
@@ -139,7 +141,7 @@ extension BrokerTests {
             try Auditor(fixture).run(collector)
         }
 
-        /// Both groups may write a genesis (the first batch of a shard's journal). The order in the journal then
+        /// Both groups may write a genesis, the first batch of a shard's journal. The order of those two records then
         /// decides which group owns the shard.
         @Test func onlyOneOfTwoRacingGroupsOwnsAShard() throws {
             let fixture = try DaemonFixture("race")

@@ -13,8 +13,8 @@ extension BrokerTests {
         private static let start: Int64 = 1_735_689_600_000
         private static let limits = "limits: { customers_per_shard: 6000, bytes_per_shard: 1MiB }"
 
-        /// Returns one purchase for each of 6100 customers, which is 100 more than the customer limit. After the
-        /// purchases of the first 6000, the byte limit leaves room for only about two thousand more orders.
+        /// Returns one purchase for each of 6100 customers, which is 100 more than the customer limit. Once the first
+        /// 6000 purchases are stored, the byte limit leaves room for only about two thousand more orders.
         private static func purchases(_ number: Int) -> [NewRecord] {
             (0..<6_100).map { customer in
                 let at = start + Int64(number * 6_100 + customer) * 1_000

@@ -1,4 +1,4 @@
-// Tests transactions whose outcome is unknown, that time out, or whose worker stalls.
+// Tests three transaction failures: an unknown commit outcome, a timeout and a stalled worker.
 import Foundation
 import TestSupport
 import Testing

@@ -1,11 +1,11 @@
-// Runs the commands of docs/tutorial.md on a real broker, and compares their output with what the page shows.
+// Runs the commands in docs/tutorial.md against a real broker, and compares their output with what the page shows.
 import Foundation
 import KafkaTransport
 import TestSupport
 import Testing
 import Worker
 
-/// An `sh` block of the tutorial, and the `text` block that follows it.
+/// An `sh` block in the tutorial, and the `text` block that follows it.
 private struct TutorialStep {
     var command: String
     var shown = ""
@@ -22,7 +22,8 @@ private struct TutorialStep {
         return steps
     }
 
-    /// Whether `output` has everything that the page shows, in order. Dates, `…` and line breaks match anything.
+    /// Returns whether `output` contains everything that the page shows, in order. Dates, `…` and line breaks match
+    /// anything.
     func isShown(in output: String) -> Bool {
         var rest = output[...]
         for part in shown.split(separator: /…|\n *|\d{4}-\d\d-\d\d/) {
@@ -33,9 +34,9 @@ private struct TutorialStep {
     }
 }
 
-/// Runs the tutorial's steps in turn, in a folder that has the binary and the docs.
+/// Runs the tutorial's steps in turn, in a folder that contains the binary and the docs.
 private final class TutorialReader {
-    /// A command that was started, and the file with its output.
+    /// A launched command and the file that captures its output.
     struct Terminal {
         let process: BackgroundProcess
         let log: URL
@@ -84,7 +85,7 @@ private final class TutorialReader {
         }
     }
 
-    /// Starts the next step, which keeps running, and waits for its output.
+    /// Starts the next step as a long-running command, and waits for its output.
     func start(_ words: String) throws -> Terminal {
         let step = try take(words)
         let terminal = try launch("exec \(step.command)")
@@ -92,8 +93,8 @@ private final class TutorialReader {
         return terminal
     }
 
-    /// Runs the next step to its end, and checks the output that the page shows for it. If `other` is given, that
-    /// output is expected in the other terminal.
+    /// Runs the next step to completion, and checks its output against the page. If `other` is given, the output is
+    /// expected in that terminal instead.
     func run(_ words: String, showing other: Terminal? = nil) throws {
         let step = try take(words)
         let terminal = try launch(step.command)
@@ -106,7 +107,8 @@ private final class TutorialReader {
         }
     }
 
-    /// Signs in to the running cockpit with a new link, and returns the objects in the member `key` of a response.
+    /// Signs in to the running cockpit with a new link, and returns the array of objects under `key` in the response
+    /// for `path`.
     func rows(_ path: String, _ key: String) throws -> [RunningExplorer.JSON] {
         try RunningExplorer("./rfmd cockpit link --config rfmd.yaml", in: folder.url).rows(path, key)
     }
@@ -114,7 +116,8 @@ private final class TutorialReader {
 
 extension BrokerTests {
     @Suite struct Tutorial {
-        /// Returns the committed events of all event topics, except those of timers, which can fire at any moment.
+        /// Returns the committed events from all event topics. Timer events are left out, because timers can fire at
+        /// any moment.
         private func events(on cluster: TestCluster) throws -> [String] {
             let reader = try cluster.reader()
             defer { reader.close() }

@@ -1,4 +1,4 @@
-// Starts a daemon with two workers on the state of an older engine, of which only one shard has a current snapshot.
+// Starts a daemon with two workers on state left by an older engine. Only one of the shards has a current snapshot.
 import Codec
 import Foundation
 import KafkaTransport
@@ -8,7 +8,7 @@ import Worker
 
 extension BrokerTests {
     @Suite struct Upgrade {
-        /// Lets an older engine process some records, and removes the snapshots that it wrote of shard 1.
+        /// Lets an older engine process some records, then deletes the snapshots of shard 1.
         private func crashOlderEngine(
             _ fixture: DaemonFixture, _ generator: inout EventGenerator, decidesDifferently: Bool
         ) throws -> JournalCollector {

@@ -1,5 +1,5 @@
-// Tests `rfmd validate --topic` and `rfmd replay --topic`, which show the result of processing a live topic without
-// changing anything in Kafka.
+// Tests `rfmd validate --topic` and `rfmd replay --topic`, which preview how a live topic would be processed. Neither
+// command changes anything in Kafka.
 import Foundation
 import TestSupport
 import Testing
@@ -25,8 +25,8 @@ extension BrokerTests {
                 try Command.run(try Repository.binary(), arguments + ["--config", configuration])
             }
 
-            /// Lists the topics and consumer groups, which are all that a command could leave behind in Kafka.
-            /// The broker expires the groups of earlier tests, so only additions mean anything.
+            /// Lists the topics and consumer groups, which are the only things that a command could leave behind in
+            /// Kafka. The broker expires groups from earlier tests, so only additions to the list matter.
             func topicsAndGroups() throws -> Set<String> {
                 let server = ["--bootstrap-server", fixture.cluster.bootstrap, "--list"]
                 let names = try ["kafka-topics.sh", "kafka-consumer-groups.sh"].flatMap {

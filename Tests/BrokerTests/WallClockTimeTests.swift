@@ -68,13 +68,14 @@ extension BrokerTests {
             print(
                 "deadlinesFireWithinASecondWithoutInput: the slowest event was \(maxDelay) ms late, and a plain transaction took up to \(plainDuration) ms"
             )
-            // An event may just miss one transaction and have to wait for the next, and both write to more partitions
-            // than a plain transaction. The limit scales with the plain one to allow for an overloaded broker.
+            // An event may narrowly miss one transaction and have to wait for the next. Both transactions write to more
+            // partitions than a plain one does. The limit scales with `plainDuration` to allow for an overloaded
+            // broker.
             #expect(maxDelay > 0 && maxDelay <= max(1_000, 8 * plainDuration))
         }
 
-        /// Returns the longest duration of twenty plain transactions, in ms. An initial transaction is not timed,
-        /// because the client is still discovering the brokers.
+        /// Times twenty plain transactions and returns the slowest one's duration in ms. An extra warm-up transaction
+        /// is not timed, because the client is still discovering the brokers.
         private func slowestPlainTransaction(_ fixture: DaemonFixture) throws -> Int64 {
             let producer = try TestProducer(fixture.cluster.bootstrap, transactionalID: "\(fixture.name)-plain")
             var slowest: Int64 = 0

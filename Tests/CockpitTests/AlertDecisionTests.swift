@@ -1,5 +1,6 @@
-// Tests when alerts are raised and resolved, what their events contain, and that the store keeps both. An alert reports
-// an unusual change in a shop's metrics. An episode lasts from an alert's raise to its resolution.
+// Tests when alerts are raised and resolved, what their events contain, and that the store persists open alerts and
+// their events. An alert reports an unusual change in a shop's metrics. An episode lasts from when an alert is raised
+// until it is resolved.
 import Foundation
 import History
 import TestSupport
@@ -8,7 +9,8 @@ import Testing
 @testable import Cockpit
 
 @Suite struct AlertDecisionTests {
-    /// Returns a reading of the alert about customers who left the best rung (segment). More than 30 is unusual.
+    /// Returns a reading for the alert that counts departures from the best rung (segment). A value above 30 is
+    /// unusual.
     private static func departures(_ value: Double, from rung: String = "high_value") -> Alerts.Reading {
         Alerts.Reading(
             alert: .init(
@@ -59,7 +61,7 @@ import Testing
         #expect(try shop.cockpit.alertReadings(hasLoadedFits: true) == nil)
     }
 
-    @Test func anotherBestRungBeginsANewEpisode() throws {
+    @Test func aChangeOfBestRungStartsANewEpisode() throws {
         let open = decide([], [Self.departures(41)], at: 1).open
         let events = try events(decide(open, [Self.departures(50, from: "vip")], at: 2))
         #expect(events.map { $0.string("id") } == ["left_best-1-resolved", "left_best-2-raised"])

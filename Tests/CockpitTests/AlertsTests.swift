@@ -1,4 +1,4 @@
-// Tests when a count is significantly above its baseline, and when the difference is only chance.
+// Tests when a count is significantly above its baseline, and when the difference is just random variation.
 import Testing
 
 @testable import Cockpit

@@ -1,5 +1,5 @@
-// Tests how the cockpit records customers' entries into campaigns and their feedback, how it measures what each member
-// bought, and that the results survive when the orders or the settings behind them are gone.
+// Tests how the cockpit records campaign entries and feedback, and how it measures what each member bought. Results
+// must outlive the orders and settings that they were computed from.
 import Analysis
 import Codec
 import Foundation
@@ -50,7 +50,7 @@ import Worker
             Shop.feedback("old", "bo", .sent, daysAgo: 390))
         let listed = try shop.listed()
         #expect(listed.map { $0.string("name") } == ["old", "win_back"])
-        // A campaign without a holdout group also needs the orders of the window before the entry.
+        // A campaign without a holdout group also needs the orders from the window before the entry.
         #expect(listed.map { $0.number("unmeasurable") } == [1, 2])
         #expect(listed.map { $0.number("measured") } == [0, 1])
     }
@@ -150,7 +150,7 @@ import Worker
         #expect(CampaignResult(try shop.campaign()).verdict == .tooEarly)
     }
 
-    @Test func feedbackAloneDoesNotMakeAPlaybookUndelivered() throws {
+    @Test func aDeliveredCountFromFeedbackAloneIsMarkedPartial() throws {
         let shop = try shop()
         try shop.record(Shop.entry("ann", daysAgo: 40), Shop.feedback("win_back", "ann", .sent, daysAgo: 39))
         #expect(try shop.campaign().groups["action"]?.isDeliveredPartial == true)
@@ -235,8 +235,8 @@ import Worker
         #expect(
             parse("rfm.trial.feedback.v1", feedback + #""2026-02-25T12:00:00Z""#)
                 == Shop.feedback("spring", "c7", nil, daysAgo: 0))
-        // Feedback that is decided a day after it occurred gets no rung (segment), because the customer's rung may have
-        // changed since the campaign.
+        // Feedback that is processed a day after it occurred gets no rung (segment), because the customer's rung may
+        // have changed since the campaign.
         let late = CampaignMember(customer: Array("c7".utf8), arm: "holdout", enteredAt: Shop.time(daysAgo: 1))
         #expect(
             parse("rfm.trial.feedback.v1", feedback + #""2026-02-24T12:00:00Z""#)

@@ -22,8 +22,8 @@ import Testing
         return lines.dropFirst().map { String($0.prefix { $0 != "," }) }
     }
 
-    /// The campaign's name is the salt of the hash that assigns customers to buckets from 0 to 9999. The three selected
-    /// customers get 2351, 6307 and 3564, so a holdout of 30% contains only the first.
+    /// Customers are hashed into buckets from 0 to 9999, with the campaign's name as the salt. The three selected
+    /// customers land in buckets 2351, 6307 and 3564, so a holdout of 30% contains only the first.
     @Test func aOneOffCampaignExportsOnlyItsRecipients() throws {
         let parameters = ["name": "win_back", "holdout": "0.3", "where": "recency < 50", "days": "7", "cost": "0.5"]
         #expect(

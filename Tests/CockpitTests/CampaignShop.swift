@@ -1,4 +1,4 @@
-// A test fixture that adds a campaign store to the cockpit (rfmd's web dashboard and query API) of a `TestShop`.
+// A test fixture that adds a campaign store to a `TestShop`'s cockpit (rfmd's web dashboard and query API).
 import Analysis
 import Foundation
 import HTTPServer
@@ -27,8 +27,8 @@ struct CampaignShop {
         CampaignMember(customer: Array(customer.utf8), arm: arm, rung: "top", enteredAt: time(daysAgo: daysAgo))
     }
 
-    /// Returns the event of a customer entering the playbook (automated campaign) `win_back`, whose measurement window
-    /// is 30 days. `arm` is the customer's group in the experiment.
+    /// Returns the event for a customer who enters `win_back`, a playbook (automated campaign) with a 30-day
+    /// measurement window. `arm` is the customer's group in the experiment.
     static func entry(_ customer: String, _ arm: String = "action", daysAgo: Int64, phase: String = "p1") -> TrialEvent
     {
         let campaign = CampaignRecord(

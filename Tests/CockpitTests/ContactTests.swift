@@ -1,5 +1,5 @@
-// Tests the lookup of contacts (personal data such as names and email addresses), and that a read-only user can learn
-// nothing about them.
+// Tests contact lookups, and checks that contacts never leak to a read-only user. Contacts are personal data such as
+// names and email addresses.
 import Codec
 import Engine
 import Foundation
@@ -35,7 +35,7 @@ import Worker
 
     private func route(_ path: String) throws -> Route { try #require(Route.table.first { $0.path == path }) }
 
-    /// The name and the email address of the customer "007" both contain "arker".
+    /// The name and email address of customer "007" both contain "arker".
     @Test func noRouteShowsAContactToAReadOnlyUser() throws {
         let shop = try NamedShop.make()
         let variants: [[String: String]] = [
@@ -45,7 +45,7 @@ import Worker
         var revealing = Set<String>()
         for route in Route.table {
             for parameters in variants {
-                // The editor goes first, so that the caches hold contacts.
+                // Send the editor's request first, so that the caches already hold contacts.
                 if response(shop, route, parameters, canEdit: true).contains("arker") { revealing.insert(route.path) }
                 #expect(!response(shop, route, parameters, canEdit: false).contains("arker"), "\(route.path)")
             }

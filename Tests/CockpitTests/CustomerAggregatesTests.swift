@@ -1,4 +1,4 @@
-// Compares the aggregates from a single pass with the same values counted day by day.
+// Checks the single-pass aggregates against naive day-by-day counts.
 import Model
 import Testing
 

@@ -1,4 +1,4 @@
-// Tests that a customer is found by their id as it is spelled in an order export, although the import normalised it.
+// Tests that a lookup accepts a customer id as spelled in an order export, even though the import normalised the id.
 import HTTPServer
 import Rules
 import Testing

@@ -1,5 +1,5 @@
-// Tests the portraits of single customers (their attributes, tags and preferences), and what lists, rules and previews
-// say about attributes and tags.
+// Tests individual customers' portraits: their attributes, tags and preferences. Also tests how attributes and tags
+// appear in lists, rules and previews.
 import Codec
 import Engine
 import Foundation
@@ -74,7 +74,7 @@ import Testing
             text.contains(
                 #""category":[{"value":"shoes","orders":2},{"value":"hats","orders":1},{"value":"socks","orders":1}]"#))
         #expect(text.contains(#""cart":{"clicks_7d":1,"clicks_30d":1,"clicks_90d":1,"last":"2026-02-23T12:00:00"#))
-        // The orders are from a Monday, a Thursday and a Sunday.
+        // The orders were placed on a Monday, a Thursday and a Sunday.
         #expect(text.contains(#""hours":[0,0,0,0,0,0,0,0,0,0,0,0,3,0,"#) && text.contains("[1,0,0,1,0,0,1]"))
         #expect(text.contains(#""value":null,"threshold":null,"unit":"condition","holds":true"#))
         let customer = try shop.json("/v1/customer", ["id": "007"])
@@ -119,7 +119,7 @@ import Testing
         #expect(shop.cockpit.handle(HTTPRequest("/v1/follow-up", ["where": "tagged("])).status == 422)
     }
 
-    @Test func theRulesCountTheCustomersOfEachTag() throws {
+    @Test func theRulesReportCountsCustomersPerTag() throws {
         let tags = try shop.json("/v1/rules").objects("tags")
         #expect(tags.map { $0.string("tag") } == ["regular", "east"])
         for tag in tags {

@@ -1,4 +1,4 @@
-// Damages each page of the cockpit's SQLite files in turn, and checks that no damage goes unnoticed.
+// Damages each page of the cockpit's SQLite files in turn, and checks that the damage is always detected.
 import Foundation
 import History
 import Synchronization
@@ -13,7 +13,7 @@ import Testing
 
     init() throws { folder = try TemporaryFolder() }
 
-    /// Returns one copy of the file for each of its pages, with that page set to zeros.
+    /// Makes one copy of the file per page, with that page zeroed out. Returns the paths of the copies.
     private func damagedCopies(of name: String) throws -> [String] {
         let whole = try Data(contentsOf: folder.url(name))
         return try stride(from: 0, to: whole.count, by: DamagedFileTests.pageSize).map { start in

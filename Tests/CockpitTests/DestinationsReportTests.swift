@@ -1,4 +1,4 @@
-// Tests how the status of the sender (`rfmd deliver`) becomes the `delivery` field of /v1/operations.
+// Tests how the status of the sender, `rfmd deliver`, is reported in the `delivery` field of `/v1/operations`.
 import Codec
 import Model
 import Testing

@@ -1,4 +1,4 @@
-// Tests the CSV variants for Excel, and that no customer's text becomes a formula.
+// Tests the CSV variants for Excel, and checks that customer data can never be interpreted as a formula.
 import Foundation
 import HTTPServer
 import Model

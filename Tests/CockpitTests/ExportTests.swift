@@ -1,4 +1,4 @@
-// Checks the last line that confirms an export, and which exports are audited.
+// Tests the trailer line that marks an export as complete, and checks which exports are audited.
 import Foundation
 import HTTPServer
 import Rules

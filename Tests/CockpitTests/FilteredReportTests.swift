@@ -1,4 +1,4 @@
-// Tests the parameter `where` of the overview, tiers, revenue and cohorts reports.
+// Tests the `where` parameter of the overview, tiers, revenue and cohorts reports.
 import Foundation
 import HTTPServer
 import History
@@ -10,7 +10,7 @@ import Testing
     private static let paths = ["/v1/overview", "/v1/tiers", "/v1/revenue", "/v1/cohorts"]
     private static let filter = ["where": "customer.region == \"华东\" || customer.region == \"it's\""]
 
-    /// Returns the numbers in a response by their paths.
+    /// Returns every number in a response, keyed by its JSON path.
     private func numbers(_ value: Any, at path: String = "") -> [String: Double] {
         if let number = value as? NSNumber { return [path: number.doubleValue] }
         let members =
@@ -52,7 +52,7 @@ import Testing
         #expect(report.objects("kpis").last?["previous"] is NSNull)
         let omitted = report.object("filter")["omitted"] as? [String]
         #expect(omitted == ["rung_counts", "moves", "value_at_risk", "old_orders", "alerts"])
-        // The scan of all customers saves in the background, and may not have done so yet.
+        // The unfiltered scan saves its results in the background, so they may not be stored yet.
         #expect(try store.dailyValues(key, from: today - 3, to: today - 3).values.allSatisfy { $0 == 8_000 })
     }
 

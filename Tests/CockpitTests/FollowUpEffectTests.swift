@@ -1,4 +1,4 @@
-// Tests how many customers ordered within 14 days, among those who were followed up and those who were not.
+// Tests the comparison of 14-day order rates between customers who were followed up and customers who were not.
 import Codec
 import Engine
 import FoundationEssentials
@@ -27,7 +27,7 @@ import Testing
     }
 
     /// Thirty customers got a warning 40 days ago, and the first 20 were marked as done a day later. Of those 20, eight
-    /// order in time, one orders on the last day, and two order too late.
+    /// order well within the 14 days, one orders on the last day, and two order too late.
     @Test func ordersWithinTwoWeeksCount() throws {
         let folder = try TemporaryFolder()
         let history = try HistoryStore(folder.url("history.db").path, .init(days: 200, bytes: 1 << 30))
@@ -66,7 +66,7 @@ import Testing
         let effect = try #require(try FollowUpEffect(shards, followUpStore, history, now: FollowUpEffectTests.now))
         #expect(effect.done == .init(customers: 20, ordered: 9))
         #expect(effect.others == .init(customers: 10, ordered: 0))
-        // c0 was marked as done, so c29 leaves the comparison group once they are one person.
+        // c0 was marked as done, so c29 leaves the comparison group once the two are merged.
         Array("c29".utf8).withUnsafeBytes { survivor in
             let state = Array("c0".utf8).withUnsafeBytes {
                 engine.leave($0, into: survivor, at: nil, announcedAt: nil, mute: .backfill)

@@ -1,4 +1,4 @@
-// Tests the outcome and the note of a follow-up: how they are stored, entered and shown.
+// Tests how follow-up outcomes and notes are stored, entered and shown.
 import Foundation
 import HTTPServer
 import History
@@ -12,7 +12,7 @@ import Testing
     private static let mark = FollowUpMark(reason: "overdue", episode: 7, by: "梅", at: 1)
     private static let notedMark = FollowUpMark(
         reason: "overdue", episode: 7, by: nil, at: 2, outcome: .willOrder, note: "下周\n'again'")
-    // The statements of the releases without outcomes.
+    // The SQL statements from releases that predate outcomes.
     private static let oldSchema = """
         CREATE TABLE ticks (customer BLOB, reason TEXT, episode INTEGER, by TEXT, at INTEGER,
             PRIMARY KEY (customer, reason, episode)) WITHOUT ROWID;
@@ -27,7 +27,7 @@ import Testing
         try database.execute(statement)
     }
 
-    @Test func anOlderFileOpensWholeAndAnOlderReleaseCanStillChangeIt() throws {
+    @Test func anOlderFileOpensIntactAndAnOlderReleaseCanStillChangeIt() throws {
         let path = folder.url("ticks.db").path
         try runAsOlderRelease(Self.oldInsert)
         #expect(try FollowUpStore(path).marks == [[1]: [Self.mark]])

@@ -1,5 +1,5 @@
-// Tests the alerts about rungs (customer segments) and regions on simulated shops: steady customers raise none, and an
-// injected change in behaviour does.
+// Uses simulated shops to test the alerts about rungs (customer segments) and regions. Steady behaviour must not raise
+// an alert, but an injected change must.
 import Engine
 import Foundation
 import History
@@ -9,11 +9,11 @@ import Testing
 @testable import Cockpit
 
 @Suite struct GroupAlertTests {
-    /// A customer's chances to order and to click on a day.
+    /// The probabilities that a customer orders and clicks on a given day.
     private typealias Rates = (_ customer: Int, _ daysAgo: Int64) -> (order: Double, click: Double)
 
-    /// Runs a shop of 600 customers in five regions for 120 days, and saves a scan on each of the last 80. Returns the
-    /// alerts of those days, and the shop on the last.
+    /// Simulates 600 customers in five regions for 120 days, and saves a scan on each of the last 80 days. Returns the
+    /// alerts for each of those days, and the shop in its final state.
     private func simulate(_ rates: Rates) throws -> (alerts: [[Alerts.Alert]], shop: TestShop) {
         let shop = try PortraitShop(fit: TestShop.fit)
         let history = HistoryQueries(try HistoryStore(":memory:", .init(days: 10_000, bytes: 1 << 30)), nil) { _ in }
@@ -47,7 +47,7 @@ import Testing
         let alert = try #require(alerts.first { $0.rung == "active" })
         #expect(alert.condition == "tier == \"active\"" && alert.clicksRise ?? 0 > 0.5)
         #expect(alert.value < 0.8 * (alert.baseline ?? 0))
-        // All regions fell alike.
+        // Orders fell equally in all regions, so there is no region alert.
         #expect(alerts.allSatisfy { $0.id == RungEngagement.alertID })
     }
 
@@ -61,8 +61,8 @@ import Testing
         #expect(filtered.allSatisfy { $0.string("id") == "one_order_short" })
     }
 
-    /// Each shop has 30 regions, and its customers place several orders at a time. Without the correction for the
-    /// number of regions, or with the variance of independent orders, more shops would have an alert.
+    /// Each shop has 30 regions, and its customers place several orders at a time. More shops would raise an alert if
+    /// the check did not correct for the number of regions, or if its variance assumed that orders are independent.
     @Test func manySteadyRegionsRarelyRaiseAnAlert() {
         var (random, shopsWithAlert) = (SplitMix64(seed: 5), 0)
         for _ in 0..<500 {

@@ -1,5 +1,4 @@
-// Compares the contents of the history store, which records customers' moves between rungs (segments), with the results
-// of a naive computation.
+// Checks the history store against a naive computation. The store records customers' moves between rungs (segments).
 import FoundationEssentials
 import History
 import Model
@@ -88,7 +87,7 @@ import Testing
             #expect(
                 customerIDs.count == count && customerIDs == customerIDs.sorted { $0.lexicographicallyPrecedes($1) })
         }
-        // Some of the periods overlap, and one lies apart.
+        // Some of the periods overlap, and one is disjoint from the rest.
         let periods = [(9, 29), (12, 20), (0, 3), (19, 20)]
         let bounds = periods.map { first, last in
             HistoryStore.CrossingPeriod(

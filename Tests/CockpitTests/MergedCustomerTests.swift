@@ -1,4 +1,4 @@
-// Checks the responses of the cockpit (rfmd's web dashboard and query API) while customers are merged and erased.
+// Checks how the cockpit (rfmd's web dashboard and query API) responds as customers are merged and erased.
 import Codec
 import Engine
 import History

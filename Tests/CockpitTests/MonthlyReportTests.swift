@@ -1,4 +1,4 @@
-// Checks the monthly report against a small shop that is computed by hand, and against the dashboard's own metrics.
+// Checks the monthly report against precomputed figures for a small shop, and against the dashboard's own metrics.
 import Analysis
 import Foundation
 import HTTPServer
@@ -20,7 +20,7 @@ import Testing
 
     private func day(_ date: String) -> Int64 { ShopWithPast.day(date) }
 
-    /// December has 6 orders for 2,000, and January has 4 for 1,500. It is noon on 25 February.
+    /// December has 6 orders totalling 2,000, and January has 4 totalling 1,500. It is noon on 25 February.
     private func smallShop(hasHistory: Bool = true) throws -> TestShop {
         let orders: [String: [(String, Int64)]] = [
             "ann@shop.example": [("2025-10-01", 100), ("2025-12-05", 100), ("2026-01-05", 100), ("2026-01-20", 150)],
@@ -56,7 +56,7 @@ import Testing
         shop.cockpit.history = HistoryQueries(store, nil) { _ in }
     }
 
-    /// Returns the page's table rows as text, with `|` between the cells that have any.
+    /// Returns the page's table rows as text, with `|` between the non-empty cells.
     private func rows(_ html: String) -> [String] {
         html.split(separator: "\n").filter { $0.hasPrefix("<tr>") }.map { line in
             let cells = String(line).replacing("<td>", with: "|").replacing(/<[^>]*>/, with: "")
@@ -113,7 +113,7 @@ import Testing
         #expect(Array(Markup.text("<\u{338}'").html.utf8) == Array("&lt;\u{338}&#39;".utf8))
     }
 
-    @Test func anUnfinishedMonthIsComparedWithAsManyDays() throws {
+    @Test func anUnfinishedMonthIsComparedWithTheSameNumberOfDays() throws {
         let html = try smallShop().text("/v1/report", ["month": "2026-02"])
         #expect(html.contains("This month is unfinished. It is counted up to 24 Feb 2026"))
         #expect(rows(html).first == "Revenue|70.00|500.00 (−86.0%)")
@@ -237,7 +237,7 @@ import Testing
             campaign("too new", on: "2026-02-01", buyers: ["action": 1]),
         ])
         #expect(html.contains("Campaigns that pay: “&lt;img&gt;”. Too early to judge: “arms”."))
-        // 200 more buyers who spend 100 each bring 10,000 at a margin of 50%, and contacting the group costs 1,000.
+        // The 200 extra buyers spend 100 each, which earns 10,000 at a 50% margin. Contacting the group costs 1,000.
         let paying = try #require(rows(html).first { $0.hasPrefix("Contacted|1,000|1,000|30.0%|30.00|+9,000.00") })
         #expect(paying.hasSuffix("|900.0%") && rows(html).contains { $0.hasPrefix("&lt;a&gt;|") })
         #expect(html.contains("letter: before and after, not an effect"))
@@ -251,7 +251,7 @@ import Testing
         var orders: TestShop.Orders = [:]
         for index in 0..<100 { orders["c\(index)"] = [(60, index < 5 ? 500 : 10)] }
         let shop = try TestShop(orders, ladders: [Self.ladder])
-        // Twelve customers are back after five days, and four only after twenty.
+        // Twelve customers return after five days, and the other four after twenty.
         let changes = (0..<16).flatMap { index in
             [
                 change("2026-01-05", "c\(index)", "best", "other"),

@@ -1,5 +1,5 @@
-// A test shop of four customers with names and other contact details, attributes, order dimensions, click actions and
-// tags.
+// A test shop with four customers. Its data includes names and other contact details, attributes, order dimensions,
+// click actions and tags.
 import Codec
 import Engine
 import History
@@ -80,7 +80,7 @@ enum NamedShop {
         return out.array
     }
 
-    /// Returns the shop with a history of one change. `candidate` is what every posted configuration compiles to.
+    /// Returns the shop, with one change in its history. Every posted configuration compiles to `candidate`.
     static func make(
         _ version: Version = NamedShop.version, candidate: Version = NamedShop.version,
         onExport: @escaping @Sendable (String) -> Void = { _ in }

@@ -1,4 +1,4 @@
-// Compares the reports on periods, and the customers that their links select, with naive computations from the orders.
+// Checks the period reports against naive computations on the orders. Also checks which customers each link selects.
 import Foundation
 import History
 import Model
@@ -25,7 +25,7 @@ import Testing
     }
 
     @Test(arguments: [
-        // The last whole day, the parameter, and then the period, the previous one and the one a year earlier.
+        // Columns: last whole day, parameter, expected period, previous period, same period a year earlier.
         "2024-03-19 7d 2024-03-13..2024-03-19 2024-03-06..2024-03-12 2023-03-14..2023-03-20",
         "2024-03-19 month 2024-03-01..2024-03-19 2024-02-01..2024-02-19 2023-03-01..2023-03-19",
         "2024-03-30 month 2024-03-01..2024-03-30 2024-02-01..2024-02-29 2023-03-01..2023-03-30",
@@ -58,7 +58,7 @@ import Testing
                 #expect(overview.object("period")["current"] as? Bool == isCurrent, "\(name)")
                 let (revenue, repeats) = (try kpi("revenue", overview), try kpi("repeat_rate", overview))
                 let (churn, best) = (try kpi("churn_rate", overview), try kpi("best", overview))
-                // The chosen period shows its orders even if the shop opened during it.
+                // The selected period's orders are shown even if the shop opened partway through the period.
                 let shown = days.contains(Shop.opening) ? Shop.opening...days.upperBound : days
                 for (key, range, known) in [("value", days, shown), ("previous", compared, compared)] {
                     #expect(agree(revenue.number(key), past.revenue(known)), "\(name) \(compare) \(key)")
@@ -214,7 +214,7 @@ import Testing
         past.shop.cockpit.history = past.history
         let churn = try kpi("churn_rate", try past.shop.json("/v1/overview", ["period": "2023-Q4"]))
         #expect(agree(churn.number("value"), past.churn(quarter)?.rate) && churn["moved"] is NSNull)
-        // This month lies before the twelve that were saved.
+        // June 2022 is older than the twelve months that were saved.
         #expect(try kpi("churn_rate", try past.shop.json("/v1/overview", ["period": "2022-06"]))["value"] is NSNull)
         #expect(try past.shop.json("/v1/tiers")["flows"] is NSNull)
         #expect(past.status("/v1/count", ["moved": quarter.text]) == 400)
@@ -223,7 +223,7 @@ import Testing
     @Test func alertsCountWholeDays() throws {
         let past = try Shop(.daemon)
         let best = try #require(past.rungsByDay[Shop.today - 8]).filter { $0.value == "best" }.keys.sorted()
-        // All of them leave at the very end of yesterday, and return today.
+        // All of these customers leave the best rung just before midnight yesterday, and return today.
         var batch = HistoryBatch()
         let midnight = Shop.today * TestShop.day - 3_600_000
         for customer in best {

@@ -1,5 +1,5 @@
-// Tests what the cockpit reports about playbooks (automated campaigns): how many customers they would have reached, how
-// the rules report lists them, and that they do not change the reconstructed history.
+// Tests what the cockpit reports about playbooks (automated campaigns): how many customers a playbook would have
+// reached, and how it appears in the rules report. Also checks that playbooks do not change the reconstructed history.
 import Codec
 import History
 import Rules
@@ -19,8 +19,8 @@ import Testing
         try NamedShop.make(candidate: candidate).json("/v1/whatif", post: "{}").object("reach")
     }
 
-    /// "007" triggers the warning three times, and the customer with the long id once. Both refuse SMS. "bo" refuses
-    /// nothing.
+    /// "007" triggers the warning three times, and the customer with the long id triggers it once. Both have opted out
+    /// of SMS. "bo" has no opt-outs.
     @Test func reachRespectsTodaysConsentsAndSaysSo() throws {
         var candidate = version(.warning("quiet"))
         let reach = try whatIf(candidate)
@@ -72,7 +72,8 @@ import Testing
         #expect(problem?.status == 422 && problem?.detail?.contains("the playbook 'win_back'") == true)
     }
 
-    /// A reconstruction runs without tags. It must drop the playbook too, or else its tag trigger would not compile.
+    /// A reconstruction runs without tags. It must drop the playbook too, or else the playbook's tag trigger would not
+    /// compile.
     @Test func aPlaybookDoesNotChangeTheReconstructedPast() throws {
         let yesterday = TestShop.now / TestShop.day - 1
         let pasts = try [NamedShop.version, version(.tag("regular"))].map { version in

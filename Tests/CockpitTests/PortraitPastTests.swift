@@ -1,5 +1,5 @@
-// Tests the reconstruction of past days and the backtest for a shop whose rules read portraits (customers' attributes,
-// tags and preferences).
+// Tests history reconstruction and backtests for a shop whose rules read portraits (customers' attributes, tags and
+// preferences).
 import Codec
 import History
 import Rules

@@ -1,5 +1,4 @@
-// A shop of two shards whose customers have portraits (attributes, tags and preferences), for the tests of reports and
-// alerts.
+// A two-shard shop for the report and alert tests. Its customers have portraits: attributes, tags and preferences.
 import Codec
 import Engine
 import Model
@@ -14,8 +13,8 @@ final class PortraitShop {
             .init("name", .contact), .init("region", .text), .init("born", .date), .init("points", .number),
             .init("vip", .flag), .init("marketing", .consent),
         ], dimensions: ["product", "category"])
-    /// The shop's segmentation. Its rungs (segments) depend on recent orders, so the past orders of the customers who
-    /// are now on a rung are a biased sample.
+    /// The shop's segmentation. Its rungs (segments) depend on recent orders, so a rung's current members are a biased
+    /// sample when it comes to past orders.
     static let ladder = LadderSource(
         name: "tier", rungs: [.init(name: "active", rule: "recency < 10"), .init(name: "lapsed", rule: nil)])
 
@@ -40,7 +39,7 @@ final class PortraitShop {
         for _ in 0..<2 { engines.append(Engine(rules: try version.ruleset(), limits: StateLimits(), hashKey: 1)) }
     }
 
-    /// Applies an event. Events must come in the order of their times. `amount` is in major units.
+    /// Applies an event. Events must be sent in time order. `amount` is in major units.
     func send(_ kind: EngineInput.Kind, _ customer: Int, at time: Int64, amount: Int64 = 10, _ values: [Value] = []) {
         let (engine, schema, buffer) = (engines[customer % 2], version.schema, ByteBuffer(capacity: 64))
         func append(_ kind: PortraitUpdate.Kind, _ field: Int?, _ bytes: [UInt8]) {
@@ -76,14 +75,15 @@ final class PortraitShop {
         }
     }
 
-    /// Returns a cockpit over the shop at `time`. It must not be used after the next event.
+    /// Returns a cockpit for the shop as of `time`. Sending another event invalidates the cockpit.
     func open(at time: Int64 = TestShop.now) -> TestShop {
         advance(to: time)
         return TestShop(engines, version)
     }
 
-    /// Returns a shop with random customers, whose texts need escaping or differ only in how an accent is composed.
-    /// Only the customers whom `includes` accepts are kept. The first order comes from 华东.
+    /// Returns a shop with random customers. Some of their strings need escaping, and some differ only in Unicode
+    /// normalisation. A customer is kept only if `includes` returns true for their region. The first order comes from
+    /// 华东.
     static func random(fit: Fit? = nil, includes: (_ region: String?) -> Bool = { _ in true }) throws -> TestShop {
         let shop = try PortraitShop(fit: fit)
         var random = SplitMix64(seed: 3)
@@ -129,8 +129,8 @@ extension TestShop {
         cockpit = Cockpit(shards, options)
     }
 
-    /// Checks that every `where` rule and every link in a response selects as many customers as the `customers` field
-    /// beside it says. Returns the number of rules and links that were checked.
+    /// Checks that every `where` rule and every link in a response selects the number of customers given in the
+    /// adjacent `customers` field. Returns the number of rules and links that were checked.
     func checkCells(_ value: Any, _ selection: [String: String] = [:]) throws -> Int {
         if let array = value as? [Any] { return try array.reduce(0) { $0 + (try checkCells($1, selection)) } }
         guard let object = value as? JSON else { return 0 }

@@ -40,7 +40,7 @@ import Testing
 
     @Test func shardsAreMergedByText() throws {
         let shop = try PortraitShop()
-        // The two shards meet the texts in opposite orders, and so give them different codes.
+        // The two shards encounter the strings in opposite order, so they assign different codes to them.
         let orders = [
             (0, "north", "tea"), (1, "south", "rice"), (2, "south", "rice"), (3, "north", "tea"), (0, "north", "tea"),
             (0, "north", "tea"), (4, "south", "rice"), (0, "north", "tea"),

@@ -1,5 +1,5 @@
-// Tests how the cockpit reconstructs the segments and warnings of past days from the current state. The result is
-// compared with an engine that processed the same events as they occurred.
+// Tests how the cockpit reconstructs past days' segments and warnings from the current state. The result is compared
+// with an engine that processed the same events as they occurred.
 import Codec
 import Engine
 import Foundation
@@ -49,7 +49,7 @@ import Testing
             cockpit.history = history
         }
 
-        /// Applies events, either each at its own time or all at once as an import does.
+        /// Applies events, either one by one as they occur, or all at once as in an import.
         func receive(_ events: [Event], atOnce: Bool, until end: Int64 = now) {
             for event in events where event.at <= end {
                 let engine = engines[Int(event.customer.utf8.last ?? 0) % 2]
@@ -163,7 +163,8 @@ import Testing
             #expect(try shop.counts(on: start) == ["recent": 1])
             let changes = try shop.store.changes(.init(), limit: 100_000)
             #expect(changes[0].customer == Array("live".utf8) && changes[1].at < changes[0].at)
-            // Each customer is new once, so nothing is left of the previous reconstruction.
+            // Each customer appears as a newcomer only once, which shows that the previous reconstruction left nothing
+            // behind.
             let newcomers = changes.filter { $0.kind == .rung && $0.from == nil }.map(\.customer)
             #expect(newcomers.count == Set(newcomers).count)
         }
@@ -194,11 +195,11 @@ import Testing
             .init(at: Self.now - Self.day, kind: .rung, cause: .event, customer: 0, subject: 0, from: -1, to: 1)
         ]
         try shop.store.add(&leftover)
-        for each in [shop, clean] {
-            each.receive(orders(days: 100), atOnce: true)
-            each.reconstruct()
+        for subject in [shop, clean] {
+            subject.receive(orders(days: 100), atOnce: true)
+            subject.reconstruct()
         }
-        // The order of two customers' changes at the same time depends on which shard answered first.
+        // If two customers change at the same time, the order of the changes depends on which shard responded first.
         let changes = try [shop, clean].map { try $0.store.changes(.init(), limit: 10_000).map { "\($0)" }.sorted() }
         #expect(changes[0].count > 100 && changes[0] == changes[1])
     }

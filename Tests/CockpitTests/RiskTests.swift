@@ -1,6 +1,6 @@
-// Tests the churn risks and scores in the cockpit's responses, the follow-up list that is sorted by them, and the
-// caveats that come with them. They come from a fit (a churn model and statistics learned from the shop). If the daemon
-// has none, the cockpit makes a private fit, which is only for display.
+// Tests the churn risks and scores in the cockpit's responses, including their caveats and their effect on the order of
+// the follow-up list. Risks and scores come from a fit: a churn model and statistics learned from the shop. If the
+// daemon has no fit, the cockpit computes a private one for display only.
 import Foundation
 import Model
 import Rules
@@ -23,7 +23,7 @@ import Testing
 
     private func ids(_ list: TestShop.JSON) -> [String?] { list.objects("rows").map { $0.string("customer_id") } }
 
-    /// The warnings come from the first fit, which raises them without events.
+    /// The warnings come from the first fit, which raises them without emitting events.
     @Test func followUpsAreSortedByRiskTimesSpendAndRiskAloneListsNobody() throws {
         let shop = try TestShop(
             RiskTests.orders, ladders: Presets.fourTierLadders, warnings: [RiskTests.rising], fit: TestShop.fit)
@@ -78,7 +78,7 @@ import Testing
         "scores", "fit", "incomplete_customers", "risk_over_time", "r_score", "churn_risk", "yearly_spend",
         "risk_weighted_spend",
     ])
-    func aLadderReplacesTheFieldWithItsName(name: String) throws {
+    func aLadderReplacesAFieldOfTheSameName(name: String) throws {
         let ladder = LadderSource(name: name, rungs: [LadderSource.Rung(name: "everyone", rule: nil)])
         let shop = try TestShop(["ann": [(60, 100)]], ladders: [ladder], warnings: [RiskTests.silent])
         for path in ["/v1/customers", "/v1/follow-up", "/v1/customers/ann"] {

@@ -1,4 +1,5 @@
-// Tests the route table: who may call each route, what it accepts, and that openapi.json describes the same API.
+// Tests the route table: who may call each route, what each route accepts, and whether openapi.json describes the same
+// API.
 import Foundation
 import HTTPServer
 import TestSupport
@@ -6,9 +7,9 @@ import Testing
 
 @testable import Cockpit
 
-/// The requests are passed directly to a server that has no shards, so most permitted requests end with 503.
+/// The requests are passed directly to a server that has no shards, so most permitted requests return 503.
 @Suite struct RouteTests {
-    /// The role of every route. A new route fails the tests until it is listed here.
+    /// The role that each route requires. A new route fails the tests until it is listed here.
     private static let expectedRoles: [String: Route.Role] = [
         "GET /enter": .anyone,
         "POST /v1/session": .anyone,
@@ -116,7 +117,7 @@ import Testing
 
     @Test func aViewerIsRefusedOnEditorRoutesAndAllowedOnTheOthers() {
         let refusals: [UInt32] = [401, 403, 405]
-        // The test of clients without a session covers /enter, which needs a token.
+        // Skip `/enter`, which needs a token. The test for clients without a session covers it.
         for (line, role) in RouteTests.expectedRoles where role != .administrator && line != "GET /enter" {
             let viewerStatus = status(line, from: RouteTests.viewer)
             let editorStatus = status(line, from: RouteTests.editor)
@@ -132,7 +133,7 @@ import Testing
         }
         #expect(status("GET /v1/unknown", from: nil) == 401)
         #expect(status("GET /", from: nil) == 200)
-        // The handler is reached, and rejects the body because it has no credentials.
+        // The request reaches the handler, which rejects it because the body has no credentials.
         #expect(status("POST /v1/session", from: nil) == 400)
         let token = String(authenticator.newLink().drop(while: { $0 != "=" }).dropFirst())
         #expect(status("GET /enter", ["token": token], from: nil) == 303)
@@ -179,7 +180,7 @@ import Testing
         var request = makeRequest("DELETE /v1/campaigns/spring")
         let cookie = authenticator.startSession(RouteTests.editor, request)
         request.headers["cookie"] = cookie
-        // The handler is reached, and this cockpit stores no campaigns.
+        // The request reaches the handler, which returns 404 because this cockpit stores no campaigns.
         #expect(server.handle(request).status == 404)
         request.headers["origin"] = "http://shop.example"
         #expect(server.handle(request).status == 403)
@@ -201,7 +202,8 @@ import Testing
         #expect(Route.table.filter { $0.compatibility != .strict }.count == 31)
     }
 
-    /// Compares methods, paths and parameters. `everyResponseMatchesTheOpenAPIDescription` checks the responses of a running cockpit.
+    /// Compares methods, paths and parameters. `everyResponseMatchesTheOpenAPIDescription` checks the responses of a
+    /// running cockpit.
     @Test func theTableAgreesWithTheOpenAPIDescription() throws {
         let text = try Repository.text("Sources/Serve/Cockpit/openapi.json")
         let document = try #require(try JSONSerialization.jsonObject(with: Data(text.utf8)) as? [String: Any])

@@ -1,6 +1,6 @@
-// Tests that reports use the ranks and `lost` flags that a ladder declares for its rungs, and that they explain
-// downgrades that are delayed by a grace period or a margin. A ladder is an ordered list of customer segments, and a
-// rung is one of them.
+// Tests that reports use the ranks and `lost` flags that a ladder declares for its rungs, and that reports explain when
+// a grace period or a margin delays a downgrade. A ladder is an ordered list of customer segments, and a rung is one
+// such segment.
 import Foundation
 import Rules
 import Testing
@@ -8,8 +8,8 @@ import Testing
 @testable import Cockpit
 
 @Suite struct RungMeaningTests {
-    /// In this ladder the best rung is evaluated second, and the rung that is flagged as lost is `gone`, not the one
-    /// that is named `lost`.
+    /// In this ladder the best rung is evaluated second, and the lost flag is set on the rung named `gone`, not on the
+    /// one named `lost`.
     private static let ladder = LadderSource(
         name: "card",
         rungs: [

@@ -1,5 +1,5 @@
-// A shop in Berlin with random orders and random moves between rungs (customer segments) from 2021-11-10 to 2024-03-20,
-// and the naive computations that reports on it are compared with.
+// A shop in Berlin with random orders and random moves between rungs (customer segments) from 2021-11-10 to 2024-03-20.
+// It also provides the naive computations that tests compare its reports with.
 import Codec
 import Engine
 import HTTPServer
@@ -49,7 +49,8 @@ struct ShopWithPast {
         let (opening, today) = (ShopWithPast.opening, ShopWithPast.today)
         var random = SplitMix64(seed: 7)
         func next(_ count: Int64) -> Int64 { Int64(random.next() % UInt64(count)) }
-        // Two orders have a mistyped year. The others lie close to midnight, where a wrong offset changes their day.
+        // Two orders have a mistyped year. The others are close to midnight, where a wrong UTC offset would move them
+        // to another day.
         var orders: [Order] = [
             ("typo1", ShopWithPast.day("2001-05-05"), 0, 900), ("typo2", ShopWithPast.day("2012-05-05"), 0, 900),
         ]
@@ -128,12 +129,13 @@ struct ShopWithPast {
 
     var lastWholeDay: Int64 { source == .files ? ShopWithPast.today : ShopWithPast.today - 1 }
 
-    /// Returns the orders of these days, or nil if the cockpit cannot know them all.
+    /// Returns the orders placed on these days, or nil if some of them are no longer available to the cockpit.
     func orders(in days: DayRange) -> [Order]? {
         days.lowerBound < firstKnownDay ? nil : orders.filter { days.contains($0.day) }
     }
 
-    /// The first day after the orders that the state has rolled up, unless an archive keeps them.
+    /// The first day for which the cockpit has every order. With an archive, this is the opening day. Otherwise it is
+    /// the day after the last rolled-up order.
     var firstKnownDay: Int64 {
         source == .files ? ShopWithPast.opening : (shop.cockpit.lastRolledUpDay ?? .max - 1) + 1
     }
@@ -166,7 +168,8 @@ struct ShopWithPast {
                 .keys)
     }
 
-    /// Returns the customers who became lost, and their share of those who were not lost before.
+    /// Returns the customers who became lost during `days`, and the churn rate. The rate excludes customers who were
+    /// already lost at the start.
     func churn(_ days: DayRange) -> (customers: Set<String>, rate: Double)? {
         guard let before = rungsByDay[days.lowerBound - 1], let after = rungsByDay[days.upperBound] else { return nil }
         func isLost(_ rung: String?) -> Bool { rung == "lost" || rung == "churned" }
@@ -177,7 +180,7 @@ struct ShopWithPast {
 
     // MARK: Requests
 
-    /// Returns the customers that a metric's link selects, or nil if it has none.
+    /// Returns the customers that a metric's link selects, or nil if the metric has no link.
     func linked(_ metric: TestShop.JSON) throws -> Set<String>? {
         guard var parameters = metric["moved"] as? [String: String] else { return nil }
         (parameters["where"], parameters["limit"]) = (metric.string("where"), "1000")

@@ -1,4 +1,4 @@
-// Tests the cockpit's background work for erasure: it follows the topic of erased ids, and cleans the files.
+// Tests the cockpit's background eraser, which follows the topic of erased ids and removes those ids from the files.
 import Cockpit
 import Foundation
 import History
@@ -10,7 +10,7 @@ import Worker
 
 @testable import Intake
 
-/// A topic of erased ids in memory.
+/// An in-memory topic of erased ids.
 private final class ErasedTopicStub: LogReader, Sendable {
     private let state = Mutex((list: ErasedList(), records: [ErasedList.Record]()))
     let isReachable = Atomic(false)

@@ -1,5 +1,5 @@
-// Checks that erased customer ids are removed from the databases of the cockpit (the web UI). It also checks that the
-// counts of customers on each rung (segment) still add up after an erasure or a merge.
+// Checks that erased customer ids are removed from the databases of the cockpit (the web UI). Also checks that the
+// customer counts per rung (segment) still add up after an erasure or a merge.
 import Foundation
 import History
 import TestSupport

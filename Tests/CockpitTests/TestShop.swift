@@ -1,5 +1,5 @@
-// A test fixture that runs the cockpit (rfmd's web dashboard and query API) on a hand-made shop, for tests that read
-// its responses.
+// A test fixture that runs the cockpit (rfmd's web dashboard and query API) on a shop that the test defines, so that
+// the test can inspect the cockpit's responses.
 import Codec
 import Engine
 import Foundation
@@ -23,8 +23,8 @@ struct TestShop {
 
     let cockpit: Cockpit
 
-    /// `fit` (a churn model and statistics) is installed after the last order, like a shop's first fit. Without it, the
-    /// cockpit computes a fit of its own, which is only for display.
+    /// `fit` holds a churn model and statistics. It is installed after the last order, like a shop's first fit. If it
+    /// is nil, the cockpit computes its own fit for display only.
     init(
         _ orders: Orders, ladders: [LadderSource], warnings: [WarningSource] = [], fit: Fit? = nil,
         limits: StateLimits = StateLimits(), followUp: String? = nil

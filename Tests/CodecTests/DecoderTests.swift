@@ -77,7 +77,7 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
         #expect(read(purchase("customer_id", placeholder)) == DecodedText("missing_field customer_id"))
     }
 
-    /// Checks the description of the expected value that users see in a dead letter and in the output of a replay.
+    /// Checks how a rejection describes the expected value. Users see this text in dead letters and in replay output.
     @Test(arguments: [
         ("occurred_at", "\"2026-11-23T10:00:00\"", "an RFC 3339 time with its zone, such as \"2026-11-23T10:00:00Z\""),
         ("amount", "\"12,50\"", "a decimal such as \"12.50\""), ("amount", "[1]", "a decimal such as \"12.50\""),
@@ -166,7 +166,7 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
         #expect(read(purchase("occurred_at", json), mapping) == DecodedText("purchase c7 e1 o1 \(timestamp) 12345"))
     }
 
-    /// Seconds read as milliseconds, or milliseconds read as microseconds, give a time in the first days of 1970.
+    /// Misreading seconds as milliseconds, or milliseconds as microseconds, gives a time in January 1970.
     @Test(arguments: [
         (TimeUnit.milliseconds, "1795428000"), (.microseconds, "1795428000123"), (.microseconds, "1795428000"),
         (.seconds, "0"),
@@ -203,7 +203,7 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
         #expect(read(json, mapping) == DecodedText(expected))
     }
 
-    /// A user who writes `Purchased` needs a way to find out why those records have no effect.
+    /// A user who sends the type `Purchased` needs a way to find out why those records have no effect.
     @Test func remembersTheKindsThatItSkips() {
         let decoder = RecordDecoder(.native(topic: "t"), money: euro)
         for kind in ["Purchased", "view", "Purchased", String(repeating: "x", count: 100)] + (0..<20).map({ "k\($0)" })
@@ -212,7 +212,7 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
             for _ in 0..<2 {
                 let outcome = json.withUnsafeBytes { decoder.decode($0) }
                 guard case .skipped = outcome else {
-                    Issue.record("\(kind)")
+                    Issue.record("expected '\(kind)' to be skipped")
                     return
                 }
             }
@@ -221,7 +221,7 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
         #expect(kinds == ["Purchased", "view", String(repeating: "x", count: 64), "k0", "k1", "k2", "k3", "k4"])
     }
 
-    /// Half a minor unit is rounded to the even neighbour.
+    /// Converted amounts are rounded to minor units, half to even.
     @Test(arguments: [
         ("eur", "10.00", 1000), ("usd", "10.00", 925), ("USD", "10.00", 925), ("USD", "0.02", 2), ("USD", "0.20", 18),
         ("USD", "0.60", 56), ("JPY", "1000", 650),
@@ -232,7 +232,7 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
         #expect(read(json) == DecodedText("purchase c7 e1 o1 1795428000123 \(minorUnits)"))
     }
 
-    /// The number of decimal places allowed is that of the record's currency.
+    /// The record's currency determines how many decimal places are allowed.
     @Test(arguments: [("JPY", "5.5"), ("USD", "5.001")])
     func refusesMoreDigitsThanAForeignCurrencyHas(currency: String, amount: String) {
         let json = purchase("currency", "\"\(currency)\"").replacing("123.45", with: amount)
@@ -425,7 +425,7 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
         #expect(read("{\"after\":{},\"after\":\(purchase())}", mapping) == DecoderTests.validPurchase)
     }
 
-    /// Keys are compared as written. They are unescaped only if that finds no match.
+    /// Keys are compared as written. They are unescaped only if there is no literal match.
     @Test(arguments: [
         (#""event_\u0069d""#, #""\u0065vent_id""#), (#""ev\u0065nt_id""#, #""event_id""#),
         (#""event_id""#, #""event\u005fid""#),

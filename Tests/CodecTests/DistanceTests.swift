@@ -1,5 +1,5 @@
 // Tests the `distance` field of a segment change, which shows how far the customer is from the neighbouring rungs
-// (segments). It lists the value and the threshold of each condition, and is tested for each unit and its extreme
+// (segments). The field lists each condition's value and threshold. The tests cover every unit, including extreme
 // values.
 import Codec
 import Model

@@ -67,7 +67,7 @@ import Testing
         let first = Array(purchase().utf8).withUnsafeBytes { decoder.decode($0, headers: attributes) }
         let second = decoder.decode(nil, headers: attributes)
         guard case .event = first, case .rejected(let rejection) = second else {
-            Issue.record("\(first), \(second)")
+            Issue.record("expected an event and then a rejection, got \(first) and \(second)")
             return
         }
         #expect(rejection.reason == .missingField && rejection.field == "customer_id")
@@ -189,7 +189,7 @@ import Testing
         #expect(read(sale, mapping) == DecodedText("click m1 77 77 1795428000123 -"))
     }
 
-    /// The decoder reads external input to its end, so every truncated record is rejected.
+    /// The decoder always reads external input to the end, so every truncated record is rejected.
     @Test func refusesEveryTruncatedRecord() {
         let mappings: [Mapping] = [
             .native(topic: "t"), .cloudEvents(topic: "t"), .segment(topic: "t"), .debezium(topic: "t"),

@@ -41,8 +41,8 @@ import Testing
         #expect(JSONTextTests.written("") == "\"\"")
     }
 
-    /// Puts the lowest bytes that need no escape next to bytes that do. A borrow must not carry from one byte to the
-    /// next.
+    /// Puts bytes that need escaping next to the lowest byte values that do not. A borrow must not propagate from one
+    /// byte to the next.
     @Test func adjacentBytesDoNotAffectEscaping() {
         for one in [" ", "!", "#", "[", "]", "~", "\u{80}", "\"", "\\", "\u{1F}", "\u{7F}"] {
             for other in [" ", "!", "#", "[", "]", "~", "\u{80}", "\"", "\\", "\u{1F}", "\u{7F}"] {

@@ -1,11 +1,11 @@
 // Tests that placeholder email addresses count as missing ids, and that event types match regardless of case and
-// surrounding whitespace. The mappings that earlier releases stored must do neither.
+// surrounding whitespace. Mappings stored by earlier releases must keep the old, strict behaviour in both cases.
 import Codec
 import Model
 import Testing
 
 extension Mapping {
-    /// The mapping as earlier releases stored it, for any format but Segment.
+    /// The mapping as earlier releases stored it, for any format except Segment.
     var asReleased: Mapping {
         var mapping = self
         (mapping.kindsIgnoreCase, mapping.ignoresPlaceholderAddresses) = (false, false)

@@ -1,5 +1,5 @@
-// Tests how portrait data (customer attributes, order dimensions and click actions) is read from a record, and which
-// values are dropped.
+// Tests how portrait data is read from a record, and which values are dropped. Portrait data consists of customer
+// attributes, order dimensions and click actions.
 import Codec
 import Model
 import Testing
@@ -9,7 +9,8 @@ import Testing
         attributes: [.init("region", .text), .init("born", .date), .init("marketing", .consent)],
         dimensions: ["product"], actions: ["view", "cart"])
 
-    /// Returns each value as its kind, its field and its content, followed by the number of dropped values if any.
+    /// Returns each value in the form "kind field content". If any values were dropped, a final entry gives their
+    /// count.
     private func values(
         _ type: String, _ members: String, change: (inout PortraitMapping) -> Void = { _ in }
     ) -> [String] {

@@ -1,4 +1,4 @@
-// Tests that records decode the same with read-ahead as one by one, whatever their neighbours contain.
+// Tests that a record decodes the same way with and without read-ahead, whatever its neighbours contain.
 import Codec
 import Model
 import TestSupport

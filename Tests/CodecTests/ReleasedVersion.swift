@@ -1,4 +1,4 @@
-// Turns a rules version with the `four-tier` preset into the one that release 27faa4e wrote.
+// Converts a rules version that uses the `four-tier` preset to the form that release 27faa4e wrote.
 import Codec
 import Rules
 

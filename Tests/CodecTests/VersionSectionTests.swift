@@ -1,5 +1,5 @@
-// Tests the optional, tagged sections at the end of an encoded rules version (the stored form of the configured rules),
-// and the encoding of a fit (a churn model and statistics learned from a shop).
+// Tests the optional, tagged sections at the end of an encoded rules version, and the encoding of a fit. A rules
+// version is the stored form of the configured rules. A fit is a churn model and statistics learned from a shop.
 import Codec
 import Model
 import Rules
@@ -108,10 +108,11 @@ import Testing
         #expect(decode([2] + bytes.dropFirst()) == nil)
         var limited = plain
         limited.limits.bytes = 1 << 30
-        #expect(decode([3] + limited.encoded.dropFirst()) == nil, "format 3 without a section is not canonical")
+        #expect(decode([3] + limited.encoded.dropFirst()) == nil, "format 3 without a section must be refused")
     }
 
-    /// A version that is cut off between two sections is valid, but it is another version with another digest.
+    /// A version that is truncated between two sections is still valid, but it is a different version with a different
+    /// digest.
     @Test func damagedSectionsAreRefusedOrChangeTheVersion() throws {
         let (version, bytes) = (full, full.encoded)
         let sections = plain.encoded.count + 16..<bytes.count
@@ -121,7 +122,7 @@ import Testing
             damaged[offset] ^= 1 << UInt8(offset % 8)
             guard let decoded = decode(damaged) else { continue }
             #expect(decoded != version && decoded.encoded == damaged, "offset \(offset)")
-            // It may fail to compile, but must not trap.
+            // The damaged version may fail to compile, but must not trap.
             _ = try? decoded.ruleset()
         }
     }
@@ -134,7 +135,7 @@ import Testing
         let (head, first, second) = (Array(bytes.dropLast(40)), Array(bytes.suffix(40).prefix(20)), bytes.suffix(20))
         #expect(decodeFit(head + second + first) == nil)
         #expect(decodeFit(head + first + first) == nil)
-        #expect(decodeFit(bytes.dropLast() + [1]) == nil, "an absent value has no coefficient")
+        #expect(decodeFit(bytes.dropLast() + [1]) == nil, "an absent value with a coefficient must be refused")
         #expect(decodeFit(Array(bytes.dropLast())) == nil && decodeFit(bytes + [0]) == nil)
     }
 }

@@ -163,8 +163,8 @@ import Testing
         }
     }
 
-    /// A mapping that reads no order updates keeps the digest that it had before they were introduced, whatever JSON
-    /// paths it has for their fields.
+    /// A mapping that reads no order updates keeps the digest that it had before order updates were introduced,
+    /// regardless of the JSON paths that it configures for their fields.
     @Test func mappingsWithoutOrdersKeepTheirBytes() throws {
         func version(_ change: (inout Mapping) -> Void) -> Version {
             var mapping = Mapping.native(topic: "t").asReleased

@@ -1,5 +1,5 @@
 // Runs `rfmd backtest` and `rfmd suggest` on files and states, as a user does. A backtest makes predictions as of an
-// earlier day (the cut), and compares them with the orders of the following days (the horizon).
+// earlier day (the cut), and compares them with the orders placed in the following days (the horizon).
 import Foundation
 import Model
 import TestSupport
@@ -18,7 +18,7 @@ import Testing
         (events, adaptive) = (try runs.write(orders.ndjson), try runs.configuration())
     }
 
-    /// Writes the orders of each customer, given as days since 2024-01-01.
+    /// Writes an event file with each customer's orders. Order dates are given as days since 2024-01-01.
     private func shop(_ days: [String: [Int64]]) throws -> String {
         try runs.write(days.flatMap { id, days in days.map { SampleOrder(id, day: SampleOrder.start + $0) } }.ndjson)
     }
@@ -60,7 +60,7 @@ import Testing
         let rules = try runs.configuration(Self.clickRules)
         let early = orders.filter { $0.day <= SampleOrder.start + 243 }
         func run(_ command: String, _ later: String) throws -> BacktestCommandOutput {
-            // The later events come first, so that skipping the rest of the file would not be enough.
+            // The later events come first, so the command cannot simply stop reading at the cut.
             try runs.result(
                 command, runs.write(later + early.ndjson), "-c", rules, "--cut", "2024-08-31", "--horizon", "60d")
         }
@@ -80,7 +80,7 @@ import Testing
         #expect(proposals[0].map(\.configuration) == proposals[1].map(\.configuration))
         #expect(proposals[0].map(\.stability) == proposals[1].map(\.stability))
 
-        // The same refunds and clicks do count one day earlier.
+        // The same refunds and clicks do count if they are dated one day earlier.
         let earlier = try run("backtest", changed.replacing("2024-09-01T00", with: "2024-08-31T00"))
         #expect(earlier.calibration != first.calibration)
         #expect(earlier.ladders?.last?.rungs.map(\.customers) != first.ladders?.last?.rungs.map(\.customers))

@@ -3,7 +3,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// The fields of the JSON reports of `rfmd backtest` and `rfmd suggest`.
+/// The fields in the JSON reports from `rfmd backtest` and `rfmd suggest`.
 struct BacktestCommandOutput: Decodable, Equatable {
     struct Rung: Decodable, Equatable {
         var name: String
@@ -72,7 +72,7 @@ struct BacktestRuns {
         return run
     }
 
-    /// Returns the text of a report with single spaces between its words.
+    /// Returns a report's text, with each run of whitespace collapsed to one space.
     func words(_ arguments: String...) throws -> String {
         try rfmd(arguments).outputText.split(whereSeparator: \.isWhitespace).joined(separator: " ")
     }
@@ -83,7 +83,7 @@ struct BacktestRuns {
         return try decoder.decode(BacktestCommandOutput.self, from: try rfmd(arguments + ["--json"]).output)
     }
 
-    /// Replays the events and returns the path of their state.
+    /// Replays the events and returns the path of the resulting state file.
     func state(_ events: String, _ configuration: String) throws -> String {
         let path = folder.url("\(UUID().uuidString).snapshot").path
         try rfmd(["replay", events, "-c", configuration, "--state", path])

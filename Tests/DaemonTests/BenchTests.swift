@@ -22,8 +22,8 @@ import Testing
         #expect(object["engine_customers"]?["value"] as? Int == 2_000)
         #expect(object["deadlines_due"]?["value"] as? Int == 2_000)
         #expect(object["deliver_webhooks"]?["value"] as? Int == 2_500)
-        // Checks that the optimiser has not removed the baseline, a copy that is never read. It would then take about
-        // 40 ns.
+        // The baseline is a copy whose result is never read. Check that it has not been optimised away, in which case
+        // it would take about 40 ns.
         let snapshot = try #require(object["snapshot_time"])
         let seconds = try #require(snapshot["value"] as? Double)
         let ratio = try #require(snapshot["ratio"] as? Double)

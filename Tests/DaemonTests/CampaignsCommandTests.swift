@@ -24,7 +24,7 @@ import Testing
         return try runs.rfmd(["campaigns", "measure"] + files + ["--currency", "USD"] + options, status: status)
     }
 
-    /// The campaign of 2020-03-10 is more than 400 days older than the last order.
+    /// The campaign is sent on 2020-03-10, more than 400 days before the last order.
     private let orders = """
         1001,c1,2020-02-01,99.00
         1002,c1,2020-03-09,10.00
@@ -91,7 +91,7 @@ import Testing
         #expect(try !measure("c1\nc8\n", orders: orders, twoWeeks).errorText.contains("leading zeros"))
     }
 
-    @Test func theListSaysWhetherACampaignIsBeingMeasuredOrNeverCanBe() throws {
+    @Test func theListSaysWhetherACampaignIsBeingMeasuredOrIsUnmeasurable() throws {
         let socket = runs.folder.url("socket").path
         let server = try HTTPServer(socket: socket, .init(acceptsPosts: true, acceptsDeletes: true)) { request in
             if request.method != "GET" {

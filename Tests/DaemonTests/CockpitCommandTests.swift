@@ -97,7 +97,7 @@ import Testing
         #expect(withoutCockpit.status == 78 && withoutCockpit.errorText.contains("there is no credential 'absent'"))
     }
 
-    /// Without users, the cockpit does not even open its port on an address other than loopback.
+    /// If there are no users, the cockpit refuses to listen on a non-loopback address.
     @Test func publicAddressRequiresAtLeastOneUser() throws {
         try withCockpit(listen: "0.0.0.0:0") { _, log in
             #expect(log().contains("code=cockpit_no_users"))

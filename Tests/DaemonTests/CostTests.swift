@@ -1,5 +1,5 @@
-// Limits the instructions and allocations per event, to catch regressions. Unlike time, these counts do not depend on
-// the load of the machine.
+// Limits the instructions and allocations per event, to catch regressions. Unlike timings, these counts do not depend
+// on machine load.
 import Foundation
 import TestSupport
 import Testing
@@ -7,10 +7,10 @@ import Testing
 private let hasValgrind = FileManager.default.isExecutableFile(atPath: "/usr/bin/valgrind")
 
 @Suite(
-    .enabled(if: TestMode.isRelease, "the limits are those of the optimised build: run `make test-release`"),
-    .enabled(if: hasValgrind, "valgrind counts the instructions, and make installs it"))
+    .enabled(if: TestMode.isRelease, "the limits apply to the optimised build: run `make test-release`"),
+    .enabled(if: hasValgrind, "counting instructions needs valgrind, which `make` installs"))
 struct CostTests {
-    /// A part of the hot path and its limits per event. Each limit is 10 % above the cost that was last measured.
+    /// A part of the hot path and its limits per event. Each limit is 10 % above the last measured cost.
     struct Part: Sendable, CustomTestStringConvertible {
         var name: String
         var maxInstructions: Double
@@ -27,7 +27,7 @@ struct CostTests {
         Part(name: "decode", maxInstructions: 3_410, maxAllocations: 0.01) { events, _ in
             ["bench", "decode", "--events", String(events)]
         },
-        // Covers the whole path from the lines of a file to the JSON of the emitted events.
+        // Covers the whole path from input lines to emitted JSON events.
         Part(name: "replay", maxInstructions: 12_900, maxAllocations: 0.1) { events, folder in
             let input = folder.url("\(events).ndjson")
             try CostTests.records(events).write(to: input, atomically: false, encoding: .utf8)
@@ -50,7 +50,7 @@ struct CostTests {
         },
     ]
 
-    /// Measures the difference between two runs, which cancels the cost of starting the process.
+    /// Measures the difference between two runs, which cancels out the process start-up cost.
     @Test(arguments: parts) func costPerEventIsWithinItsLimit(part: Part) throws {
         let sizes = (few: 10_000, many: 30_000)
         let folder = try TemporaryFolder()
@@ -62,8 +62,8 @@ struct CostTests {
         #expect(
             instructions / events > part.maxInstructions / 10,
             "\(part.name) costs almost nothing: check that it is measured")
-        #expect(instructions / events <= part.maxInstructions, "\(part.name), instructions per event")
-        #expect(allocations / events <= part.maxAllocations, "\(part.name), allocations per event")
+        #expect(instructions / events <= part.maxInstructions, "\(part.name): too many instructions per event")
+        #expect(allocations / events <= part.maxAllocations, "\(part.name): too many allocations per event")
         if instructions / events < 0.8 * part.maxInstructions { print("\(part.name): lower its limit") }
     }
 
@@ -74,7 +74,7 @@ struct CostTests {
             let stripped = try Command.run("strip", ["-g", "-o", binary, try Repository.binary()])
             try #require(stripped.status == 0, "\(stripped.errorText)")
         }
-        // Without the variable, simdjson would pick an implementation that depends on the processor.
+        // Pin simdjson's implementation, which would otherwise depend on the processor.
         let run = try Command.run(
             "env",
             [
@@ -117,7 +117,8 @@ struct CostTests {
 
         """
 
-    /// 1,000 customers with an event every three weeks; one event in six is an order, and most orders change a rung.
+    /// Returns events for 1,000 customers, each of whom has one every three weeks. One event in six is an order, and
+    /// most orders change a rung.
     static func records(_ count: Int) -> String {
         var text = ""
         for index in 0..<count {

@@ -1,4 +1,4 @@
-// Tests that the topic of pending downgrades exists only if a ladder (a customer segmentation) has a grace period.
+// Tests that the pending-downgrades topic exists only if a ladder (a customer segmentation) has a grace period.
 // Otherwise the topic's name and its configuration key remain available for other uses.
 import Codec
 import Foundation

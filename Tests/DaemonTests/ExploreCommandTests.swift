@@ -1,5 +1,5 @@
-// Runs `rfmd explore` on exports and event files, and compares the dashboard that it serves with the results of `rfmd
-// fit` and `rfmd replay`.
+// Runs `rfmd explore` on exports and event files, and checks that the dashboard that it serves matches the results of
+// `rfmd fit` and `rfmd replay`.
 import Foundation
 import TestSupport
 import Testing
@@ -15,7 +15,7 @@ import Testing
     }
 
     private let folder: TemporaryFolder
-    /// 400 customers who come and go between 2023-01-01 and 2024-06-30, in time order.
+    /// The orders of 400 customers who come and go between 2023-01-01 and 2024-06-30, sorted by time.
     private let orders: [Order]
 
     init() throws {
@@ -110,7 +110,7 @@ import Testing
         let source = try #require(try explorer.json("/v1/session")["source"] as? [String: Any])
         #expect(source["kind"] as? String == "files" && source["files"] as? [String] == ["orders.csv"])
         #expect(source["until"] as? String == "2024-06-30T23:59:59.999Z")
-        // The first month is older than the 400 days for which the state keeps orders.
+        // The first month is beyond the state's 400-day order retention.
         let january = try #require(try explorer.rows("/v1/revenue", "months").first)
         let cents = orders.filter { $0.timeText < "2023-02" }.reduce(0) { $0 + $1.cents }
         #expect(Double("\(january["revenue"] ?? "")").map { Int(($0 * 100).rounded()) } == cents)

@@ -1,5 +1,5 @@
-// Tests how campaign feedback (such as sent, opened or unsubscribed) is read, both directly and through the intake (the
-// mapping stage), with `rfmd validate`, `rfmd replay` and the daemon's `RecordApplier`.
+// Tests how campaign feedback such as `sent`, `opened` or `unsubscribed` is read, both directly and through the intake
+// (the mapping stage). The tests use `rfmd validate`, `rfmd replay` and the daemon's `RecordApplier`.
 import Codec
 import Engine
 import Foundation

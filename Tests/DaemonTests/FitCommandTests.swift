@@ -1,5 +1,5 @@
-// Runs `rfmd fit`, and `rfmd replay` and `rfmd whatif` with fits, as a user does. A fit is the churn model and
-// statistics that rfmd has learned from a shop's data.
+// Runs `rfmd fit` as a user would, and uses the resulting fits with `rfmd replay` and `rfmd whatif`. A fit is the churn
+// model and statistics that rfmd has learned from a shop's data.
 import Foundation
 import TestSupport
 import Testing

@@ -1,5 +1,5 @@
-// Tests that a fit file reads back exactly, and that an invalid one is refused with its line and the reason. A fit is
-// the churn model and statistics that rfmd has learned from a shop's data.
+// Tests that a fit file round-trips exactly, and that an invalid file is refused with a line number and a reason. A fit
+// is the churn model and statistics that rfmd has learned from a shop's data.
 import Codec
 import Model
 import Rules

@@ -1,5 +1,5 @@
 // Uses `rfmd replay` to test how the built-in input formats merge and erase customers, and move orders between them. A
-// link is a merge that rfmd infers because an event lists further ids of its customer, for example in `also`.
+// link is a merge that rfmd infers because an event lists additional ids for its customer, for example in `also`.
 import Foundation
 import TestSupport
 import Testing
@@ -129,7 +129,7 @@ import Testing
         #expect(try buyers("format: native", "identity: {}", first, wrong, last, rejected: 1) == ["b 1 5.00"])
     }
 
-    @Test func anUpdateOlderThanOneWithoutATimeMovesNoOrder() throws {
+    @Test func anUpdateOlderThanAnUndatedOneMovesNoOrder() throws {
         let (undated, older) = (update("a", updated: nil), update("b", updated: "2025-01-02"))
         #expect(
             try buyers("format: native", "identity: {}", purchase("p", "c"), undated, older) == [

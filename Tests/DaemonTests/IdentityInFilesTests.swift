@@ -1,12 +1,12 @@
-// Runs customer merges, erasures and orders that move between customers through `rfmd replay`, `rfmd explore` and `rfmd
-// import`. A link is a merge that rfmd infers because two ids of one person appear together.
+// Tests how `rfmd replay`, `rfmd explore` and `rfmd import` handle customer merges, erasures and orders that move
+// between customers. A link is a merge that rfmd infers because two ids of one person appear together.
 import Foundation
 import TestSupport
 import Testing
 
 @Suite struct IdentityInFilesTests {
     private let folder: TemporaryFolder
-    /// The number of orders of each person after the events.
+    /// Each person's order count after all events have been applied.
     private let expected = ["ann": 2, "bo": 1, "new": 2, "from": 1, "to": 1, "back": 1]
 
     init() throws {

@@ -1,4 +1,4 @@
-// Tests the prompts at a terminal for information that an order export lacks, such as its time zone or currency.
+// Tests the terminal prompts that ask for information missing from an order export, such as its time zone or currency.
 import Foundation
 import TestSupport
 import Testing
@@ -9,7 +9,8 @@ import Testing
 @Suite struct ImportInterviewTests {
     private let orders = "order no,date,customer,total\n1,2025-09-14 10:00,ann,30.00\n2,2025-09-15 11:00,bo,9.00\n"
 
-    /// Reads a table and types `answers`. Returns the resulting options, or nil if the import was refused.
+    /// Imports a table and types `answers` at the prompts. Returns the resulting options, or nil if the import was
+    /// refused.
     private func interview(_ table: String, _ answers: [String], given: [String: String] = [:]) throws -> (
         options: String?, screen: String
     ) {
@@ -70,7 +71,7 @@ import Testing
         #expect(result.options == nil, "\(result.screen)")
     }
 
-    /// Only `rfmd explore` asks. The script types Ctrl-D at a pseudo-terminal.
+    /// Only `rfmd explore` prompts the user. The script types Ctrl-D at a pseudo-terminal.
     @Test(arguments: ["explore", "import"]) func onlyExplorePromptsAtATerminal(command: String) throws {
         let folder = try TemporaryFolder()
         let config = try folder.write("kafka: { bootstrap: unused }\ninputs: [ { topic: t } ]\n", to: "rfmd.yaml")

@@ -1,4 +1,4 @@
-// Runs `rfmd init` without a broker. Also runs the commands that read files with a configuration that names no broker.
+// Runs `rfmd init` without a broker. Also checks that file-based commands accept a configuration with no brokers.
 import Foundation
 import Settings
 import TestSupport
@@ -110,7 +110,7 @@ import Testing
             try rfmd("validate", configuration, "--sample", events),
         ]
         for result in results { #expect(result.status == 0, "\(result.errorText)") }
-        // Programs parse replay's standard error, so the next step is named only at a terminal.
+        // Programs parse replay's standard error, so the next step is suggested only at a terminal.
         #expect(!results[0].errorText.contains("Next:"))
     }
 

@@ -1,5 +1,5 @@
-// Checks that the metrics are in Prometheus's format, and that the alerts, the dashboard and the manual agree with
-// them.
+// Checks that the metrics are in Prometheus's format, and that the alerts, the dashboard and the manual match the
+// exported metrics.
 import Codec
 import Delivery
 import Foundation

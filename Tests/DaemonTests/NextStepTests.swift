@@ -56,7 +56,7 @@ import Testing
         try #require(try rfmd(["replay", "-c", configuration, "--state", state, events]).status == 0)
     }
 
-    /// Returns the command with which the standard error of `run` ends.
+    /// Returns the command that `run` suggests at the end of its standard error.
     private func suggestion(_ run: Command) throws -> String {
         let lines = run.errorText.split(separator: "\n").suffix(2)
         try #require(lines.first?.hasPrefix("Next: ") == true, "\(run.errorText)")

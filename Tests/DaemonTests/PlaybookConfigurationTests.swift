@@ -1,6 +1,6 @@
 // Tests how playbooks are read from the configuration, and the errors and warnings about them. A playbook is a
-// configured campaign that reacts to a warning, a segment change or a tag. Its arms are the variants that it compares
-// with a holdout group.
+// configured campaign that reacts to a warning, a segment change or a tag. A playbook's arms are the variants that are
+// compared with a holdout group.
 import Analysis
 import Codec
 import Model

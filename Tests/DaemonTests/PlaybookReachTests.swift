@@ -1,6 +1,6 @@
-// Tries playbooks with `rfmd replay`, `whatif` and `explain`, as a user does before switching one on. A playbook is a
-// configured campaign that reacts to a warning, a segment change or a tag. Its reach is the number of customers whom it
-// would have contacted in the last 90 days.
+// Tries out playbooks with `rfmd replay`, `whatif` and `explain`, as a user would before switching one on. A playbook
+// is a configured campaign that reacts to a warning, a segment change or a tag. Its reach is the number of customers
+// that it would have contacted in the last 90 days.
 import Analysis
 import Codec
 import Foundation
@@ -79,7 +79,7 @@ import Testing
         try #require(try JSONSerialization.jsonObject(with: Data(text.utf8)) as? JSON)
     }
 
-    /// Returns the playbooks in the `reach` of the last line of an output.
+    /// Returns `reach.playbooks` from the last line of `output`.
     private func reach(_ output: String) throws -> [JSON] {
         let summary = try object(try #require(output.split(separator: "\n").last))
         return try #require((summary["reach"] as? JSON)?["playbooks"] as? [JSON])
@@ -195,8 +195,8 @@ import Testing
         #expect(last.contains("  2025-08-11  playbook win_back: is skipped (condition)\n"), "\(last)")
     }
 
-    /// `rfmd suggest` replaces the ladders and drops the warnings that the playbooks' triggers name, so it must ignore
-    /// the playbooks.
+    /// Playbook triggers refer to ladders and warnings. `rfmd suggest` replaces the ladders and drops the warnings, so
+    /// it must ignore the playbooks.
     @Test(arguments: ["backtest", "suggest"]) func playbooksDoNotChangeAnAnalysis(command: String) throws {
         let events = try file(Self.largeShop)
         let outputs = try [plain, proposed].map { try rfmd(command, "--json", "--config", $0, events).outputText }

@@ -1,6 +1,6 @@
-// Tests when the two output topics of playbooks (automated campaigns) are in use, and what rfmd reports about a changed
-// playbook. `rfm.actions` has the requests to contact a customer, and `rfm.trials` the events for measuring the
-// results.
+// Tests when the two output topics for playbooks (automated campaigns) are in use, and what rfmd reports about a
+// changed playbook. `rfm.actions` carries requests to contact a customer. `rfm.trials` carries the events that are used
+// to measure the results.
 import Codec
 import Foundation
 import Settings
@@ -27,7 +27,7 @@ import Worker
         return ""
     }
 
-    /// Writes the file of declared names that a daemon with this configuration would have saved beside its snapshots.
+    /// Saves the declared names beside the snapshots, as a daemon with this configuration would have done.
     private func saveNames(_ more: String) throws {
         let configuration = try load(more)
         try PortraitNames(configuration.version).save(to: configuration.portraitNamesPath)

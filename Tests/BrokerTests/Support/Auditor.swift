@@ -1,8 +1,7 @@
-// Checks the exactly-once guarantee (docs/guarantees.md). Replays the committed journal through the engine in a loop
-// that is independent of the worker's, and compares the result with the records that a consumer reads. The journal is
-// the topic that records each batch. A shard's journal starts with a genesis (batch 0), and each later batch consists
-// of slices, which name the input offsets that were applied. An effect is a decision of the engine, from which an
-// output event is written.
+// Checks the exactly-once guarantee (docs/guarantees.md). The auditor replays the committed journal through the engine,
+// without using the worker's loop, and compares the result with what a consumer reads. The journal is the topic that
+// records each batch. A shard's journal starts with a genesis (batch 0), and each later batch consists of slices, which
+// name the input offsets that were applied. An effect is an engine decision that becomes an output event.
 import Codec
 import Engine
 import Foundation
@@ -12,7 +11,7 @@ import Rules
 import TestSupport
 import Worker
 
-/// The expected output of an audit, and the mismatches that it found.
+/// The output that an audit expects, and the mismatches that it found.
 struct Audit {
     struct Message: Equatable {
         var key: [UInt8]?
@@ -41,13 +40,13 @@ struct Audit {
     }
 }
 
-/// Audits everything that the daemons of a fixture committed. The daemons must have stopped.
+/// Audits everything that a fixture's daemons committed. The daemons must have stopped.
 struct Auditor {
     let fixture: DaemonFixture
-    /// Every input topic that any rules version named.
+    /// The input topics from all rules versions.
     var inputs: [String]
-    /// The source topics whose dead letters are not audited. The intake (the mapping and repartition stage) writes
-    /// those, and the journal does not cover them.
+    /// The audit skips dead letters from these source topics. The journal does not cover them, because they are written
+    /// by the intake (the mapping and repartition stage).
     var ignoresDeadLettersOf: [String] = []
 
     init(_ fixture: DaemonFixture, inputs: [String]? = nil) {
@@ -148,7 +147,8 @@ struct Auditor {
             let expected = audit.events[partition] ?? []
             let actual = (seen[partition] ?? []).map { Audit.Message(key: $0.key, value: $0.value) }
             audit.expect(
-                actual == expected, "\(partition): \(actual.count) states differ from \(expected.count) expected")
+                actual == expected,
+                "\(partition): the \(actual.count) relayed states differ from the \(expected.count) expected")
         }
     }
 
@@ -225,7 +225,7 @@ private struct ShardAudit {
         self.version = genesis.version
         offsets = genesis.offsets
         last = genesis
-        audit.expect(genesis.follows(.zero), "shard \(genesis.shard): the genesis has a wrong chain digest")
+        audit.expect(genesis.follows(.zero), "shard \(genesis.shard): the genesis has the wrong chain digest")
         audit.expect(
             genesis.slices.isEmpty && genesis.offsets == genesis.genesis.startOffsets,
             "shard \(genesis.shard): the genesis has slices or does not match its start offsets")
@@ -237,7 +237,7 @@ private struct ShardAudit {
         let location = "shard \(record.shard), batch \(record.batch)"
         audit.batches += 1
         audit.expect(record.genesis == last.genesis, "\(location): the genesis changed")
-        audit.expect(record.batch == last.batch + 1, "\(location) follows \(last.batch)")
+        audit.expect(record.batch == last.batch + 1, "\(location): expected batch \(last.batch + 1)")
         audit.expect(record.follows(last.chain), "\(location): wrong chain digest")
         audit.expect(!record.slices.isEmpty, "\(location): no slices")
         let effects = ByteBuffer()
@@ -306,7 +306,7 @@ private struct ShardAudit {
         for (topic, range) in zip(topics, slice.ranges) {
             audit.expect(
                 range.lowerBound == offsets[topic],
-                "\(location): \(topic) continues at \(range.lowerBound), not \(offsets[topic] ?? -1)")
+                "\(location): \(topic) resumes at \(range.lowerBound), expected \(offsets[topic] ?? -1)")
             offsets[topic] = range.upperBound
             remaining.append(
                 Auditor.subrange(records[TopicPartition(topic: topic, partition: record.shard)] ?? [], range))

@@ -141,7 +141,7 @@ final class GroupOffsetClient {
 
     deinit { rd_kafka_destroy(client) }
 
-    /// Returns the committed offsets. Returns nil while a transaction with offsets is open or no broker responds.
+    /// Returns the committed offsets. Returns nil if an open transaction has pending offsets, or if no broker responds.
     func committed(_ partitions: [TopicPartition]) -> [TopicPartition: Int64]? {
         let list = rd_kafka_topic_partition_list_new(Int32(partitions.count))
         defer { rd_kafka_topic_partition_list_destroy(list) }
@@ -165,8 +165,8 @@ final class GroupOffsetClient {
     }
 }
 
-/// A member of a consumer group that is assigned partitions but processes no records. It does not use static
-/// membership, so it leaves the group immediately.
+/// A consumer group member that is assigned partitions but processes no records. It does not use static membership, so
+/// `leave()` takes effect immediately.
 final class GroupMember {
     private let client: OpaquePointer
 
@@ -203,7 +203,7 @@ final class GroupMember {
     func leave() { rd_kafka_consumer_close(client) }
 }
 
-/// Returns the smallest number of in-sync replicas of any partition, or nil if no broker responds.
+/// Returns the lowest in-sync replica count across all partitions, or nil if no broker responds.
 func minInSyncReplicas(_ bootstrap: String) throws -> Int? {
     let client = try makeClient(RD_KAFKA_PRODUCER, [("bootstrap.servers", bootstrap), ("log_level", "0")])
     defer { rd_kafka_destroy(client) }

@@ -21,14 +21,16 @@ struct StoredRecord {
     }
 }
 
-/// The topics, consumer group and snapshot folder of one test. It starts daemons on them and reads their output.
+/// The topics, consumer group and snapshot folder of one test. The fixture starts daemons that use these, and reads the
+/// daemons' output.
 final class DaemonFixture {
     let cluster: TestCluster
     let name: String
     let inputs: [String]
     let partitions: Int32
     let folder: TemporaryFolder
-    /// The ladders (customer segmentations) that the test adds to those of the preset. Each has its own output topic.
+    /// The ladders (customer segmentations) that the test defines on top of the preset's. Each has its own output
+    /// topic.
     let addedLadders: [String]
 
     var group: String { name }
@@ -46,13 +48,13 @@ final class DaemonFixture {
         (topics.relay, topics.erased) = ("\(name).relay", "\(name).erased")
         return topics
     }
-    /// True if the test's rules have a grace period. The topic of pending downgrades then counts as an event topic.
+    /// True if the test's rules have a grace period. The pending-downgrades topic then counts as an event topic.
     var hasGrace = false
     var hasTags = false
     var hasPlaybooks = false
-    /// `hasIdentity` and `hasErasure` only add the topic names that the `identity` and `erasure` settings need. The
-    /// test must configure the features themselves.
+    /// Adds the topic names that the `identity` setting needs. The test must still enable the feature itself.
     var hasIdentity = false
+    /// Adds the topic names that the `erasure` setting needs. The test must still enable the feature itself.
     var hasErasure = false
     var eventTopics: [String] {
         outputs.ladders.values.sorted() + [outputs.warnings] + (hasGrace ? [outputs.downgrades] : [])
@@ -160,7 +162,8 @@ final class DaemonFixture {
     /// Returns all output events.
     func events() throws -> [StoredRecord] { try eventTopics.flatMap { try read($0) } }
 
-    /// Waits until the group has committed the end offsets of all inputs. Calls `onEachPoll` before each check.
+    /// Waits until the group has committed up to the end offset of every input partition. Calls `onEachPoll` before
+    /// each check.
     func awaitDrained(
         _ daemon: DaemonProcess, group: String? = nil, inputs: [String]? = nil, seconds: Double = 120,
         onEachPoll: () throws -> Void = {}

@@ -11,7 +11,7 @@ final class DaemonProcess {
     /// The path of the configuration file.
     let configuration: String
 
-    /// Starts `rfmd run`, or another command, with the configuration `yaml`. `host` selects a host of a test network,
+    /// Starts `rfmd run`, or another command, with the configuration `yaml`. `host` selects a host in a test network,
     /// and `fault` injects a fault into the process.
     init(
         _ yaml: String, subcommand: String = "run", arguments: [String] = [],
@@ -46,7 +46,7 @@ final class DaemonProcess {
     func awaitReady(seconds: Double = 90) throws -> DaemonProcess {
         try wait(for: "READY=1", seconds: seconds, context: diagnostics) {
             guard isRunning || isReady else {
-                throw UnmetExpectation("the daemon ended before it was ready; \(diagnostics)")
+                throw UnmetExpectation("the daemon exited before it was ready; \(diagnostics)")
             }
             return isReady
         }
@@ -62,7 +62,7 @@ final class DaemonProcess {
     /// Waits until the current status starts with `prefix`.
     func awaitCurrentStatus(_ prefix: String, seconds: Double = 60) throws {
         try wait(for: "the status '\(prefix)'", seconds: seconds, context: diagnostics) {
-            guard isRunning else { throw UnmetExpectation("the daemon ended; \(diagnostics)") }
+            guard isRunning else { throw UnmetExpectation("the daemon exited unexpectedly; \(diagnostics)") }
             return status.hasPrefix(prefix)
         }
     }

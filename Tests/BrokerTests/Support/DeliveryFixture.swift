@@ -16,18 +16,18 @@ final class DeliveryFixture {
     let topics: DaemonFixture
     let receivers: MockReceivers
     let queues: TemporaryFolder
-    /// `destinations` holds the entries of the configuration's `destinations` list, and `baseYAML` the rest of the
-    /// configuration.
+    /// The entries of the configuration's `destinations` list.
     var destinations: [String] = []
+    /// The rest of the configuration.
     var baseYAML: String
     private let folder: TemporaryFolder
     private let port: Int
     private var sender: DaemonProcess?
 
-    /// The time of the event with the number 0, in seconds since 1970. Each further event is a second later.
+    /// The time of event 0, in seconds since 1970. Later events follow at one-second intervals.
     static let firstSecond = 1_767_225_600
 
-    /// Creates output topics to which the test writes events itself.
+    /// Creates the output topics, so that the test can write events to them directly.
     convenience init(_ label: String, partitions: Int32 = 2, _ kinds: [String: String]) throws {
         let topics = try DaemonFixture(label, partitions: partitions)
         try topics.cluster.create(topics.eventTopics, partitions: partitions)
@@ -67,13 +67,15 @@ final class DeliveryFixture {
 
     func page(_ path: String) throws -> String { try WebResponse.fetch("http://127.0.0.1:\(port)\(path)").body }
 
-    /// Waits until a destination's status satisfies `condition`. It throws if the counts ever fail to add up.
+    /// Waits until a destination's status satisfies `condition`. Throws if the counts ever fail to add up.
     @discardableResult
     func awaitStatus(_ name: String, seconds: Double = 90, _ condition: (Status) -> Bool) throws -> Status {
         struct Page: Decodable { var destinations: [Status] }
         var status = Status(name: name, state: "absent", counts: [:])
-        try wait(for: "a status of \(name)", seconds: seconds, context: "\(status)\n\(sender?.log.suffix(3_000) ?? "")")
-        {
+        try wait(
+            for: "\(name) to reach the expected status", seconds: seconds,
+            context: "\(status)\n\(sender?.log.suffix(3_000) ?? "")"
+        ) {
             let all = try JSONDecoder().decode(Page.self, from: Data(page("/status").utf8)).destinations
             guard let found = all.first(where: { $0.name == name }) else { return false }
             status = found
@@ -90,7 +92,7 @@ final class DeliveryFixture {
         return status
     }
 
-    /// Waits until a destination has read `count` records or more, and no message is waiting or being sent.
+    /// Waits until a destination has read at least `count` records and has no messages waiting or in flight.
     @discardableResult
     func awaitSettled(_ name: String, read count: Int, seconds: Double = 90) throws -> Status {
         try awaitStatus(name, seconds: seconds) { $0["read"] >= count && $0["waiting"] + $0["sending"] == 0 }
@@ -100,7 +102,7 @@ final class DeliveryFixture {
 
     static func id(_ number: Int) -> String { "5f0c7d1e9ab34c628d10f2a7be4496d3-0-1-\(number)" }
 
-    /// Returns a tier change in rfmd's format. `padding` makes it that many bytes longer.
+    /// Returns a tier change in rfmd's format. `padding` is the number of filler bytes to add.
     static func change(_ number: Int, of customer: String, padding: Int = 0) -> NewRecord {
         let rule = "recency < 30" + String(repeating: " ", count: padding)
         return event(
@@ -127,11 +129,12 @@ final class DeliveryFixture {
 }
 
 extension MockReceivers.Event {
-    /// The number that the test gave to `DeliveryFixture.change`.
+    /// The number that the test passed to `DeliveryFixture.change`.
     var number: Int { second - DeliveryFixture.firstSecond }
 }
 
-/// Returns the first event that arrived after a later one of its customer. Event n belongs to customer n % `customers`.
+/// Returns the first event that arrived after a later event for the same customer. Event n belongs to customer n %
+/// `customers`.
 func firstOutOfOrder(_ numbers: [Int], customers: Int) -> Int? {
     var latest = [Int](repeating: -1, count: customers)
     return numbers.first { number in

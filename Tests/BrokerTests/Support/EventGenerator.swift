@@ -112,10 +112,11 @@ final class LoadGenerator: @unchecked Sendable {
     private var shouldStop = false
     private var failure: (any Error)?
 
-    /// Creates a new producer after a fatal error, which it receives as `reason`. If nil, a fatal error fails the load.
+    /// Creates a new producer after a fatal error; `reason` describes the error. Without this closure, a fatal error
+    /// ends the load and `finish` throws.
     private let replaceProducer: (@Sendable (_ reason: String) throws -> TestProducer)?
 
-    /// Starts to produce `count` records at `perSecond` records per second, spread over `topics`.
+    /// Starts producing `count` records at `perSecond` records per second, spread over `topics`.
     init(
         _ generator: EventGenerator, _ producer: TestProducer, topics: [String], count: Int, perSecond: Int,
         replaceProducer: (@Sendable (_ reason: String) throws -> TestProducer)? = nil
@@ -136,7 +137,7 @@ final class LoadGenerator: @unchecked Sendable {
                 if let replaceProducer, !producer.fatalReason.isEmpty {
                     producer = try replaceProducer(producer.fatalReason)
                 }
-                // All events of a customer go to one topic, so that they keep the order in which they were generated.
+                // All of a customer's events go to the same topic, to preserve their order.
                 let record = generator.next()
                 let topic = topics[Int((record.key?.last ?? 0)) % topics.count]
                 try producer.send(record, to: topic)

@@ -30,14 +30,14 @@ final class JournalCollector: Sendable {
     private let journal: String
     private let versionsTopic: String
     private let partitions: Int32
-    /// The topic of mapped events, or nil unless the test uses `erasure`. That feature trims the topic like the
-    /// journal, so it must be collected too.
+    /// The topic of mapped events, or nil unless the test uses `erasure`. With `erasure`, this topic is trimmed like
+    /// the journal, so its records must be collected too.
     let mappedTopic: String?
 
     /// The records of `mappedTopic`, without their headers. Call `catchUp` first.
     var mappedRecords: [StoredRecord] { state.withLock { $0.mapped } }
 
-    /// Starts to consume. The topics must already exist.
+    /// Starts consuming. The topics must already exist.
     init(_ fixture: DaemonFixture) throws {
         journal = fixture.outputs.journal
         versionsTopic = fixture.outputs.versions

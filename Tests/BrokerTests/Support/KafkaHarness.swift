@@ -1,5 +1,5 @@
-// Lets the contract tests of rfmd's Kafka interfaces (source, sink and reader) run against a real broker. Each test
-// gets its own topics and consumer group.
+// Runs the contract tests for rfmd's Kafka source, sink and reader against a real broker. Each test gets its own topics
+// and consumer group.
 import Foundation
 import KafkaTransport
 import PortContract

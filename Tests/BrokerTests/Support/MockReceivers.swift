@@ -1,4 +1,4 @@
-// Runs the strict mock receivers of Tests/Receivers, and reads what they have received.
+// Runs the strict mock receivers in Tests/Receivers, and reads what they have received.
 import Foundation
 import TestSupport
 
@@ -16,7 +16,7 @@ final class MockReceivers {
     struct Event: Decodable, Equatable {
         var customer: String
         var id: String
-        /// The event's time in seconds since 1970, which identifies it even where the vendor has no id.
+        /// The event's time in seconds since 1970. It identifies the event even if the vendor's format has no id.
         var second: Int
         var body: String
     }
@@ -53,7 +53,7 @@ final class MockReceivers {
     private let child: BackgroundProcess
     private var ports: [String: Int] = [:]
 
-    /// Returns the path of the Python interpreter that has the libraries with which the receivers validate requests.
+    /// Returns the path of the Python interpreter that has the receivers' request validation libraries installed.
     static func python() throws -> String {
         let environment = Repository.root.appending(path: ".build/receivers")
         guard FileManager.default.fileExists(atPath: environment.appending(path: "requirements.txt").path) else {
@@ -89,7 +89,7 @@ final class MockReceivers {
         }
     }
 
-    /// Returns the entry of `destinations` for a receiver, with further `options` in YAML's flow style.
+    /// Returns the `destinations` entry for a receiver. `options` holds additional fields in YAML flow style.
     func destination(_ name: String, _ options: String = "", secrets: [String] = [MockReceivers.secret]) throws
         -> String
     {
@@ -109,7 +109,7 @@ final class MockReceivers {
         return "{ \((fields + (options.isEmpty ? [] : [options])).joined(separator: ", ")) }"
     }
 
-    /// Texts that must appear nowhere but in a request.
+    /// Secret strings that may appear only in requests.
     var confidentialTexts: [String] {
         ["hush-", String(MockReceivers.secret.dropFirst(6))]
             + ["hush-key:", "hush-site:hush-key"].map { Data($0.utf8).base64EncodedString() }
@@ -122,7 +122,7 @@ final class MockReceivers {
             .dropLast()
     }
 
-    /// Returns a receiver's requests in the order of their arrival. It throws if one of them broke a rule.
+    /// Returns a receiver's requests in arrival order. Throws if the receiver found any of them invalid.
     func requests(_ name: String) throws -> [Request] {
         let requests = try lines(name).map { try JSONDecoder().decode(Request.self, from: Data($0)) }
         if let violation = requests.compactMap(\.violation).first { throw UnmetExpectation("\(name): \(violation)") }

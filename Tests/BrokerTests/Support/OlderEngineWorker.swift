@@ -70,7 +70,7 @@ final class OlderEngineWorker {
     var isRunning: Bool { worker.status.phase == .running }
 }
 
-/// Marks every record of another source as backfill.
+/// Wraps a source and marks all of its records as backfill.
 private final class BackfillSource: RecordSource {
     private let source: any RecordSource
 

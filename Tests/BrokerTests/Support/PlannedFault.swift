@@ -5,12 +5,20 @@ import TestSupport
 
 struct PlannedFault: CustomStringConvertible {
     enum Action: String {
-        /// Sends SIGKILL, sends SIGSTOP, or sleeps for a while.
-        case kill, stop, sleep
-        /// `dropResponses` drops all further responses on a connection, and `dropRequest` drops one request.
-        case dropResponses, dropRequest
-        /// `failAllocation` makes one allocation fail, and `shiftClock` offsets the wall clock from then on.
-        case failAllocation, shiftClock
+        /// Sends SIGKILL.
+        case kill
+        /// Sends SIGSTOP.
+        case stop
+        /// Sleeps for `milliseconds`.
+        case sleep
+        /// Drops all further responses on a connection.
+        case dropResponses
+        /// Drops one request.
+        case dropRequest
+        /// Makes one allocation fail.
+        case failAllocation
+        /// Offsets the wall clock from then on.
+        case shiftClock
         /// Makes a broker reject one record batch and accept the following ones.
         case rejectBatch
     }
@@ -18,8 +26,9 @@ struct PlannedFault: CustomStringConvertible {
     var action: Action
     /// The injection point. Preload/faults.c lists the valid names.
     var point: String
-    /// The fault is injected on every Nth pass through the point, where N is `every`, and at most `times` times.
+    /// The fault is injected on every Nth pass through the injection point, where N is this value.
     var every = 1
+    /// The maximum number of times that the fault is injected.
     var times = 1
     /// The duration of `sleep`, the clock offset of `shiftClock`, or the response delay of `rejectBatch`.
     var milliseconds: Int64 = 0

@@ -1,5 +1,5 @@
-// A test shop that runs on event time, with a daemon and a cockpit (the process that serves the dashboard from its own
-// copy of the daemon's state). It also computes the state that both must eventually reach.
+// A test shop that runs on event time, with a daemon and a cockpit. The cockpit serves the dashboard from its own copy
+// of the daemon's state. The fixture also computes the state that both processes must eventually reach.
 import Foundation
 import KafkaTransport
 import TestSupport
@@ -11,7 +11,7 @@ final class ShopWithCockpit {
     private let producer: TestProducer
     private var day = 0
     private var count = 0
-    /// The input topics. Events are distributed over them in rotation.
+    /// The input topics. Events are distributed over them round-robin.
     var inputs: [String]
     var clock = "event"
     /// The YAML of the mapped inputs.
@@ -75,7 +75,7 @@ final class ShopWithCockpit {
         try producer.flush()
     }
 
-    /// Uses the event time as the Kafka timestamp, so that the records of several inputs have one defined order.
+    /// Uses the event time as the Kafka timestamp, so that records from different inputs have a well-defined order.
     private func send(_ number: Int, at hour: Int, _ json: (String) -> String) throws {
         let time = Date(timeIntervalSince1970: 1_735_689_600 + Double(day) * 86_400 + Double(hour) * 3_600)
         try producer.send(
@@ -102,8 +102,8 @@ final class ShopWithCockpit {
         return try String(contentsOfFile: state, encoding: .utf8).split(separator: "\n").map { String($0) }
     }
 
-    /// Returns the cockpit's customers without their scores. The cockpit computes those from a model that it fits only
-    /// for display, so a replay does not have them.
+    /// Returns the cockpit's customers without their scores. The scores come from a model that the cockpit fits only
+    /// for display, so a replay has none.
     func queriedState() throws -> [String] {
         let lines = try rfmd(["query", "--json", "--sort", "customer_id"]).outputText.split(separator: "\n")
         return lines.map { String($0.replacing(/,"scores":\{[^}]*\}/, with: "")) }
@@ -116,8 +116,8 @@ final class ShopWithCockpit {
         return try Date(String(text), strategy: .iso8601.year().month().day().time(includingFractionalSeconds: true))
     }
 
-    /// Waits until the cockpit's state equals `state`, or a fresh replay if that is nil. Also checks that the cockpit
-    /// never logged a replay mismatch.
+    /// Waits until the cockpit's state equals `state`, which defaults to the result of a fresh replay. Also checks that
+    /// the cockpit never logged a replay mismatch.
     func awaitExpectedState(_ cockpit: DaemonProcess, to state: [String]? = nil, seconds: Double = 60) throws {
         let expected = try state ?? replayedState()
         var result: [String] = []
@@ -134,7 +134,7 @@ final class ShopWithCockpit {
         }
     }
 
-    /// Produces one day after another until the first batch has been trimmed from every journal partition.
+    /// Produces events one day at a time until the first batch has been trimmed from every journal partition.
     func awaitTrimmedJournal(_ daemon: DaemonProcess) throws {
         let reader = try fixture.cluster.reader()
         defer { reader.close() }

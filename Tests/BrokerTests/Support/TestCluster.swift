@@ -10,7 +10,7 @@ enum Kafka {
     static let skipReason: String =
         "no broker: to run these tests, set KAFKA_HOME to a Kafka distribution (tested with 4.3.1 and Java 17)"
 
-    /// The broker that most tests share. The first test that needs it starts it.
+    /// The broker that most tests share. It is started on first use.
     static let shared = Shared()
 
     final class Shared: Sendable {
@@ -40,8 +40,8 @@ final class TestCluster: @unchecked Sendable {
     private let replicas: Int
     /// If set, each broker runs on its own host in this network.
     private let network: TestNetwork?
-    /// The SASL port of a single broker, on which the user rfmd must authenticate with a password. Each connection
-    /// expires after 3 s, so the client must reconnect.
+    /// The SASL port of a single-broker cluster. Clients must authenticate as the user `rfmd` with a password. Each
+    /// connection expires after 3 s, so the client must reconnect.
     private let saslPort: Int
     private var password: String?
 
