@@ -1,6 +1,6 @@
-// Tests when the cockpit (rfmd's web dashboard and query API) makes its private fit, and that a fit needs every shard.
-// A fit is a churn model and statistics learned from the shop. While the daemon has none, the cockpit makes a private
-// one, which is only for display.
+// Tests when the cockpit computes its private fit, and that fitting requires every shard. The cockpit is rfmd's web
+// dashboard and query API, and a fit is a churn model plus statistics learned from the shop. Until the daemon has a
+// fit, the cockpit computes a private one for display only.
 import Analysis
 import Codec
 import HTTPServer
@@ -16,7 +16,7 @@ import Worker
 @testable import Daemon
 
 @Suite struct PrivateFitTests {
-    /// A shard whose state and clock the test replaces. Without a state it is unavailable.
+    /// A shard whose state and clock are controlled by the test. The shard is unavailable while its state is nil.
     private final class ChangingShard: ShardProvider {
         let state = Mutex<StaticShard?>(nil)
         let now = Mutex<Int64>(0)
@@ -27,10 +27,10 @@ import Worker
         func stop() {}
 
         func queryShards(
-            _ each: @escaping @Sendable (ShardView) -> Void, finally: @escaping @Sendable ([Int32]) -> Void
+            _ visit: @escaping @Sendable (ShardView) -> Void, finally: @escaping @Sendable ([Int32]) -> Void
         ) {
             guard let shard = state.withLock({ $0 }) else { return finally([0]) }
-            shard.queryShards(each, finally: finally)
+            shard.queryShards(visit, finally: finally)
         }
     }
 
@@ -65,7 +65,7 @@ import Worker
         return Cockpit(shards, options)
     }
 
-    /// Advances the clock, lets the cockpit fit if that is due, and returns the number of customers in its fit.
+    /// Advances the clock, lets the cockpit refit if a refit is due, and returns the number of customers in its fit.
     private func customers(_ cockpit: Cockpit, afterHours hours: Int64) throws -> Int64? {
         shard.now.withLock { $0 += hours * 3_600_000 }
         cockpit.fitter.refresh()
@@ -94,7 +94,7 @@ import Worker
         try wait(for: "the private fit") { try cockpit.displayFit().fit?.model != nil }
     }
 
-    @Test func theFitInForceReplacesThePrivateOne() throws {
+    @Test func theActiveFitReplacesThePrivateOne() throws {
         try load(customers: 110)
         let cockpit = cockpit(onDemand: true)
         let display = try cockpit.displayFit()

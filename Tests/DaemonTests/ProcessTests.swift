@@ -42,8 +42,8 @@ import Testing
             "\(memory.errorText)")
     }
 
-    /// Out of memory, the process prints one line and dies from a signal. The second case uses the systemd unit's
-    /// environment.
+    /// When the process runs out of memory, it prints one line and is terminated by a signal. The second case uses the
+    /// systemd unit's environment.
     @Test(arguments: ["", "SWIFT_BACKTRACE=enable=no"]) func aCrashPrintsNoStackTrace(environment: String) throws {
         let crash = try shell(
             "ulimit -v 200000; \(environment) RFMD bench engine --customers 10000000 --events 10; echo $? >&2")

@@ -1,5 +1,5 @@
-// Tests when `rfmd fit --scheduled` makes a new fit (a churn model and statistics learned from the shop), and whether
-// it is published, held back or discarded. Also tests the command-line options that publish fits.
+// Tests when `rfmd fit --scheduled` computes a new fit, and whether that fit is published, held back or discarded. Also
+// tests the command-line options for publishing fits. A fit is a churn model plus statistics learned from the shop.
 import Codec
 import Model
 import Rules

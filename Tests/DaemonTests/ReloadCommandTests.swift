@@ -1,11 +1,11 @@
-// Tests how `rfmd reload` finds the daemon of a configuration file. No broker responds, so a daemon that gets the
-// signal answers that it is still starting.
+// Tests how `rfmd reload` finds the daemon that is running with a given configuration file. No broker is reachable in
+// these tests, so a signalled daemon replies that it is still starting.
 import Foundation
 import TestSupport
 import Testing
 
 @Suite struct ReloadCommandTests {
-    /// A folder with a configuration file that is called rfmd.yaml.
+    /// A folder that contains a configuration file named `rfmd.yaml`.
     private struct Shop {
         let folder: TemporaryFolder
         let path: String
@@ -29,7 +29,7 @@ import Testing
             let child = try BackgroundProcess(
                 "/bin/sh", ["-c", script, folder.url.path, try Repository.binary()], environment: [:],
                 log: folder.url(name))
-            try wait(for: "the start", seconds: 20) { log(name).contains("is starting") }
+            try wait(for: "the process to start", seconds: 20) { log(name).contains("is starting") }
             return child
         }
 
@@ -38,18 +38,18 @@ import Testing
         }
     }
 
-    @Test func onlyTheDaemonOfTheFileIsSignalled() throws {
+    @Test func onlyTheDaemonUsingTheFileIsSignalled() throws {
         let (shop, other) = (try Shop(), try Shop())
-        let (stranger, cockpit) = (try other.start("run", log: "run"), try shop.start("cockpit", log: "cockpit"))
+        let (otherDaemon, cockpit) = (try other.start("run", log: "run"), try shop.start("cockpit", log: "cockpit"))
         let none = try shop.reload()
         #expect(none.status == 1 && none.errorText.contains("found no daemon"), "\(none.errorText)")
-        #expect(try shop.reload(String(stranger.pid)).errorText.contains("is not a daemon that runs with"))
+        #expect(try shop.reload(String(otherDaemon.pid)).errorText.contains("is not a daemon that runs with"))
         let daemon = try shop.start("run", log: "run")
         #expect(try shop.reload().errorText.contains("rfmd is still starting"))
         #expect(shop.log("run").contains("code=config_rejected"))
         #expect(!other.log("run").contains("code=config_rejected"))
         #expect(!shop.log("cockpit").contains("code=cockpit_reload_unsupported"))
-        #expect([stranger, cockpit, daemon].allSatisfy { $0.process.isRunning })
+        #expect([otherDaemon, cockpit, daemon].allSatisfy { $0.process.isRunning })
     }
 
     @Test func severalDaemonsAreListedAndNoneIsSignalled() throws {

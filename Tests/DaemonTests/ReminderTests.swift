@@ -11,7 +11,7 @@ import Worker
         #expect(dueTimes.prefix(5) == [0, 30_000, 90_000, 210_000, 450_000])
         #expect(dueTimes.count == 30)
         #expect(dueTimes[29] - dueTimes[28] == 3_600_000)
-        // The end is reported only once, and it resets the interval.
+        // The end of the condition is reported only once, and resets the interval.
         let first = (reminder.end(), reminder.end())
         #expect(first == (true, false))
         let dueAfterReset = (reminder.isDue(at: 5), reminder.isDue(at: 29_000), reminder.isDue(at: 30_005))

@@ -1,4 +1,4 @@
-// Runs `rfmd replay` as a user does. Read and write errors must be reported, and never mistaken for the end of the
+// Runs `rfmd replay` as a user would. Read and write errors must be reported, and never mistaken for the end of the
 // input.
 import Foundation
 import Model
@@ -45,7 +45,7 @@ import Testing
 
     /// Editors, shells and web pages produce these variants of a file.
     @Test(arguments: [
-        "UTF-16LE", "UTF-16BE", "CR", "blanks", "comma", "key", "object as key", "everything of the console",
+        "UTF-16LE", "UTF-16BE", "CR", "blanks", "comma", "key", "object as key", "all console consumer fields",
     ])
     func commonFileVariantsAreRead(form: String) throws {
         let text = ReplayCommandTests.line.replacing("c1", with: "Zoë 𝄞") + ReplayCommandTests.line
@@ -155,7 +155,8 @@ import Testing
         #expect(withoutFiles.status == 64 && withoutFiles.errorText.contains("expected FILE...|-"))
     }
 
-    /// A replay of a file has no shards, so it accepts a key that the daemon would reject on a topic, and only warns.
+    /// Replaying a file involves no shards, so a mismatched key causes only a warning. The daemon would reject the same
+    /// record if it came from a topic.
     @Test func keyMismatchesProduceAWarning() throws {
         let click =
             "{\"type\":\"click\",\"event_id\":\"e\",\"customer_id\":\"ben\",\"occurred_at\":\"2026-01-01T00:00:00Z\"}"
@@ -164,9 +165,9 @@ import Testing
         #expect(run.errorText.contains("{\"consumed\":3,\"accepted\":3,"))
     }
 
-    /// An unknown order dated between two rolled-up orders is normally a duplicate. Marked as backfill, it is a new
-    /// order.
-    @Test func backfillConditionOfAnInputIsHonoured() throws {
+    /// An unknown order dated between two rolled-up orders is normally a duplicate. If it is marked as backfill, it
+    /// counts as a new order.
+    @Test func inputBackfillConditionIsHonoured() throws {
         let configuration = try folder.write(
             "kafka: { bootstrap: b }\ninputs: [{ topic: t, intake: true, backfill: { /src: old } }]\n",
             to: "history.yaml")
@@ -231,7 +232,7 @@ import Testing
         #expect(result.errorText == "rfmd replay: cannot write '/nonexistent/state': No such file or directory\n")
     }
 
-    /// A shell produces such arguments from `--state *.ndjson`.
+    /// This can happen when a shell expands `--state *.ndjson`.
     @Test func stateFileNeverOverwritesAnInputFile() throws {
         let events = try folder.write(ReplayCommandTests.line, to: "events")
         let link = folder.url("link").path

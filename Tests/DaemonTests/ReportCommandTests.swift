@@ -21,7 +21,7 @@ import Testing
             """, to: "orders.csv")
     }
 
-    /// The folder comes first in PATH, so that a test's own sendmail gets the mail.
+    /// Runs `rfmd report` with the temporary folder first in `PATH`, so that a test can supply its own `sendmail`.
     private func report(_ arguments: [String]) throws -> Command {
         try Command.run(
             "env", ["PATH=\(folder.url.path):/usr/bin:/bin", try Repository.binary(), "report"] + arguments)
@@ -29,7 +29,7 @@ import Testing
 
     private var source: [String] { [orders, "--currency", "USD", "--zone", "UTC"] }
 
-    @Test func theReportOfFilesGoesToStandardOutputOrToAFile() throws {
+    @Test func theReportGoesToStandardOutputOrToAFile() throws {
         let run = try report(source)
         #expect(run.status == 0 && run.outputText.hasPrefix("<!doctype html>"), "\(run.errorText)")
         #expect(run.outputText.contains("Revenue was 150.00 USD, 50.0% more than in October 2025."))

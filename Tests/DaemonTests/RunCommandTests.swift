@@ -129,8 +129,8 @@ import Testing
         #expect(try Command.run(try Repository.binary(), ["reload", "rfmd"]).status == 64)
     }
 
-    /// Some tools send such a signal to every daemon, for example to make it reopen its log. Without a handler, each of
-    /// them terminates the process.
+    /// Some tools send these signals to every daemon, for example to make it reopen its log. Without a handler, each of
+    /// these signals would terminate the process.
     @Test func unusedSignalsAreIgnored() throws {
         let running = try start(["run", "--config", try configuration("127.0.0.1:1")])
         try running.await("code=brokers_unreachable")
@@ -161,7 +161,7 @@ import Testing
         #expect(reload.status == 1 && reload.errorText.contains("rfmd is still starting"), "\(reload)")
     }
 
-    /// Setting librdkafka's `debug` property makes its debug output appear in the log.
+    /// Setting the `debug` property sends librdkafka's debug output to the log.
     @Test func librdkafkasDebugLinesAreShown() throws {
         let path = try folder.write(
             """

@@ -28,7 +28,7 @@ import Testing
         let (state, text) = (try saveState("all.snapshot"), try saveState("all.ndjson"))
         let lines = try String(contentsOfFile: text, encoding: .utf8)
         #expect(lines.split(separator: "\n").count == 2)
-        // A query adds the scores of a private fit.
+        // The query output also contains scores, which come from a private fit.
         let queried = try rfmd("query", "--state", state, "--json", "--sort", "customer_id").outputText
         #expect(queried != lines && queried.replacing(/,"scores":\{[^}]*\}/, with: "") == lines)
         let risky = try rfmd("query", "--state", state, "--csv", "churn_risk > 0.5")

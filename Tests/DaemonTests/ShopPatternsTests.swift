@@ -1,5 +1,5 @@
 // Tests that `rfmd validate` suggests a setting when its sample shows a known pattern, such as deleted or free orders,
-// and stops suggesting it once the setting is applied.
+// and that the suggestion disappears once the setting is applied.
 import Foundation
 import TestSupport
 import Testing
@@ -28,7 +28,7 @@ import Testing
         ("several-ids-for-one-customer", row(2, customer: 8, #","email":"Ann@example.com""#)),
     ]
 
-    @Test(arguments: patterns) func theSuggestedLineEndsTheAdvice(section: String, record: String) throws {
+    @Test(arguments: patterns) func applyingTheSuggestedLineRemovesTheAdvice(section: String, record: String) throws {
         let records = [ShopPatternsTests.row(1, #","email":"ann@example.com""#), record]
         let output = try validate("format: debezium", records)
         #expect(output.components(separatedBy: "docs/mapping.md#").count == 2, "\(output)")
@@ -48,7 +48,7 @@ import Testing
     }
 
     @Test(arguments: [("debezium", "unit: any, zone: input }"), ("jdbc", "unit: any }")])
-    func theTimeOfPaymentIsReadLikeTheOtherTimes(format: String, options: String) throws {
+    func paymentTimeIsParsedLikeOtherTimestamps(format: String, options: String) throws {
         let row =
             #"{"id":1,"customer_id":7,"total":5,"created_at":"2025-01-01T10:00:00Z","paid_at":"2025-03-01T10:00:00Z"}"#
         #expect(try validate("format: \(format), zone: Asia/Shanghai", [row]).contains("at: /paid_at, \(options)"))

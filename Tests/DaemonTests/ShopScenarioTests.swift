@@ -1,16 +1,17 @@
-// Runs short scenarios of records that real shops send through `rfmd replay`, and checks the resulting customers.
+// Runs short scenarios through `rfmd replay` and checks the resulting customers. The records in each scenario are
+// typical of what real shops send.
 import Foundation
 import TestSupport
 import Testing
 
-/// A list of records and the expected state afterwards. `customers` maps an id to "orders spend lifecycle", or to
-/// "nobody" if the customer must not exist.
+/// A list of records and the expected state afterwards.
 struct ShopScenario: Sendable, CustomStringConvertible {
     var name: String
     var inputOptions = ""
     var extraConfiguration = ""
     var records: [String]
     var until: String?
+    /// Maps each customer id to "orders spend lifecycle", or to "nobody" if the customer must not exist.
     var customers: [String: String]
     var rejected = 0
     var duplicates = 0
@@ -107,7 +108,8 @@ private let scenarios: [ShopScenario] = [
             ],
         customers: ["ida": "0 0.00 prospect", "jon": "1 7.57 new"]),
     ShopScenario(
-        name: "a refund without a currency uses that of its order, even if it arrives first", extraConfiguration: euros,
+        name: "a refund without a currency uses its order's currency, even if it arrives first",
+        extraConfiguration: euros,
         records: [
             purchase("p1", "ida", "7", "2025-03-03", "100.00", "EUR"), refund("r1", "ida", "7", "2025-03-05", "100.00"),
             refund("r2", "jon", "8", "2025-03-05", "40"), purchase("p2", "jon", "8", "2025-03-03", "100", "JPY"),
@@ -117,7 +119,7 @@ private let scenarios: [ShopScenario] = [
         ],
         customers: ["ida": "0 0.00 prospect", "jon": "1 0.42 new", "kim": "1 60.00 new", "lea": "1 54.00 new"]),
     ShopScenario(
-        name: "amounts may have floating-point noise or trailing zeros, and refunds a minus sign",
+        name: "amounts may have floating-point noise or trailing zeros, and refunds may be negative",
         extraConfiguration: euros,
         records: [
             purchase("p1", "ida", "7", "2025-03-03", "29.970000000000002"),

@@ -18,7 +18,8 @@ import Testing
             + #""date_modified_gmt":"2025-02-01T\#(hour):00:00"}"#
     }
 
-    /// Returns the tier changes and the raised warnings, each as its date followed by the customer and the new name.
+    /// Returns one string per tier change or raised warning, with the date, the customer id, and the name of the new
+    /// tier or the warning.
     private func replay(_ records: [String], until: String, preset: String = "four-tier", format: String = "native")
         throws -> [String]
     {
@@ -97,7 +98,7 @@ import Testing
     }
 
     @Test(arguments: ["on-hold", "failed"])
-    func anOrderGoesToTheCustomerWhoIsNamedWhenItIsPaid(unpaid: String) throws {
+    func anOrderBelongsToTheCustomerNamedAtPayment(unpaid: String) throws {
         let records = [
             wooOrder("pending", customer: 1, hour: 10), wooOrder(unpaid, customer: 1, hour: 11),
             wooOrder("processing", customer: 2, hour: 12), wooOrder("completed", customer: 3, hour: 13),

@@ -5,7 +5,7 @@ import Testing
 @testable import Daemon
 
 @Suite struct StartupNotifierTests {
-    /// The machine's boot waits for every service that it starts, so rfmd must not wait for brokers indefinitely.
+    /// The boot process waits for every service that it starts, so rfmd must not wait for brokers indefinitely.
     @Test func unreachableBrokersDoNotBlockTheBoot() {
         let start = StartupNotifier(ServiceNotifier())
         start.poll(at: 0, brokersUnreachable: false)

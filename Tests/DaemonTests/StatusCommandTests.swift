@@ -1,4 +1,5 @@
-// Checks that `rfmd status` and `rfmd top` show a running daemon, and explain what to do if they cannot reach one.
+// Checks that `rfmd status` and `rfmd top` show the state of a running daemon, and explain what to do if they cannot
+// reach one.
 import Foundation
 import TestSupport
 import Testing

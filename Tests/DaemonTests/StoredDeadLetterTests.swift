@@ -18,7 +18,8 @@ import Worker
         ("topic", "shop.events"), ("partition", "3"), ("offset", "17"), ("timestamp", "5"), ("reason", "not_json"),
     ]
 
-    /// This happens when somebody copies a dead letter back to the input with all of its headers.
+    /// A record already has dead-letter headers if someone copies a dead letter back to the input with all of its
+    /// headers.
     @Test func headersOfTheOriginalRecordAreIgnored() throws {
         let copied = [("topic", "old"), ("offset", "1"), ("reason", "limit_bytes"), ("truncated", "true")]
         let deadLetter = try #require(self.deadLetter(copied + StoredDeadLetterTests.rfmdHeaders))

@@ -14,8 +14,8 @@ import Worker
 
     private static let shop = TopicPartition(topic: "shop", partition: 0)
 
-    /// Writes the entries to one partition. For each dead letter that was not replayed, returns why it is superseded,
-    /// or nil if it is not.
+    /// Writes the entries to one partition. Returns one element per unreplayed dead letter: the reason why it is
+    /// superseded, or nil if it can still be replayed.
     private func causes(_ entries: Entry..., rebuilt: Range<Int64>? = nil) -> [Supersession.Cause?] {
         var supersession = Supersession(intakeOutput: "events")
         supersession.rebuilt[SupersessionTests.shop] = rebuilt
@@ -52,13 +52,13 @@ import Worker
         #expect(found == [nil, .recount, nil])
     }
 
-    @Test func ofSeveralDeadLettersOfOneRecordOnlyOneIsSent() {
+    @Test func onlyOneDeadLetterPerRecordIsReplayed() {
         #expect(causes(.deadLetter("shop", offset: 1), .deadLetter("shop", offset: 1)) == [.otherDeadLetter, nil])
         let found = causes(.deadLetter("shop", offset: 1, isReplayed: true), .recount(), .deadLetter("shop", offset: 1))
         #expect(found == [.otherDeadLetter])
     }
 
-    @Test func aRecreatedTopicHasOtherRecordsAtTheSameOffsets() {
+    @Test func aRecreatedTopicHasDifferentRecordsAtTheSameOffsets() {
         let input = causes(
             .deadLetter("shop", offset: 1, isReplayed: true), .recount(), .deadLetter("shop", offset: 1, timestamp: 6))
         let intake = causes(

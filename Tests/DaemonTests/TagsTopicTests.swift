@@ -30,7 +30,7 @@ import Worker
         return ""
     }
 
-    /// Writes the file of declared names that a daemon with this configuration would have saved beside its snapshots.
+    /// Saves the declared names next to the snapshots, as a daemon with this configuration would.
     private func saveNames(_ more: String) throws {
         let configuration = try load(more)
         try PortraitNames(configuration.version).save(to: configuration.portraitNamesPath)

@@ -1,5 +1,5 @@
-// Checks that the topics that rfmd creates pass its own checks at the next start, whatever the broker defaults are, and
-// that they are as durable as the brokers allow.
+// Tests the topics that rfmd creates. They must pass rfmd's own start-up checks regardless of the broker defaults, and
+// must be as durable as the brokers allow.
 import KafkaTransport
 import Model
 import Rules
@@ -44,7 +44,8 @@ import Worker
         }
         #expect(durability("3", "1") == "3 min.insync.replicas=2")
         #expect(durability("5", "1") == "5 min.insync.replicas=2")
-        // With fewer replicas, writes would stall as soon as one replica is down, or permanently.
+        // With only two replicas, requiring two in sync would stall writes as soon as one is down. With a single
+        // replica, writes would stall permanently.
         #expect(durability("2", "1") == "-1 " && durability("1", "1") == "-1 ")
         #expect(durability("3", "2") == "-1 " && durability("3", "3") == "-1 ")
         #expect(TopicPreparation.withDurableReplication(topic, [:]).replicas == nil)

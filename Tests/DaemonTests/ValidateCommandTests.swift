@@ -1,5 +1,5 @@
-// Runs `rfmd validate` as a new user does: how it reads sample records, which configuration it suggests, and which
-// topics and ACLs it lists.
+// Runs `rfmd validate` as a new user would, and checks how it reads sample records, which configuration it suggests,
+// and which topics and ACLs it lists.
 import Foundation
 import TestSupport
 import Testing

@@ -1,5 +1,5 @@
-// Runs `rfmd validate` on records with portrait data (customer attributes, order dimensions and click actions), both
-// directly and through the intake (the mapping stage).
+// Runs `rfmd validate` on records with portrait data: customer attributes, order dimensions and click actions. The
+// records are read both directly and through the intake, which is the mapping stage.
 import Foundation
 import TestSupport
 import Testing

@@ -1,6 +1,7 @@
-// Tests the delivery of actions against a simulated receiver and clock. An action is an event with which a playbook (an
-// automated campaign) asks for a customer to be contacted. It belongs to a trial (one customer's entry into the
-// playbook) and an arm (a variant of the campaign), and is stale once it has expired or been withdrawn.
+// Tests the delivery of actions against a simulated receiver and clock. A playbook is an automated campaign, an arm is
+// one of its variants, and a trial is one customer's entry into the playbook. An action is an event that asks for a
+// customer to be contacted. Each action belongs to a trial and an arm, and becomes stale when it expires or is
+// withdrawn.
 import Foundation
 import HTTPClient
 import History
@@ -19,7 +20,7 @@ private func status(_ code: Int, _ body: String = "") -> (outcome: WebPool.Outco
 }
 
 extension SenderSimulation {
-    /// Returns a simulation that starts at midnight UTC, and whose destination receives the arm `coupon` of `win_back`.
+    /// Returns a simulation that starts at midnight UTC. Its destination receives the `coupon` arm of `win_back`.
     fileprivate static func forActions(_ kind: KindName = .webhook) throws -> SenderSimulation {
         let simulation = try SenderSimulation(kind: kind)
         simulation.destination.actions.routes = [.init(playbook: "win_back", arm: "coupon")]
@@ -27,7 +28,7 @@ extension SenderSimulation {
         return simulation
     }
 
-    /// Queues the action of trial n with the id n.
+    /// Queues the action for a trial. The event id is the trial number.
     fileprivate func due(
         _ trial: Int, of customer: String? = nil, arm: String = "coupon", expiresIn: Int64 = 72 * hour
     ) throws {
@@ -39,7 +40,7 @@ extension SenderSimulation {
             """)
     }
 
-    /// Queues the withdrawal of trial n with the id 1000 + n.
+    /// Queues the withdrawal for a trial. The event id is the trial number plus 1000.
     fileprivate func withdraw(_ trial: Int) throws {
         try read(1_000 + trial, "withdrawn", trial: trial, "c\(trial)", "coupon", #""reason":"ordered""#)
     }
@@ -56,7 +57,7 @@ extension SenderSimulation {
         try queue.append(entry.map { [$0] } ?? [], skipped: entry == nil ? 1 : 0, now: now)
     }
 
-    /// Returns the queue's counts that are not zero, apart from `read`, and checks that `read` is their sum.
+    /// Returns the queue's non-zero counts except `read`, and checks that they add up to `read`.
     fileprivate func states() throws -> [String: Int64] {
         let counts = try queue.counts()
         let states = QueueCounts.all.dropFirst().map { ($0.name, counts[keyPath: $0.count]) }.filter { $0.1 != 0 }
@@ -156,7 +157,7 @@ extension SenderSimulation {
         }
         for trial in 1...4 { try simulation.due(trial) }
         try simulation.run(for: 100)
-        // The crash loses the request of the fourth action.
+        // The request for the fourth action is lost in the crash.
         try simulation.restart()
         for trial in 1...4 { try simulation.withdraw(trial) }
         try simulation.run(for: minute)
@@ -212,7 +213,7 @@ extension SenderSimulation {
     }
 
     @Test(arguments: [KindName.klaviyo, .customerio, .segment, .braze])
-    func aMarketingSystemGetsAnEventDespiteAnotherRefusedConsent(kind: KindName) throws {
+    func aMarketingSystemGetsAnEventEvenIfAnUnrelatedConsentIsRefused(kind: KindName) throws {
         let simulation = try SenderSimulation.forActions(kind)
         let answer = """
             {"behind_ms":0,"shards":{"answering":1,"all":1},"unknown":[],\
@@ -250,7 +251,7 @@ extension SenderSimulation {
         #expect(try simulation.queue.deliveredActions().map(\.count) == [49])
     }
 
-    @Test func aQueueOfFormat1KeepsItsMessagesAndTakesActions() throws {
+    @Test func aFormat1QueueKeepsItsMessagesAndAcceptsActions() throws {
         let folder = try TemporaryFolder()
         let path = folder.url("old.db").path
         try Database(path).execute(

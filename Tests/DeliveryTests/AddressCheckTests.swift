@@ -1,4 +1,4 @@
-// Tests the checks of addresses and URLs as pure functions. Nothing here opens a socket or resolves a name.
+// Tests the address and URL checks as pure functions. Nothing here opens a socket or resolves a name.
 import HTTPClient
 import Testing
 
@@ -23,7 +23,7 @@ import Testing
         "127.0.0.1", "127.255.0.1", "::1", "10.1.2.3", "172.16.0.0", "172.31.255.255", "192.168.1.1", "100.64.0.0",
         "100.127.255.255", "100.100.100.201", "fc00::1", "fd00:ec2::253", "::ffff:10.0.0.1",
     ])
-    func localAddressTakesPlainHTTP(text: String) throws {
+    func localAddressAllowsPlainHTTP(text: String) throws {
         for isEncrypted in [false, true] { #expect(try problem(text, isEncrypted: isEncrypted) == nil) }
     }
 

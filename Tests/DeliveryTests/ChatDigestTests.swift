@@ -1,5 +1,5 @@
-// Tests the text of a chat digest (one message that summarises several events): its wording in both languages, events
-// that cancel each other out, summaries, and the escaping of customer ids.
+// Tests the text of a chat digest, which is a single message that summarises several events. Covers the wording in both
+// languages, events that cancel each other out, summaries, and the escaping of customer ids.
 import Testing
 
 @testable import Delivery

@@ -1,4 +1,4 @@
-// Builds the events, digests (messages that summarise several events) and requests for the tests of chat destinations.
+// Builds the events, digests and requests for the chat destination tests. A digest summarises several events.
 import HTTPClient
 import Intake
 import Testing
@@ -73,7 +73,7 @@ enum ChatSamples {
         return kind.request(for: try digest(events), to: destination, now: now)
     }
 
-    /// Parses a request's body, and returns the strings called `text` or `content` in their order.
+    /// Parses the request body and returns the values of all `text` and `content` fields, in order.
     static func texts(in request: WebPool.Request) -> [String] {
         func texts(_ node: Node) -> [String] {
             if node.isContainer { return node.children.flatMap(texts) }

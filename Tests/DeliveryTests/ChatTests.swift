@@ -30,7 +30,7 @@ private typealias S = ChatSamples
         #expect(body.hasPrefix(#"{"timestamp":"\#(seconds)","sign":"\#(sign)","msg_type":"text","#))
     }
 
-    @Test func bodiesHaveEachVendorsFormAndTheKeyword() throws {
+    @Test func bodiesUseTheVendorFormatAndContainTheKeyword() throws {
         func body(_ kind: KindName) throws -> String {
             var destination = S.destination(kind)
             (destination.keyword, destination.cockpitLink) = ("R&D", kind == .slack ? S.link : nil)
@@ -49,9 +49,9 @@ private typealias S = ChatSamples
     }
 
     @Test(arguments: [KindName.dingtalk, .wecom, .feishu, .slack])
-    func aLongDigestIsCutBetweenLines(kind: KindName) throws {
+    func aLongDigestIsTruncatedAtALineBreak(kind: KindName) throws {
         var destination = S.destination(kind, .zh)
-        // Only a long keyword brings a digest near 20,000 bytes.
+        // A digest can approach 20,000 bytes only if the keyword is long.
         let keyword = String(repeating: "词", count: kind == .dingtalk || kind == .feishu ? 6_000 : 2)
         destination.keyword = keyword
         destination.rungLabels = ["tier": ["high_value": String(repeating: "&", count: 60), "potential": "潜力😀"]]

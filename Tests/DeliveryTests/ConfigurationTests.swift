@@ -1,4 +1,4 @@
-// Tests the configuration of destinations: its values, its errors, and that no message shows a secret.
+// Tests how destinations are configured, which errors are reported, and that error messages never reveal a secret.
 import Delivery
 import Foundation
 import Rules
@@ -54,7 +54,7 @@ import Worker
         #expect(problems("destinations: [{ \(chat), events: [identity] }]").joined().contains("to a webhook"))
     }
 
-    @Test func aDestinationOfActionsGetsOtherEventsOnlyIfItAsks() throws {
+    @Test func anActionDestinationGetsOtherEventsOnlyOnRequest() throws {
         let configuration = try load(
             """
             contact: { quiet: "21:00-09:00" }
@@ -166,7 +166,7 @@ import Worker
         #expect(shown.hasSuffix("\n      - { kind: slak, name: a, url: *** }\n                ^"), "\(shown)")
     }
 
-    @Test func theNameAndTopicOfAlertsAreFreeUntilAlertsAreUsed() {
+    @Test func theAlertsNameAndTopicAreReservedOnlyIfAlertsAreEnabled() {
         for text in [
             "ladders: [{ name: alerts, rungs: [{ name: all }] }]\n", "outputs: { topics: { warnings: rfm.alerts } }\n",
         ] {

@@ -1,5 +1,5 @@
-// Tests how the sender looks up contacts (such as email addresses) in a simulated cockpit, the process that serves
-// customer data. Also tests that no contact is kept after its request.
+// Tests how the sender looks up contacts, such as email addresses, and that it keeps no contact after the request. The
+// lookups go to a simulated cockpit, which is the process that serves customer data.
 import Foundation
 import HTTPClient
 import History
@@ -12,10 +12,10 @@ import Testing
 private final class SimulatedCockpit {
     var isDown = false
     var status = 200
-    var behind: Int? = 0
+    var lagMilliseconds: Int? = 0
     var answeringShards = 2
     var attribute = "email"
-    /// The JSON of the contacts that replace the default address, by customer id.
+    /// Overrides for the default address, as JSON values keyed by customer id.
     var contacts: [String: String] = [:]
     var (unknown, pending, refusing): ([String], [String], [String]) = ([], [], [])
     private(set) var batchSizes: [Int] = []
@@ -45,7 +45,7 @@ private final class SimulatedCockpit {
                 """
         }
         let json = """
-            {"shards":{"all":2,"answering":\(answeringShards)},"behind_ms":\(behind?.description ?? "null"),\
+            {"shards":{"all":2,"answering":\(answeringShards)},"behind_ms":\(lagMilliseconds?.description ?? "null"),\
             "customers":[\(found.joined(separator: ","))],"unknown":\(unknown),"pending":\(pending)}
             """
         return (status, Array(json.utf8))
@@ -100,7 +100,7 @@ private func reasons(_ simulation: SenderSimulation) throws -> [String: String] 
         case "no cockpit answers": cockpit.isDown = true
         case "is loading": cockpit.status = 503
         case "HTTP 404": cockpit.status = 404
-        case "60 s behind": cockpit.behind = 60_000
+        case "60 s behind": cockpit.lagMilliseconds = 60_000
         case "a shard": cockpit.answeringShards = 1
         default: cockpit.attribute = "mail"
         }
@@ -111,7 +111,7 @@ private func reasons(_ simulation: SenderSimulation) throws -> [String: String] 
         #expect(try simulation.queue.counts().waiting == 6)
         #expect(simulation.requests.isEmpty && cockpit.batchSizes.count <= 101)
 
-        (cockpit.isDown, cockpit.status, cockpit.behind) = (false, 200, 0)
+        (cockpit.isDown, cockpit.status, cockpit.lagMilliseconds) = (false, 200, 0)
         (cockpit.answeringShards, cockpit.attribute) = (2, "email")
         try simulation.run(for: 3_000)
         #expect(try simulation.queue.counts().done == 6)
@@ -121,7 +121,7 @@ private func reasons(_ simulation: SenderSimulation) throws -> [String: String] 
 
     @Test func aMessageWaitsWhileTheCockpitLagsBehindItsEvent() throws {
         let cockpit = SimulatedCockpit()
-        (cockpit.behind, cockpit.unknown, cockpit.pending) = (3_000, ["c0"], ["c1"])
+        (cockpit.lagMilliseconds, cockpit.unknown, cockpit.pending) = (3_000, ["c0"], ["c1"])
         let simulation = try cockpit.simulation(.webhook)
         try simulation.add(0..<3, customers: 3)
         try simulation.run(for: 2_000)
@@ -150,7 +150,7 @@ private func reasons(_ simulation: SenderSimulation) throws -> [String: String] 
         #expect(simulation.bodies.last?.contains("Ann0@shop.example") == true)
     }
 
-    @Test func aMessageThatWaitedLongGetsTheNewAddress() throws {
+    @Test func aDelayedMessageGetsTheNewAddress() throws {
         let cockpit = SimulatedCockpit()
         let simulation = try cockpit.simulation(.webhook)
         simulation.destination.rate = 0.01
@@ -183,7 +183,7 @@ private func reasons(_ simulation: SenderSimulation) throws -> [String: String] 
     }
 
     @Test(arguments: [false, true])
-    func aDigestShowsEscapedNamesOrElseIDs(isDown: Bool) throws {
+    func aDigestShowsEscapedNamesAndFallsBackToIDs(isDown: Bool) throws {
         let cockpit = SimulatedCockpit()
         (cockpit.isDown, cockpit.contacts) = (isDown, ["c1": #""<@all> *Ann*\n""#, "c2": "null"])
         let simulation = try cockpit.simulation(.wecom)

@@ -15,7 +15,7 @@ import Worker
     private var queuePath: String { folder.url("erp.db").path }
     private var configuration: String { folder.url("rfmd.yaml").path }
 
-    /// The secret's file does not exist, because only `test` and the sender may need it.
+    /// The secret file deliberately does not exist. Only the sender and the `test` subcommand should need it.
     private static let erp = #"{ name: erp, kind: webhook, url: "http://127.0.0.1:1/", secrets: [{ file: /nowhere }] }"#
 
     init() throws {
@@ -142,7 +142,7 @@ import Worker
         #expect(result.status == 64 && result.errorText.contains(message), "\(result.errorText)")
     }
 
-    @Test func sampleReportsTheReceiversVerdict() throws {
+    @Test func theTestSubcommandReportsTheReceiversVerdict() throws {
         let receiver = try HTTPServer(at: try #require(ListenAddress("127.0.0.1:0")), .init(acceptsPosts: true)) {
             let isSample = String(decoding: $0.body, as: UTF8.self).contains("rfm.test.v1")
             return HTTPResponse($0.path == "/hook" && isSample ? 200 : 404, "no hook at \($0.path)")
@@ -197,10 +197,10 @@ import Worker
             [#"{"next_offsets":{"known":[9],"new":[7],"other":[5]}}"#]
             + (1...2_001).map { #"{"customer_id":"c.\#($0)","tier":"gold","recency":4}"# }
         let sync = ProfileSync(ladders: ["tier"], topics: ["known", "new"], now: 1_767_268_800_000)
-        let cut = Array(lines.joined(separator: "\n").utf8)
-        #expect(throws: CommandFailure.self) { try sync.add(cut, to: queue) }
+        let truncated = Array(lines.joined(separator: "\n").utf8)
+        #expect(throws: CommandFailure.self) { try sync.add(truncated, to: queue) }
         #expect(try queue.value(of: .syncedAt) == nil)
-        #expect(try sync.add(cut + Array("\n{\"end\":true,\"customers\":2001}\n".utf8), to: queue) == (2_001, 0))
+        #expect(try sync.add(truncated + Array("\n{\"end\":true,\"customers\":2001}\n".utf8), to: queue) == (2_001, 0))
         #expect(try queue.offsets() == [known: 3, new: 7])
         #expect(try queue.value(of: .syncedAt) == sync.now)
         #expect(try Set(messages(queue).map(\.id)).count == 2_001)

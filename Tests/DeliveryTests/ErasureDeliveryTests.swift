@@ -1,5 +1,5 @@
-// Tests what the sender (`rfmd deliver`, which passes events on to other systems) sends and stores about customers who
-// are erased or merged. `marker` is the id of the erased customer, chosen so that it can be searched for in files.
+// Tests what the sender transmits and stores about erased or merged customers. The sender is `rfmd deliver`, which
+// forwards events to other systems. `marker` is the erased customer's id, chosen to be easy to search for in files.
 import Foundation
 import HTTPClient
 import HTTPServer
@@ -16,7 +16,8 @@ private let (marker, day): (String, Int64) = ("marker-7f3a", 86_400_000)
 private final class ErasureFixture {
     let simulation: SenderSimulation
     var known = KnownErasures(ErasurePolicy(within: 30 * day))
-    /// The time at which the sender last read the list of erased ids. If it is nil, the list is always up to date.
+    /// The time at which the sender last read the list of erased ids. A nil value means that the list is always up to
+    /// date.
     var listReadAt: Int64?
 
     init(_ kind: KindName = .webhook) throws {
@@ -61,8 +62,7 @@ private final class ErasureFixture {
         }
     }
 
-    /// Returns the number of queued messages in each state, leaving out zeros. It also checks that they add up to the
-    /// number of messages read.
+    /// Returns the non-zero message counts by state, and checks that they add up to the number of messages read.
     func states() throws -> [String: Int64] {
         let counts = try simulation.queue.counts()
         let states = QueueCounts.all.dropFirst().map { ($0.name, counts[keyPath: $0.count]) }.filter { $0.1 != 0 }

@@ -1,4 +1,4 @@
-// Tests the requests to Klaviyo, Customer.io, Segment and Braze, and the verdicts on their responses.
+// Tests the requests to Klaviyo, Customer.io, Segment and Braze, and how their responses are classified.
 import Delivery
 import HTTPClient
 import Testing
@@ -127,7 +127,7 @@ private struct BuiltRequest {
         ("http://localhost/", "http://localhost/v1/batch"), ("http://localhost/v1", "http://localhost/v1/batch"),
         ("http://localhost/api/public/apps/batch/", "http://localhost/api/public/apps/batch"),
     ])
-    func segmentServesCompatibleSystems(url: String, expected: String) throws {
+    func segmentSupportsCompatibleSystems(url: String, expected: String) throws {
         let built = try BuiltRequest(.segment, [change()], url: url, key: "Basic YTpi")
         #expect(built.url == expected)
         #expect(built.headers["Authorization"] == "Basic YTpi")
@@ -197,21 +197,21 @@ private struct BuiltRequest {
         }
     }
 
-    @Test(arguments: marketingKinds) func aRequestHoldsOneSortOfMessage(kind: KindName) throws {
+    @Test(arguments: marketingKinds) func aRequestHoldsOneKindOfMessage(kind: KindName) throws {
         let unreadable = Message(number: 9, id: "x", body: [])
         #expect(try BuiltRequest(kind, [change(), synced, unreadable, change()]).included == [0, 3])
         #expect(try BuiltRequest(kind, [synced, change(), change(sendsEvent: false)]).included == [0, 2])
         #expect(try BuiltRequest(kind, [unreadable, change()]).included == [0])
     }
 
-    @Test func batchesKeepToTheLimitsInCount() throws {
+    @Test func batchesRespectTheCountLimit() throws {
         #expect(try BuiltRequest(.braze, Array(repeating: change(), count: 60)).included == Array(0..<25))
         #expect(try BuiltRequest(.braze, Array(repeating: synced, count: 60)).included == Array(0..<50))
         #expect(try BuiltRequest(.klaviyo, Array(repeating: change(), count: 1_001)).included == Array(0..<1_000))
     }
 
     @Test(arguments: zip(marketingKinds, [5_000_000, 500_000, 500_000, 4_000_000]))
-    func batchesKeepToTheLimitsInBytes(kind: KindName, limit: Int) throws {
+    func batchesRespectTheSizeLimit(kind: KindName, limit: Int) throws {
         let large = change(customer: String(repeating: "客", count: limit / 30), sendsEvent: false)
         let built = try BuiltRequest(kind, Array(repeating: large, count: 11))
         #expect(built.included == Array(0..<9))
@@ -246,11 +246,11 @@ private struct BuiltRequest {
         #expect(verdict(.segment, 204) == .done())
     }
 
-    @Test func aWrongWriteKeyRefusesNoMessage() {
+    @Test func aWrongWriteKeyIsAMisconfiguration() {
         #expect(verdict(.segment, 400, "Invalid Write Key") == .misconfigured("HTTP 400: Invalid Write Key"))
     }
 
-    @Test func customerIOErrorsNameTheMessageOfEitherOperation() {
+    @Test func customerIOErrorsInEitherOperationMapToTheirMessage() {
         let body = """
             {"errors":[{"batch_index":1,"reason":"invalid","field":"id","message":"too long"},\
             {"batch_index":4,"reason":"again"},{"batch_index":5,"reason":"required"}]}
@@ -262,7 +262,7 @@ private struct BuiltRequest {
         #expect(verdict(.customerio, 207, "<html>") == .unknown("HTTP 207: <html>"))
     }
 
-    @Test func brazeErrorsNameTheMessageOfEitherList() {
+    @Test func brazeErrorsInEitherListMapToTheirMessage() {
         #expect(verdict(.braze, 201, #"{"message":"success"}"#) == .done())
         #expect(verdict(.braze, 202, #"{"message":"queued"}"#) == .done())
         let body = """
@@ -275,11 +275,11 @@ private struct BuiltRequest {
     }
 
     @Test func brazeLeavesUnclearResponsesInDoubt() {
-        let unplaced = #"{"message":"success","errors":[{"type":"a"}]}"#
-        for body in ["<html>", "{}", "[]", #"{"message":"hello"}"#, unplaced] {
+        let errorWithoutIndex = #"{"message":"success","errors":[{"type":"a"}]}"#
+        for body in ["<html>", "{}", "[]", #"{"message":"hello"}"#, errorWithoutIndex] {
             #expect(verdict(.braze, 200, body) == .unknown("HTTP 200: \(body)"))
         }
-        #expect(verdict(.braze, 200, unplaced, count: 1) == .done(refused: [0: "a"]))
+        #expect(verdict(.braze, 200, errorWithoutIndex, count: 1) == .done(refused: [0: "a"]))
     }
 
     @Test func brazeWaitsUntilItsRateLimitResets() {

@@ -9,14 +9,14 @@ import Testing
         Pace(rate: rate, concurrency: 4, notBefore: 0, isGone: false, now: 0)
     }
 
-    @Test func requestsKeepToTheRateAndTheConcurrency() {
+    @Test func requestsRespectTheRateAndConcurrencyLimits() {
         var pace = makePace(rate: 10)
         pace.didStart(now: 5_000)
         #expect(pace.wait(inFlight: 3, now: 5_010) == 100)
         #expect(pace.wait(inFlight: 4, now: 9_000) == nil)
     }
 
-    @Test func retryAfterIsKeptBetweenASecondAndAnHour() {
+    @Test func retryAfterIsClampedBetweenASecondAndAnHour() {
         for (retryAfter, expected) in [(nil, 60_000), (0, 1_000), (7_000, 7_000), (9_000_000, 3_600_000)]
             as [(Int64?, Int64)]
         {
@@ -41,7 +41,7 @@ import Testing
         #expect(pace.pause == .failing("silent"))
     }
 
-    @Test func probesAreSingleAndBackOffUntilOneSucceeds() {
+    @Test func probesAreSentOneAtATimeAndBackOffUntilOneSucceeds() {
         for (verdict, first, longest) in [
             (.unavailable("down"), 1_000, 300_000), (.misconfigured("key"), 60_000, 3_600_000),
         ]
@@ -55,13 +55,13 @@ import Testing
             }
             #expect(pace.wait(inFlight: 1, now: longest) == nil)
             pace.record(.done(), customerHashes: [1], wasProbe: false, now: 0)
-            #expect(pace.pause != nil, "a request from before the pause must not end it")
+            #expect(pace.pause != nil, "a request sent before the pause must not end the pause")
             pace.record(.done(), customerHashes: [1], wasProbe: true, now: 0)
             #expect(pace.wait(inFlight: 3, now: 0) == 0)
         }
     }
 
-    @Test func aMessagesDelayDoublesToTenMinutes() {
+    @Test func theRetryDelayDoublesUpToTenMinutes() {
         #expect([1, 2, 3, 1_000].map { Pace.delay(afterAttempt: $0, jitter: 0.5) } == [1_000, 2_000, 4_000, 600_000])
         #expect(Pace.delay(afterAttempt: 1, jitter: 0) == 800)
     }

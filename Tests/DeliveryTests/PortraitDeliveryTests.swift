@@ -1,5 +1,5 @@
-// Tests how tags, consents and the alerts about portraits reach chats and marketing systems, and their configuration. A
-// portrait is a customer's attributes, tags and preferences.
+// Tests how tags, consents and portrait alerts are delivered to chats and marketing systems, and how that delivery is
+// configured. A portrait is a customer's attributes, tags and preferences.
 import Foundation
 import HTTPClient
 import History

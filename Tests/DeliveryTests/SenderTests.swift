@@ -8,7 +8,8 @@ import Testing
 
 @testable import Delivery
 
-/// A webhook destination whose time passes only while the sender waits. The event with the number n has the id "n".
+/// Simulates a destination, which is a webhook by default. The clock advances only while the sender waits. Event number
+/// n has the id "n".
 final class SenderSimulation {
     var now: Int64 = 1_767_225_600_000
     var respond: (_ number: Int) -> (outcome: WebPool.Outcome, delay: Int64) = { _ in (status(200), 10) }
@@ -22,7 +23,7 @@ final class SenderSimulation {
     var destination: Destination
     var lookup: ContactLookup?
     var erasures: (() -> KnownErasures)?
-    /// Returns the time up to which the topic of actions has been read, given the present time.
+    /// Given the current time, returns the time up to which the actions topic has been read.
     var actionsReadAt: (Int64) -> Int64? = { $0 }
     private(set) var pauses = 0
     private var inFlight: [(tag: Int, outcome: WebPool.Outcome, end: Int64)] = []
@@ -35,7 +36,7 @@ final class SenderSimulation {
         try restart()
     }
 
-    /// Drops the sender and its requests in flight, as a crash does.
+    /// Discards the sender and its in-flight requests, as a crash would, and starts a new sender.
     func restart() throws {
         inFlight = []
         sender = try Sender(
@@ -47,7 +48,7 @@ final class SenderSimulation {
             })
     }
 
-    /// Keeps the sender from retaining the simulation, whose folder would then never be removed.
+    /// Prevents the sender from retaining the simulation. Otherwise the temporary folder would never be removed.
     private final class Link: Transport {
         private unowned let target: SenderSimulation
         init(_ target: SenderSimulation) { self.target = target }
@@ -248,7 +249,7 @@ private func parsedEvent(id: String = "1", type: String = "rfm.tier.changed.v1",
         #expect(try simulation.queue.counts().done == 100)
     }
 
-    @Test func eachListOfAFilterAppliesOnlyToEventsWithItsSubject() throws {
+    @Test func eachFilterListAppliesOnlyToRelevantEvents() throws {
         let change = try parsedEvent(
             #""customer_id":"c","from":"high","to":"lost","rule":{"ladder":"tier"},"cause":{"kind":"version"}"#
         ).0

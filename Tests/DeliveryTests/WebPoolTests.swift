@@ -6,9 +6,9 @@ import TestSupport
 import Testing
 
 @Suite struct WebPoolTests {
-    /// A running pool_server.py.
+    /// A running instance of `pool_server.py`.
     private final class Server {
-        struct Seen: Decodable {
+        struct ReceivedRequest: Decodable {
             var line: String
             /// The client's port, which identifies the connection.
             var port: Int
@@ -19,7 +19,8 @@ import Testing
         private let child: BackgroundProcess
         private(set) var url = ""
 
-        /// Starts the server. With `certifiedFor`, it uses TLS with a self-signed certificate for that IP address.
+        /// Starts the server. If `address` is given, the server uses TLS with a self-signed certificate for that IP
+        /// address.
         init(certifiedFor address: String? = nil) throws {
             folder = try TemporaryFolder()
             let files = address == nil ? [] : [folder.url("certificate").path, folder.url("key").path]
@@ -49,7 +50,9 @@ import Testing
             ((try? String(contentsOf: folder.url("log"), encoding: .utf8)) ?? "").split(separator: "\n")
         }
 
-        var seen: [Seen] { lines.compactMap { try? JSONDecoder().decode(Seen.self, from: Data($0.utf8)) } }
+        var received: [ReceivedRequest] {
+            lines.compactMap { try? JSONDecoder().decode(ReceivedRequest.self, from: Data($0.utf8)) }
+        }
     }
 
     private func pool(_ change: (inout WebPool.Options) -> Void = { _ in }) -> WebPool {
@@ -82,33 +85,33 @@ import Testing
             }
             #expect(bodies == Dictionary(uniqueKeysWithValues: tags.map { ($0, [UInt8($0)]) }))
         }
-        #expect(server.seen.count == 24)
-        #expect(Set(server.seen.map(\.port)).count <= 8)
+        #expect(server.received.count == 24)
+        #expect(Set(server.received.map(\.port)).count <= 8)
     }
 
     @Test func headersBelongToOneRequest() throws {
         let (server, pool) = (try Server(), pool())
         _ = try post(pool, "\(server.url)/echo", headers: [("X-One", "a b"), ("X-Empty", "")])
         _ = try post(pool, "\(server.url)/echo")
-        #expect(server.seen.map(\.line) == ["POST /echo HTTP/1.1", "POST /echo HTTP/1.1"])
-        #expect(server.seen.map { $0.headers["x-one"] } == ["a b", nil])
-        #expect(server.seen.map { $0.headers["x-empty"] } == ["", nil])
+        #expect(server.received.map(\.line) == ["POST /echo HTTP/1.1", "POST /echo HTTP/1.1"])
+        #expect(server.received.map { $0.headers["x-one"] } == ["a b", nil])
+        #expect(server.received.map { $0.headers["x-empty"] } == ["", nil])
     }
 
-    @Test func headerCannotAddALine() throws {
+    @Test func headerCannotInjectALine() throws {
         let (server, pool) = (try Server(), pool())
         for header in [("A", "b\r\nC: d"), ("A", "b\n"), ("A", "b\0c"), ("A\r\nC", "d"), ("A: b", "c"), ("", "a")] {
             #expect(try post(pool, "\(server.url)/echo", headers: [header]).name == "forbidden")
         }
         #expect(try post(pool, "\(server.url)/echo").name == "200")
-        #expect(server.seen.count == 1)
+        #expect(server.received.count == 1)
     }
 
-    @Test func largeRequestDoesNotWaitAndLargeResponseIsCut() throws {
+    @Test func largeRequestDoesNotWaitAndLargeResponseIsTruncated() throws {
         let (server, pool) = (try Server(), pool())
         let outcome = try post(pool, "\(server.url)/echo", String(repeating: "x", count: 3 << 20))
         #expect(outcome.name == "200" && outcome.response?.body.count == 1 << 20)
-        #expect(server.seen.map { $0.headers["expect"] } == [nil])
+        #expect(server.received.map { $0.headers["expect"] } == [nil])
         #expect(try post(pool, "\(server.url)/drop").name == "unanswered")
     }
 
@@ -116,29 +119,29 @@ import Testing
         let server = try Server()
         let pool = pool { if action == "stall" { $0.timeoutMilliseconds = 1_000 } }
         #expect(try post(pool, "\(server.url)/\(action)").name == "unanswered")
-        try wait(for: "the request") { server.seen.count == 1 }
+        try wait(for: "the request") { server.received.count == 1 }
     }
 
-    /// The server dies on the second request. libcurl repeats it on a new connection, and reports only that this
-    /// connection was refused. The request must still not count as unsent.
-    @Test func refusedConnectionIsNotSentUnlessAnEarlierOneCarriedTheRequest() throws {
+    /// The server dies on the second request. libcurl retries the request on a new connection, and reports only that
+    /// the new connection was refused. The request must still count as sent.
+    @Test func refusedConnectionMeansUnsentOnlyOnTheFirstAttempt() throws {
         let (server, pool) = (try Server(), pool())
         #expect(try post(pool, "\(server.url)/echo").name == "200")
         #expect(try post(pool, "\(server.url)/die").name == "unanswered")
         #expect(try post(pool, "\(server.url)/echo").name == "notSent")
     }
 
-    @Test(arguments: [false, true]) func requestIsRepeatedOnlyWithReuse(reuses: Bool) throws {
+    @Test(arguments: [false, true]) func requestIsRetriedOnlyOnAReusedConnection(reuses: Bool) throws {
         let (server, pool) = (try Server(), pool { $0.reusesConnections = reuses })
         #expect(try post(pool, "\(server.url)/echo").name == "200")
         #expect(try post(pool, "\(server.url)/drop").name == "unanswered")
-        #expect(server.seen.count == (reuses ? 3 : 2))
+        #expect(server.received.count == (reuses ? 3 : 2))
     }
 
     @Test func redirectIsNotFollowed() throws {
         let server = try Server()
         #expect(try post(pool(), "\(server.url)/redirect").name == "307")
-        #expect(server.seen.count == 1)
+        #expect(server.received.count == 1)
     }
 
     @Test func retryAfterIsReadAsSecondsAndAsADate() throws {
@@ -162,19 +165,19 @@ import Testing
         #expect(try post(pool { $0.certificates = server.certificate + "x" }, "\(server.url)/echo").name == "forbidden")
         #expect(try post(pool { $0.certificates = other.certificate }, "\(other.url)/echo").name == "forbidden")
         #expect(try post(pool { $0.certificates = server.certificate }, "\(server.url)/echo").name == "200")
-        #expect(server.seen.count == 1 && other.seen.isEmpty)
+        #expect(server.received.count == 1 && other.received.isEmpty)
     }
 
     @Test func configuredProxyCarriesTheRequest() throws {
         let (server, proxy) = (try Server(), try Server())
         #expect(try post(pool { $0.proxy = proxy.url }, "\(server.url)/echo").name == "200")
-        #expect(proxy.seen.map(\.line) == ["POST \(server.url)/echo HTTP/1.1"] && server.seen.isEmpty)
+        #expect(proxy.received.map(\.line) == ["POST \(server.url)/echo HTTP/1.1"] && server.received.isEmpty)
     }
 
     @Test func otherSchemeIsForbidden() throws {
         let server = try Server()
         #expect(try post(pool(), server.url.replacing("http", with: "ftp")).name == "forbidden")
-        #expect(server.seen.isEmpty)
+        #expect(server.received.isEmpty)
     }
 
     /// Without the wakeups, these polls would never return.
@@ -193,7 +196,7 @@ import Testing
 extension WebPool.Outcome {
     fileprivate var response: WebPool.Response? { if case .response(let response) = self { response } else { nil } }
 
-    /// The status of a response, or the name of the case.
+    /// The HTTP status if there was a response, and otherwise the name of the case.
     fileprivate var name: String {
         switch self {
         case .response(let response): "\(response.status)"

@@ -1,4 +1,4 @@
-// Tests the kind `webhook` against a Standard Webhooks vector that the official library accepts.
+// Tests `webhook` destinations against a Standard Webhooks test vector that the official library accepts.
 import Delivery
 import HTTPClient
 import Testing

@@ -1,4 +1,4 @@
-// Tests the receiver's check of a webhook signature against a known signature.
+// Tests receiver-side verification of webhooks, using a known signature.
 import Delivery
 import Testing
 

@@ -1,4 +1,4 @@
-// Runs `rfmd demo` as a user does, end to end through the embedded broker, and checks its summary.
+// Runs `rfmd demo` as a user would, end to end through the embedded broker, and checks its summary.
 import Foundation
 import TestSupport
 import Testing
@@ -15,7 +15,7 @@ import Testing
         #expect(summary["warnings", default: 0] > 0)
     }
 
-    /// With `--stay`, the cockpit (the web dashboard) shows the demo's shop, including its history and its delivery
+    /// With `--stay`, the web dashboard (cockpit) shows the demo's shop, including its history and its delivery
     /// destination. The shop has enough history to fit a churn model.
     @Test func demoShowsItsShopInTheCockpit() throws {
         let folder = try TemporaryFolder()
@@ -28,9 +28,9 @@ import Testing
         }
         let output = try String(contentsOf: log, encoding: .utf8)
         let link = try firstLink(in: output)
-        #expect(output.components(separatedBy: link).count == 3, "the link is printed again at the end: \(output)")
+        #expect(output.components(separatedBy: link).count == 3, "expected the link again at the end: \(output)")
         #expect(output.contains(#/fitted on \d+ customers: churn_risk looks \d+ days ahead/#), "\(output)")
-        // Only a daemon that has applied the fitted model emits a risk.
+        // The daemon emits a churn risk only after it has applied the fitted model.
         #expect(output.contains(#/: warning \w+, \w+, risk \d+ %/#), "\(output)")
         #expect(output.contains(#/downgrades +[1-9]\d* announced/#), "\(output)")
         let script = """
@@ -54,15 +54,15 @@ import Testing
             """
         let run = try Command.run("python3", ["-c", script, link])
         #expect(run.outputText == "5 True demo\ndemo-receiver ok True 0\n", "\(run.errorText)")
-        try wait(for: "three receipts of the webhook receiver") {
+        try wait(for: "the webhook receiver to log three requests") {
             try String(contentsOf: log, encoding: .utf8).components(separatedBy: ", signature verified\n").count == 4
         }
         demo.signal(SIGINT)
         #expect(try demo.waitForExit() == 0)
     }
 
-    /// A browser outside a container reaches the page under an IP address that the demo cannot know.
-    @Test func listenServesTheLinkUnderAnyIPAddressAndKeepsItsPort() throws {
+    /// A browser outside a container reaches the page through an IP address that the demo cannot know.
+    @Test func listenServesTheLinkAtAnyIPAddressAndKeepsItsPort() throws {
         let folder = try TemporaryFolder()
         let log = folder.url("log")
         let demo = try BackgroundProcess(

@@ -8,8 +8,8 @@ import Testing
 @Suite struct DemoShopTests {
     private static let watched = ["rfm.tier-changes", "rfm.churn-warnings"]
 
-    /// Reads every record of a topic with its partition, offset, key, value and timestamp. It shares no code with the
-    /// demo.
+    /// Reads every record of a topic with its partition, offset, key, value and timestamp. This reader shares no code
+    /// with the demo.
     private struct Reader {
         struct Message: Equatable {
             var partition: Int32

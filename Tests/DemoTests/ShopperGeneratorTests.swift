@@ -46,7 +46,7 @@ import Testing
     /// Fits the `adaptive` preset to the 200 days of the default demo, and checks the customers on the last day.
     @Test func theLastDayHasCustomersInEverySegmentAndSteadyChurn() throws {
         let records = days(200)
-        #expect(records.count < 30_000, "an unoptimised build must keep up")
+        #expect(records.count < 30_000, "expected few enough records for an unoptimised build to keep up")
         let folder = try TemporaryFolder()
         let (events, fit, state) = (folder.url("events.ndjson"), folder.url("fit.yaml"), folder.url("end.snapshot"))
         try Data(records.flatMap { $0.value + [0x0A] }).write(to: events)
@@ -61,7 +61,8 @@ import Testing
         _ = try rfmd("fit", events.path, "--output", fit.path)
         let changes = try rfmd("replay", events.path, "--fit", fit.path, "--state", state.path)
 
-        // About as many customers are lost in the last 30 days as in the 30 before, so there is no churn alert.
+        // The number of customers lost in the last 30 days is about the same as in the previous 30, so there is no
+        // churn alert.
         let tierChanges = changes.split(separator: "\n").filter { $0.contains("rfm.tier.changed.v1") }
         let lossDays = tierChanges.filter { $0.contains(#""to":"lost""#) }.compactMap { line in
             line.firstMatch(of: #/"decided_at":"([\d-]{10})/#).map { String($0.1) }
@@ -75,7 +76,7 @@ import Testing
         let recencies = [(0, 7), (8, 30), (31, 60), (61, 90), (91, 180), (181, 200)].map {
             "recency >= \($0.0) && recency <= \($0.1)"
         }
-        // The follow-up list names the most severe warning of each customer who is not lost.
+        // The follow-up list shows the most severe warning of each customer who is not lost.
         let followUps = [
             #"warned("slipping") && !warned("overdue")"#, #"warned("overdue") && !warned("leaving")"#,
             #"warned("leaving")"#,

@@ -1,6 +1,6 @@
-// Tests delayed downgrades on a ladder (an ordered list of customer segments, called rungs). A margin loosens the
-// thresholds of the customer's current rung, and a grace period postpones the move. Also tests which cause the final
-// move reports, and whether it is muted (emits no event).
+// Tests delayed downgrades on a ladder, which is an ordered list of customer segments called rungs. A margin loosens
+// the thresholds of the customer's current rung, and a grace period postpones the move. Also tests which cause the
+// final move reports, and whether that move is muted, meaning that it emits no event.
 import Model
 import Rules
 import Testing
@@ -8,8 +8,8 @@ import Testing
 @testable import Engine
 
 @Suite struct DowngradeTests {
-    /// `lifecycle` and `fallen` follow the tier, and `mood` follows the lifecycle. `pace` and `slow` do not, but change
-    /// on day 40, when the grace periods of these tests end.
+    /// `lifecycle` and `fallen` depend on the tier, and `mood` depends on the lifecycle. `pace` and `slow` are
+    /// independent of the tier, but they change on day 40, which is when the grace periods in these tests end.
     private func rules(meanSpend: Int64 = 100, grace: Int64 = 30) throws -> Ruleset {
         try Ruleset(
             [
@@ -63,11 +63,12 @@ import Testing
         #expect(try engine.advance(to: 70) == [])
     }
 
-    /// When the engine is restored from a snapshot. A sweep is the re-evaluation of all customers under new rules.
+    /// The point at which the test restores the engine from a snapshot. A sweep is the re-evaluation of all customers
+    /// under new rules.
     enum Restore: CaseIterable { case never, duringSweep, duringGrace }
 
     @Test(arguments: Restore.allCases)
-    func aDowngradeThatAFitStartedEndsWithItsCause(restore: Restore) throws {
+    func aDowngradeStartedByAFitKeepsItsCause(restore: Restore) throws {
         var engine = try goldEngine()
         let (old, new) = (engine.rules, try rules(meanSpend: 150))
         try engine.advance(to: 10)
@@ -79,7 +80,7 @@ import Testing
     }
 
     @Test(arguments: Restore.allCases)
-    func aDowngradeThatBackfillStartedStaysMuted(restore: Restore) throws {
+    func aDowngradeStartedByBackfillStaysMuted(restore: Restore) throws {
         var engine = try goldEngine()
         #expect(try refund(engine, mute: .backfill) == [])
         if restore == .duringGrace { engine = try engine.restored(rules: engine.rules) }
@@ -95,7 +96,7 @@ import Testing
     }
 
     /// The pending downgrade was announced before the rebuild, so the end of the grace period must be emitted too.
-    @Test func aDowngradeThatARebuildRepeatsIsNotMuted() throws {
+    @Test func aDowngradeRepeatedByARebuildIsNotMuted() throws {
         let engine = try goldEngine()
         #expect(try refund(engine, mute: .rebuild) == [])
         #expect(try engine.advance(to: 100) == downgrade(cause: "deadline"))

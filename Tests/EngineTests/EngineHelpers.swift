@@ -1,5 +1,5 @@
-// Helpers for calling the engine from tests. They use strings instead of bytes and turn effects (the engine's
-// decisions) into comparable values.
+// Helpers for calling the engine from tests. They use strings instead of bytes and convert the engine's decisions
+// (effects) into comparable values.
 import Engine
 import Model
 import Rules
@@ -69,7 +69,7 @@ extension Engine {
         return changes
     }
 
-    /// Returns a copy made by taking a snapshot in chunks of `limit` bytes and restoring the chunks in reverse order.
+    /// Copies the engine by taking a snapshot in chunks of `limit` bytes and restoring the chunks in reverse order.
     func restored(rules: Ruleset, oldRules: Ruleset? = nil, limits: StateLimits? = nil, limit: Int = 200) throws
         -> Engine
     {

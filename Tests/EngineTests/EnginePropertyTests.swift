@@ -81,7 +81,7 @@ import Testing
         var copy = Engine(rules: rules, hashKey: UInt64(seed))
         var clock: Int64 = random.one(in: 2) ? 1_772_000_000_000 : 1_793_000_000_000
         var sent: [Event] = []
-        // Only the copy gets prefetch hints. They must change nothing, whichever customer comes next.
+        // Only the copy gets prefetch hints. The hints must have no effect, regardless of which customer comes next.
         var prefetchRandom = RandomSource(seed: UInt64(seed) + 1_000)
         for step in 0..<60 {
             for _ in 0..<prefetchRandom.int(0...40) {
@@ -123,8 +123,8 @@ import Testing
         }
     }
 
-    /// Compares changes with a tolerance of one millisecond, because the time at which a decaying feature crosses its
-    /// threshold, and any time derived from it, may differ by that much.
+    /// Compares changes with a tolerance of one millisecond. The two implementations may differ by that much on when a
+    /// decaying feature crosses its threshold, and on any time derived from that crossing.
     private static func areSame(_ found: [Change], _ expected: [Change]) -> Bool {
         guard found.count == expected.count else { return false }
         return zip(found, expected).allSatisfy { a, b in

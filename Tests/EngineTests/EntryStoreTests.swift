@@ -1,6 +1,6 @@
-// Tests that the store returns a customer's entries unchanged, whether they are packed or not, few or many, and
-// regardless of the other customers in the store. An entry is one element of a customer's state, such as an order, a
-// refund or a warning. Packing stores it in a smaller form.
+// Tests that the store returns a customer's entries unchanged, regardless of packing, of the number of entries and of
+// the other customers in the store. An entry is one element of a customer's state, such as an order, a refund or a
+// warning. Packing stores an entry in a more compact form.
 import Model
 import TestSupport
 import Testing

@@ -1,6 +1,6 @@
-// Tests warnings that depend on a fit (a churn model and statistics learned from the shop): their timers, that the
-// first fit raises them without emitting events, and that each is raised only once per silence. A silence lasts until
-// the customer orders on a later day.
+// Tests warnings that depend on a fit, which is a churn model plus statistics learned from the shop. Their timers must
+// fire on time, the first fit must raise them without emitting events, and each must be raised only once per silence. A
+// silence lasts until the customer orders on a later day.
 import Engine
 import Model
 import Rules
@@ -54,7 +54,7 @@ import Testing
         #expect(CustomerReader(restored).withCustomer(0) { $0.warnings } == ["risky"])
     }
 
-    /// With an intercept of 1 the risk reaches 0.5 on day 33, and with 0 on day 158.
+    /// The risk reaches 0.5 on day 33 if the intercept is 1, and on day 158 if the intercept is 0.
     @Test func aRefitRaisesAWarningOnlyOnceInASilence() throws {
         var engine = try engine(rules(.reference()))
         let (harsh, mild) = (try rules(.reference(intercept: 1)), try rules(.reference(intercept: 0)))
@@ -64,7 +64,7 @@ import Testing
         #expect(try engine.install(harsh, on: 60) == [])
         #expect(try engine.install(mild, on: 70) == [])
         #expect(try engine.advance(to: 200) == [])
-        // A late order from the day of the last one does not end the silence.
+        // A late order that is dated on the same day as the last order does not end the silence.
         #expect(try engine.buy(1, on: 0, id: "late") == [])
         #expect(try engine.buy(40, on: 201) == [])
         #expect(try engine.advance(to: 900).count { $0.hasSuffix("deadline: raised risky low") } == 1)

@@ -1,5 +1,5 @@
-// Tests holds: an unpaid, cancelled or fully refunded order shows that the customer is still active, so it postpones
-// warnings and moves to a lower rung (segment) for a while. Also tests what a refund does to `idle`.
+// Tests holds. An unpaid, cancelled or fully refunded order shows that the customer is still active, so warnings and
+// downgrades to a lower rung (segment) are postponed for a while. Also tests how a refund affects `idle`.
 import Model
 import Rules
 import Testing
@@ -42,7 +42,7 @@ import Testing
         #expect(reader.holdEnd(of: 0, warning: 0, reader.features(0)) == time(ofDay: 49))
         #expect(reader.nextRungChange(of: 0, on: 0, before: .max)?.at == time(ofDay: 49))
         let expected = ["day 49, deadline: tier active -> lost", "day 49, deadline: raised late low"]
-        #expect(try engine.isolatedCopy(0).advance(to: 200) == expected, "the order survives a snapshot")
+        #expect(try engine.isolatedCopy(0).advance(to: 200) == expected, "the order must survive a snapshot")
         #expect(try engine.advance(to: 200) == expected)
     }
 
@@ -58,7 +58,7 @@ import Testing
             try engine.advance(to: 200) == ["day 65, x: tier gold -> active", "day 85, deadline: tier active -> lost"])
     }
 
-    @Test func anUnpaidOrderUpgradesNobodyAndCreatesNobody() throws {
+    @Test func anUnpaidOrderNeitherUpgradesNorCreatesACustomer() throws {
         let empty = Engine(rules: try rules(), hashKey: 1)
         try apply(.pendingOrder, "p", on: 1, to: empty)
         #expect(empty.customerCount == 0 && empty.clock == nil)
@@ -96,14 +96,14 @@ import Testing
             ])
     }
 
-    @Test func rulesWithoutAHoldEndItAndForgetTheOrder() throws {
+    @Test func removingTheHoldFromTheRulesEndsItAndDropsTheOrder() throws {
         let engine = try engine(try rules())
         try apply(.pendingOrder, "p", on: 19, to: engine)
         #expect(
             try engine.install(try rules(hold: 0), on: 35) == [
                 "day 35, version: tier active -> lost", "day 35, version: raised late low",
             ])
-        #expect(engine.table.row(0).pointee.entryCount == 2, "only the order and the warning are left")
+        #expect(engine.table.row(0).pointee.entryCount == 2, "expected only the order and the warning")
     }
 
     @Test func aFirstOrderReplacesTheTimeOfItsEarlyRefund() throws {

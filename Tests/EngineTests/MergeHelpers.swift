@@ -1,6 +1,6 @@
-// The rules, events and helper methods that the tests of merging and erasing customers share. A merge has three steps:
-// `leave` removes the old id and returns its state, `suspend` stops the evaluation of rules for the surviving id, and
-// `join` adds the state to the surviving id.
+// Rules, events and helper methods shared by the customer merge and erasure tests. A merge has three steps: `leave`
+// removes the old id and returns its state, `suspend` pauses rule evaluation for the surviving id, and `join` adds the
+// state to the surviving id.
 import Model
 import Rules
 
@@ -85,13 +85,13 @@ extension Engine {
         }
     }
 
-    /// Merges the customer "a" of another engine into this engine's customer "b".
+    /// Merges customer "a" from another engine into customer "b" of this engine.
     func absorb(_ other: Engine, on day: Int64? = nil) {
         suspend("b", on: day)
         join("b", other.leave("a"))
     }
 
-    /// Fires the timers up to a day, and returns all effects since the last call.
+    /// Fires all timers that are due by `day`, and returns all effects since the last call.
     @discardableResult
     func summaries(upTo day: Int64? = nil) throws -> [String] {
         repeat { finishSlice(advancingTo: day.map { time(ofDay: $0) }) } while !isSettled

@@ -1,6 +1,6 @@
-// Tests merging a customer of one engine into a customer of another, the survivor. `leave` removes the old id and
-// returns its state, `suspend` stops the evaluation of rules for the survivor, and `join` adds the state to the
-// survivor. In most tests, "a" is the old id and "b" is the survivor.
+// Tests merging a customer from one engine into a customer in another engine, who is called the survivor. `leave`
+// removes the old id and returns its state, `suspend` pauses rule evaluation for the survivor, and `join` adds the
+// state to the survivor. In most tests, "a" is the old id and "b" is the survivor.
 import Model
 import Rules
 import TestSupport
@@ -116,7 +116,7 @@ private func update(_ customer: String, _ amount: Int64, at day: Int64, isGone: 
     }
 
     @Test(arguments: [(EngineInput.Kind.click, "p"), (.purchase, "merge")])
-    func onlyAnIDWithOrdersMakesTheMergeTheCause(kind: EngineInput.Kind, cause: String) throws {
+    func theCauseIsTheMergeOnlyIfTheOldIDHasOrders(kind: EngineInput.Kind, cause: String) throws {
         let old = try Merging.engine([Merging.event(kind, "a", "o", kind == .click ? nil : 100)])
         let new = try Merging.engine()
         new.suspend("b", on: 1)
@@ -188,7 +188,8 @@ private func update(_ customer: String, _ amount: Int64, at day: Int64, isGone: 
         #expect(try new.restored(rules: new.rules).stateDigest() == new.stateDigest())
     }
 
-    /// Each order has fixed lines, refunds and updates, so its result does not depend on the order of its events.
+    /// Each order has fixed lines, refunds and updates, so the result does not depend on the sequence in which its
+    /// events arrive.
     @Test(arguments: 0..<200 as Range<UInt64>) func aDelayedJoinGivesTheSameTotalsAsASingleID(seed: UInt64) throws {
         var random = RandomSource(seed: seed)
         let events = (0..<30).map { _ -> Event in
@@ -206,17 +207,17 @@ private func update(_ customer: String, _ amount: Int64, at day: Int64, isGone: 
             return event
         }
         let (old, new) = (try Merging.engine(), try Merging.engine([buy("x", "p", rate: Merging.pound)]))
-        let mergeAt = random.int(0...29)
-        let joinAt = random.int(mergeAt...29)
+        let mergeIndex = random.int(0...29)
+        let joinIndex = random.int(mergeIndex...29)
         var state: [UInt8] = []
         for (index, original) in events.enumerated() {
-            if index == mergeAt {
+            if index == mergeIndex {
                 state = old.leave("a")
                 new.suspend("b")
             }
-            if index == joinAt { new.join("b", state) }
+            if index == joinIndex { new.join("b", state) }
             var event = original
-            if index < mergeAt && random.one(in: 2) { event.customer = "a" }
+            if index < mergeIndex && random.one(in: 2) { event.customer = "a" }
             event.apply(to: event.customer == "a" ? old : new)
         }
         #expect(try new.totals() == Merging.engine(events).totals())

@@ -22,8 +22,8 @@ import Testing
         Event(kind: .purchase, customer: customer, id: id, occurredAt: time, amount: 100)
     }
 
-    /// At the per-customer entry limit, the engine rolls up the oldest orders that no window needs instead of refusing
-    /// new ones.
+    /// At the per-customer entry limit, the engine does not refuse new orders. Instead, it rolls up the oldest orders
+    /// that no window needs.
     @Test func retainedOrdersNeverCauseARefusal() throws {
         let engine = try OrderRetentionTests.engine()
         let start: Int64 = 1_770_000_000_000
@@ -40,8 +40,8 @@ import Testing
         #expect(purchase(last, at: now).apply(to: engine) == .duplicate)
     }
 
-    /// An export can contain orders that were already rolled up, perhaps with only their date. Orders older than the
-    /// rolled-up range are new.
+    /// An export can contain orders that were already rolled up, and may give only a date for each. Orders older than
+    /// the rolled-up range are new.
     @Test func reimportedOrdersCountOnce() throws {
         let engine = try OrderRetentionTests.engine()
         let start: Int64 = 1_770_000_000_000
@@ -60,8 +60,8 @@ import Testing
         CustomerReader(engine).withCustomer(0) { #expect($0.ordersTotal == 5) }
     }
 
-    /// An order's sum and its read delay (the days from its placement to its latest record) share 64 bits, and setting
-    /// one must not change the other.
+    /// An order's sum and its read delay share 64 bits, and setting one must not change the other. The read delay is
+    /// the number of days from when the order was placed to when its latest record was read.
     @Test func sumAndDelayAreStoredIndependently() {
         for sum in [0, 1, -1, 123_456, -99_999, Limits.orderMinorUnits, -Limits.orderMinorUnits] {
             for delay in [0, 1, 511, 512, 4_711, Entry.maxReadDelayDays] {
@@ -80,8 +80,8 @@ import Testing
     /// A budget that is large enough for 90 days stays large enough when customers also have older orders.
     @Test func retainedOrdersFitABudgetSizedForTheWindows() throws {
         let customers = 3_000
-        // A customer with one order in the window takes 169 bytes. The rest is room for the order that leaves the
-        // window and the one that arrives.
+        // A customer with one order in the window takes 169 bytes. The rest of the budget leaves room for the order
+        // that drops out of the window and for the new order.
         let engine = try OrderRetentionTests.engine(bytes: customers * 220 + StateSize.maxGrowthPerEvent)
         let start: Int64 = 1_770_000_000_000
         for round in 0..<12 {

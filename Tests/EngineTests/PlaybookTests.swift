@@ -1,5 +1,5 @@
-// Tests the aspects of playbooks (automated campaigns) that the Python reference implementation in Tests/Oracle does
-// not cover: the hash vectors, new rules, rebuilds, snapshots and the size of playbook states.
+// Tests playbooks, which are automated campaigns. Covers only what the Python reference implementation in Tests/Oracle
+// does not: hash test vectors, new rules, rebuilds, snapshots and the size of playbook states.
 import Model
 import Rules
 import Testing
@@ -26,7 +26,7 @@ private func ruleset(_ playbooks: [PlaybookSource], silence: String = "10d", _ c
 }
 
 extension Engine {
-    /// Creates an engine whose customer c7 orders at the start, and thus becomes silent on day 10.
+    /// Creates an engine in which customer `c7` orders on day 0, and so becomes silent on day 10.
     fileprivate convenience init(_ rules: Ruleset, rebuiltUpTo: Int64 = .min) {
         self.init(rules: rules, hashKey: 1, rebuiltUpTo: rebuiltUpTo)
         order(on: 0)
@@ -40,7 +40,7 @@ extension Engine {
         .apply(to: self)
     }
 
-    /// Advances to the start of a day, and returns the engine's decisions about playbooks up to then.
+    /// Advances to the start of a day, and returns the playbook decisions made up to that point.
     @discardableResult
     fileprivate func steps(until days: Int64) throws -> [String] {
         repeat { finishSlice(advancingTo: start + days * CivilTime.millisecondsPerDay) } while !isSettled
@@ -140,7 +140,7 @@ extension Engine {
         #expect(copy.playbookStates.size == 0)
     }
 
-    @Test func noDamagedSnapshotCrashesTheEngine() throws {
+    @Test func aDamagedSnapshotNeverCrashesTheEngine() throws {
         let rules = try ruleset([playbook(), playbook("call") { $0.wait = 5 * day }])
         let engine = Engine(rules)
         try engine.steps(until: 11)

@@ -1,5 +1,5 @@
-// Tests how the engine stores portraits (customer attributes, order dimensions and click actions), what rules read from
-// them, and when tags change.
+// Tests how the engine stores portraits, what rules read from them, and when tags change. A portrait consists of
+// customer attributes, order dimensions and click actions.
 import Glibc
 import Model
 import Rules
@@ -90,7 +90,7 @@ extension Engine {
         #expect(engines[0].stateDigest() == engines[1].stateDigest() && engines[0].size == engines[1].size)
     }
 
-    @Test func twoUnicodeFormsOfATextStayApartInRules() throws {
+    @Test func rulesDistinguishUnicodeNormalisationForms() throws {
         let engine = Engine(try ruleset(), [Event(.profile, at: day, ["region=e\u{301}"])])
         #expect(try engine.holds("customer.region != '\u{E9}' && customer.region == 'e\u{301}'"))
     }
@@ -141,7 +141,8 @@ extension Engine {
         ] { #expect(try engine.holds(rule), "\(rule)") }
         Event(.refund, "r", at: 3 * day).with { $0.order = "c" }.apply(to: engine)
         #expect(try engine.holds(#"top(category, 30d) == "mug""#))
-        // A duplicate fills in missing dimensions, a further order line adds values, and an order update replaces them.
+        // A duplicate fills in missing dimensions, an additional order line adds values, and an order update replaces
+        // them.
         #expect(Event(.purchase, "a", at: 0, ["category=lamp", "coupon=Y"]).apply(to: engine) == .duplicate)
         #expect(try engine.holds(#"orders(30d, category == "lamp") == 0 && orders(30d, coupon == "Y") == 1"#))
         Event(.purchase, "l", at: 0, ["category=lamp"]).with { ($0.order, $0.addsToOrder) = ("a", true) }.apply(
@@ -222,7 +223,7 @@ extension Engine {
         #expect(engine.size == restored.size)
     }
 
-    @Test func aShardWhoseItemsHaveGoneEqualsItsRestoredCopy() throws {
+    @Test func aShardWithNoRemainingItemsEqualsItsRestoredCopy() throws {
         let rules = try ruleset(["big": "spend_total > 15", "quiet": "idle > 10d"])
         let live = Engine(
             rules,
@@ -287,7 +288,8 @@ extension Engine {
         #expect(refused > customer.count)
     }
 
-    /// The example is the one in docs/portraits.md. The memory is what malloc has handed out, plus the table of blocks.
+    /// Uses the example from docs/portraits.md. Allocated memory is measured as the bytes that `malloc` has handed out,
+    /// plus the block table.
     @Test func theSizeFormulaIsCloseToTheAllocatedMemory() throws {
         let names = (0..<5).map { PortraitSchema.Attribute("a\($0)", .text) }
         let engine = Engine(try ruleset([:], PortraitSchema(attributes: names, dimensions: ["category"])))

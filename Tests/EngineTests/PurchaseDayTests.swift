@@ -1,5 +1,5 @@
-// Tests the count of purchase days (the distinct days on which a customer ordered) through refunds, snapshots and the
-// roll-up of old orders into totals. Also tests long windows on an existing state.
+// Tests that the purchase day count stays correct across refunds, snapshots and the roll-up of old orders into totals.
+// Purchase days are the distinct days on which a customer ordered. Also tests long windows on an existing state.
 import Model
 import Rules
 import TestSupport
@@ -9,10 +9,10 @@ import Testing
 
 @Suite struct PurchaseDayTests {
     private let day = CivilTime.millisecondsPerDay
-    /// With a budget this small the state is always low on space, and keeps only the orders that its windows need.
+    /// With a budget this small, the engine is always low on space and keeps only the orders that its windows need.
     private static let smallBudget = StateLimits(bytes: 100_000)
 
-    /// Returns rules whose longest window is 90 days, with a churn model.
+    /// Returns rules that have a churn model and a longest window of 90 days.
     private func fittedRules(zone: ZoneTable = .utc) throws -> Ruleset {
         var scores = ScoreSettings()
         scores.window = 90
@@ -85,7 +85,8 @@ import Testing
         #expect(CustomerReader(engine).rolledUp(of: 0).map { [$0.orders, $0.days] } == [5, 3])
     }
 
-    /// Returns an engine in which three orders on two days are rolled up. From their totals, three days are estimated.
+    /// Returns an engine with three rolled-up orders that were placed on two days. An estimate based on their totals
+    /// alone would give three days.
     private func rolledUpEngine(_ rules: Ruleset, predatesPurchaseDays: Bool = false) throws -> Engine {
         let engine = Engine(rules: rules, hashKey: 1, predatesPurchaseDays: predatesPurchaseDays)
         for (number, day) in ([0, 0, 9, 500] as [Int64]).enumerated() { try engine.buy(1, on: day, id: "o\(number)") }
@@ -108,15 +109,16 @@ import Testing
         return engine
     }
 
-    /// The replayed state must equal that release's snapshot. Otherwise two processes that recover from different
-    /// snapshots would compute different risks for one batch.
+    /// The replayed state must equal the snapshot that the earlier release wrote. Otherwise two processes that recover
+    /// from different snapshots would compute different risks for the same batch.
     @Test func replayingTheBatchesOfAnEarlierReleaseYieldsTheStateOfItsSnapshot() throws {
         let engine = try rolledUpEngine(Ruleset(), predatesPurchaseDays: true)
-        // That release wrote no section with the purchase days, and did not set the flag that announces sections.
+        // The earlier release wrote no purchase days section, and did not set the flag that indicates that sections
+        // follow.
         var expected = Array(snapshot(try rolledUpEngine(Ruleset())).customers.dropLast(14))
         expected[36] &= ~16
         #expect(snapshot(engine).customers == expected && purchaseDays(engine) == 4)
-        // Once the rules have a churn model, the days of further orders are counted exactly.
+        // Once the rules have a churn model, purchase days are counted exactly for new orders.
         try engine.install(fittedRules(), on: 500)
         try engine.buy(1, on: 500, id: "same day")
         try engine.buy(1, on: 1_000)
@@ -154,7 +156,8 @@ import Testing
         try Ruleset([LadderSource("tier", ["regular": "orders(\(window)d) >= 3", "rare": nil])])
     }
 
-    /// Returns an engine on day 450 whose rules have only seen 90 days. The orders are 450, 399, 364 and 0 days old.
+    /// Returns an engine on day 450 whose only window so far has been 90 days long. The orders are 450, 399, 364 and 0
+    /// days old.
     private func engineWithOldOrders(_ limits: StateLimits) throws -> Engine {
         let engine = Engine(rules: try rules(window: 90), limits: limits, hashKey: 1)
         for day in [0, 51, 86, 450] as [Int64] { try engine.buy(1, on: day) }

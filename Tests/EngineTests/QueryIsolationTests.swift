@@ -8,7 +8,7 @@ import Testing
 @Suite struct QueryIsolationTests {
     private static let day = CivilTime.millisecondsPerDay
 
-    /// Returns two rules versions to alternate between. Neither has a window longer than the other one retains.
+    /// Returns two rules versions to alternate between. Each version retains enough orders for the other's windows.
     private static func versions(_ random: inout RandomSource) throws -> [Ruleset] {
         let weekly = LadderSource(
             name: "weekly",
@@ -60,8 +60,8 @@ import Testing
         let ids = (0..<8).map { "customer \($0)" } + ["客户", "a customer whose id has more than sixteen bytes"]
         let engines = (0...1).map { _ in Engine(rules: versions[0], hashKey: UInt64(seed)) }
         var (clock, version, sent): (Int64, Int, [Event]) = (1_772_000_000_000, 0, [])
-        // The chunk size of the snapshot that both engines write while they keep running, or nil if none is in
-        // progress.
+        // Both engines write snapshots while they keep running. This is the chunk size of the current snapshot, or nil
+        // between snapshots.
         var chunkBytes: Int?
         func queryNow() throws { try QueryIsolationTests.runQueries(engines[0], versions, &queryRandom) }
         for step in 0..<120 {

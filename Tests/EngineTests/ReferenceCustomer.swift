@@ -25,7 +25,7 @@ struct ReferenceCustomer {
         /// The gap as a numerator and a denominator.
         var typicalGap: (Int64, Int64)?
         var trend: Double?
-        /// The customer's rung (segment) on each ladder (segmentation) that has been decided so far, in ladder order.
+        /// The rungs (segments) decided so far, one per ladder (segmentation), in ladder order.
         var rungs: [String]
     }
 
@@ -39,8 +39,9 @@ struct ReferenceCustomer {
         var refunded: Int64 = 0
         var hasRefund = false
         var isVoided = false
-        /// `latest` is the latest order update, and `lastReturned` the latest one that carried a `returned` amount.
+        /// The latest order update.
         var latest: (updatedAt: Int64, amount: Int64, isGone: Bool)?
+        /// The latest order update that carried a `returned` amount.
         var lastReturned: (until: Int64, returned: Int64)?
 
         var net: Int64 { isVoided ? 0 : max(0, sum - refunded) }
@@ -52,7 +53,7 @@ struct ReferenceCustomer {
         var event: String
         var time: Int64
         var amount: Int64?
-        /// Whether the refund is deducted from the current order. It is not if the order was reopened since.
+        /// Whether the refund is deducted from the current order. Reopening the order resets this to false.
         var isDeducted = false
     }
 
@@ -90,8 +91,9 @@ struct ReferenceCustomer {
 
     // MARK: Order ledger
 
-    /// Returns whether an order is rolled up. That happens 400 days after it was placed or last read, whichever is
-    /// later, or three days after the longest window if that is longer. Days are UTC days.
+    /// Returns whether an order is rolled up. That happens once the retention period has passed since the order was
+    /// placed or last read, whichever is later. The period is 400 days, or the longest window plus three days if that
+    /// is longer. Days are UTC days.
     private func isRolledUp(_ time: Int64, _ read: Int64, at now: Int64) -> Bool {
         func day(_ timestamp: Int64) -> Int64 { CivilTime.floorDivide(timestamp, ReferenceCustomer.day) }
         return day(now) - day(max(time, read)) >= max(400, longestWindow + 3)
@@ -189,8 +191,8 @@ struct ReferenceCustomer {
         return matched.map(\.amount)
     }
 
-    /// Returns whether the event falls within the date range of the rolled-up orders, which makes it a duplicate unless
-    /// it is marked as backfill. A reimported order may be off by a day.
+    /// Returns whether the event is a duplicate because it falls within the date range of the rolled-up orders.
+    /// Backfill is exempt from this check. A reimported order may be off by a day.
     private func isInRolledUpRange(_ event: Event, _ ledger: Ledger) -> Bool {
         let tolerance = event.isReimported ? ReferenceCustomer.day : 0
         return !event.isBackfill && ledger.rolledUp.contains { $0.time <= event.occurredAt + tolerance }
@@ -315,8 +317,7 @@ struct ReferenceCustomer {
         return Set(times).filter { $0 > decidedUpTo && $0 <= to }.sorted()
     }
 
-    /// Returns the first millisecond in (decidedUpTo, to] at which activity_trend is below one half, found by
-    /// bisection.
+    /// Uses bisection to find the first millisecond in `(decidedUpTo, to]` at which `activity_trend` is below 0.5.
     private func trendCrossing(_ ledger: Ledger, to: Int64) -> Int64? {
         func isBelow(_ now: Int64) -> Bool { (features(ledger, at: now).trend ?? 1) < 0.5 }
         guard decidedUpTo > .min, isBelow(to), !isBelow(decidedUpTo) else { return nil }

@@ -1,5 +1,5 @@
-// Tests that removing customers keeps the index, the counters, a running snapshot and a running sweep intact. A sweep
-// re-evaluates every customer after the rules have changed.
+// Tests that removing customers does not corrupt the index, the counters, or a snapshot or sweep that is in progress. A
+// sweep re-evaluates every customer after the rules have changed.
 import Model
 import Rules
 import TestSupport

@@ -1,5 +1,6 @@
-// Tests restoring from a snapshot. Memory use must grow with the data that is actually read, whatever the header
-// claims, and an abandoned restore must free its memory. A customer's ordinal is their position in the engine's table.
+// Tests restoring from a snapshot. Memory use must grow with the data that is actually read, regardless of what the
+// header claims, and an abandoned restore must free its memory. A customer's ordinal is their position in the engine's
+// table.
 import Foundation
 import Model
 import Rules
@@ -59,7 +60,8 @@ import Testing
         #expect(throws: Engine.CorruptState.self) { try engine.finishRestore() }
     }
 
-    /// Customers may arrive in any order. Those whose ordinals are far ahead are deferred until the others catch up.
+    /// Customers may arrive in any order. A customer whose ordinal is far ahead is deferred until the restore catches
+    /// up.
     @Test func customersAreRestoredInAnyOrder() throws {
         let engine = RestoreTests.engine(customers: 270_000)
         let (header, chunks) = RestoreTests.snapshot(engine, limit: 1 << 20)
@@ -79,8 +81,8 @@ import Testing
         }
     }
 
-    /// Another thread builds the index while customers are restored. The result is the same, and duplicate ids are
-    /// detected.
+    /// Another thread builds the index while customers are restored. The restored state must be the same, and duplicate
+    /// ids must still be detected.
     @Test(arguments: [false, true]) func indexCanBeBuiltOnAnotherThread(hasDuplicateIDs: Bool) throws {
         let engine = RestoreTests.engine(customers: 150_000)
         for number in 0..<2_000 {
@@ -120,12 +122,12 @@ import Testing
             for number in 0..<150_001 {
                 Event(kind: .click, customer: "c\(number)", id: "f", occurredAt: 1_770_000_000_001).apply(to: engine)
             }
-            #expect(engine.customerCount == 152_001, "exactly one customer is new")
+            #expect(engine.customerCount == 152_001, "expected exactly one new customer")
         }
         #expect(restored.stateDigest() == engine.stateDigest())
     }
 
-    /// A header can claim any number of customers, so the full index is not allocated until enough of them have
+    /// A header can claim any number of customers, so the full index is not allocated until enough customers have
     /// arrived.
     @Test func indexIsNotAllocatedUntilEnoughCustomersArrive() throws {
         var (header, chunks) = RestoreTests.snapshot(RestoreTests.engine(customers: 30_000))
@@ -141,8 +143,9 @@ import Testing
         #expect(other.takeIndexingTask() != nil)
     }
 
-    /// Each state has exactly one encoding. A customer's entries (such as orders and refunds) must use the 16-byte
-    /// packed form if they fit in it, packed entries must not use an earlier epoch, and unused fields must be 0.
+    /// Each state has exactly one encoding. A customer's entries, such as orders and refunds, must use the 16-byte
+    /// packed form if they fit. Packed entries must not use an earlier epoch than necessary, and unused fields must be
+    /// 0.
     @Test func nonCanonicalCustomerEncodingIsRejected() throws {
         let engine = Engine(rules: RestoreTests.rules, hashKey: 7)
         let time: Int64 = 1_770_000_000_000
@@ -150,7 +153,7 @@ import Testing
         let (header, chunks) = RestoreTests.snapshot(engine)
         let bytes = chunks[0]
         let (partsOffset, epochOffset, payloadOffset) = (36, 37, bytes.count - 8)
-        try #require(bytes[partsOffset] & 0b1110 == 0b1000, "one packed order, and nothing else")
+        try #require(bytes[partsOffset] & 0b1110 == 0b1000, "expected one packed order and nothing else")
         func restore(_ bytes: [UInt8]) throws {
             let restored = Engine(rules: RestoreTests.rules, hashKey: 7)
             try header.withUnsafeBytes { try restored.restoreHeader($0, oldRules: nil) }
@@ -236,7 +239,7 @@ import Testing
         // A leak would cost about 20 KB per iteration.
         for _ in 0..<8_000 { try startAndAbandon() }
         let memoryGrowth = try RestoreTests.residentBytes() - before
-        #expect(memoryGrowth < 50 << 20, "\(memoryGrowth) bytes are not freed")
+        #expect(memoryGrowth < 50 << 20, "\(memoryGrowth) bytes were leaked")
     }
 
     private static func residentBytes() throws -> Int {

@@ -1,6 +1,6 @@
-// Helpers for tests of fits and grace periods, in which everything happens at midnight UTC on a numbered day. A fit
-// holds the churn model and the statistics that rfmd has learned from a shop's customers. A ladder is an ordered list
-// of customer segments, which are called rungs.
+// Helpers for testing fits and grace periods. In these tests, everything happens at midnight UTC on a numbered day. A
+// fit holds the churn model and the statistics that rfmd has learned from a shop's customers. A ladder is an ordered
+// list of customer segments, which are called rungs.
 import Engine
 import Model
 import Rules
@@ -9,8 +9,8 @@ import Rules
 func time(ofDay day: Int64) -> Int64 { (20_454 + day) * CivilTime.millisecondsPerDay }
 
 extension Fit {
-    /// Returns a fit with the churn model of the public CDNOW data set at the end of 1 January 1998. `meanSpend` is the
-    /// mean of `spend_total` in major units.
+    /// Returns a fit whose churn model was learned from the public CDNOW data set, as of the end of 1 January 1998.
+    /// `meanSpend` is the mean of `spend_total` in major units.
     static func reference(intercept: Double = 0.583, meanSpend: Int64 = 100) -> Fit {
         let model = ChurnModel(
             horizon: 90, r: 0.6054, alpha: 56.41, a: 0.6387, b: 1.176, meanSpend: 36.587, intercept: intercept,
@@ -22,7 +22,7 @@ extension Fit {
 }
 
 extension LadderSource {
-    /// Creates a ladder from pairs of a rung's name and its rule. The grace period is in days.
+    /// Creates a ladder from pairs of rung names and rules. The grace period is in days.
     init(_ name: String, _ rungs: KeyValuePairs<String, String?>, grace: Int64 = 0, margin: Int64 = noMargin) {
         self.init(
             name: name, rungs: rungs.map { Rung(name: $0.key, rule: $0.value) },
@@ -31,7 +31,7 @@ extension LadderSource {
 }
 
 extension Ruleset {
-    /// Creates rules from ladders, and from pairs of a warning's name and its rule. Cooldowns last a day.
+    /// Creates a ruleset from ladders and from pairs of warning names and rules. Cooldowns last a day.
     convenience init(
         _ ladders: [LadderSource] = [], warnings: KeyValuePairs<String, String> = [:], zone: ZoneTable = .utc,
         scores: ScoreSettings? = nil, fit: Fit? = nil
@@ -45,13 +45,13 @@ extension Ruleset {
 }
 
 extension CustomerReader {
-    /// Returns a score of the first customer.
+    /// Returns the given score for the first customer.
     func score(_ score: Score) -> Int64? { withCustomer(0) { $0.scores[Int(score.rawValue)] } }
 }
 
 /// Each of these methods returns the changes that it caused, such as `day 30, deadline: tier gold -> basic`.
 extension Engine {
-    /// Applies a purchase of `amount` major units. Its id is `o` followed by the day, unless one is given.
+    /// Applies a purchase of `amount` major units. The id defaults to `o` followed by the day number.
     @discardableResult
     func buy(_ amount: Int64, on day: Int64, id: String? = nil) throws -> [String] {
         Event(

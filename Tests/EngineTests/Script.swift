@@ -26,7 +26,7 @@ import TestSupport
 ///     state CUSTOMER                              prints the customer's state
 ///     size                                        prints the bytes that count against the state budget
 ///     count on|off                                prints the number of changes instead of each change
-///     distance on|off                             prints each rung change's comparisons for the rungs above and below
+///     distance on|off                             prints the comparisons for the adjacent rungs with each rung change
 final class Script {
     struct InvalidLine: Error { var line: String }
 

@@ -1,5 +1,5 @@
-// Runs every file in Scripts and compares the output with the committed one. UPDATE=1 regenerates the files. Review the
-// difference before you commit it.
+// Runs every file in `Scripts` and compares the result with the committed output. Set `UPDATE=1` to regenerate the
+// files, and review the diff before you commit.
 import Foundation
 import TestSupport
 import Testing
@@ -12,6 +12,6 @@ import Testing
         if Repository.updatesExpectedOutput {
             try actual.write(to: Repository.root.appending(path: path), atomically: true, encoding: .utf8)
         }
-        #expect(actual == text, "review the difference, then run: UPDATE=1 swift test --filter ScriptTests")
+        #expect(actual == text, "review the diff, then run: UPDATE=1 swift test --filter ScriptTests")
     }
 }

@@ -7,7 +7,7 @@ import Testing
 @testable import Engine
 
 @Suite struct SnapshotFormatTests {
-    /// Sums the numbers in the `bytes` column of the table whose first column has the heading `name`.
+    /// Finds the table whose first column heading is `name`, and sums its `bytes` column.
     private func bytes(of name: String) throws -> Int {
         let lines = try Repository.text("docs/development/formats/snapshot.md").split(
             separator: "\n", omittingEmptySubsequences: false)
@@ -48,7 +48,8 @@ import Testing
         let fixed = try bytes(of: "customer") + bytes(of: "packed entry")
         let expected = ids.reduce(try bytes(of: "clicks")) { $0 + fixed + $1.utf8.count }
         #expect(customers.count == expected)
-        // The remaining structures are written exactly as they are laid out in memory, apart from the rolled-up days.
+        // The remaining structures are written exactly as they are laid out in memory, except for the day count of
+        // rolled-up orders.
         #expect(try bytes(of: "rolled-up orders") == RolledUpOrders.storedBytes)
         #expect(MemoryLayout<RolledUpOrders>.offset(of: \.days) == RolledUpOrders.storedBytes)
         #expect(try bytes(of: "unpacked entry") == MemoryLayout<Entry>.size)

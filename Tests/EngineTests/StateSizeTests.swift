@@ -22,8 +22,8 @@ import Testing
             halfLives: [7 * day, 28 * day])
     }
 
-    /// Computes the size from a snapshot (docs/development/formats/snapshot.md) with the formula in docs/limits.md. It
-    /// shares no code with the engine.
+    /// Computes the size from a snapshot, without sharing any code with the engine. The formula is in docs/limits.md,
+    /// and the snapshot format is in docs/development/formats/snapshot.md.
     private static func sizeFromSnapshot(_ engine: Engine) throws -> Int { try sizes(engine).values.reduce(0, +) }
 
     /// Returns the size of each customer, by id.
@@ -97,8 +97,8 @@ import Testing
         #expect(refused > 0 || seed % 4 != 0 || engine.limits.bytes == nil, "seed \(seed): nothing was refused")
     }
 
-    /// Returns whether the event must be refused. It tries the event on a copy that is also low on space but still has
-    /// room for one event.
+    /// Returns whether the event must be refused. To find out, it applies the event to a copy of the engine. The copy
+    /// is also low on space, but has room for one more event.
     private static func mustBeRefused(_ event: Event, _ engine: Engine, _ rules: Ruleset, at clock: Int64) throws
         -> Bool
     {
@@ -174,7 +174,7 @@ import Testing
         for example in examples { #expect(Int(example.2) == bytes(Int(example.1) ?? 0), "\(example.0)") }
 
         // A monthly buyer has one entry for each order within the retention period. The state of five million such
-        // customers may take three quarters of the machine's memory.
+        // customers may use up to three quarters of the machine's memory.
         let days: Int = Limits.orderRetentionDays
         let monthly: Int = bytes(days / 30 + 1)
         let total: Int = monthly * 5_000_000

@@ -1,6 +1,6 @@
-// Tests the data structures that hold the engine's state: the store for each customer's entries (such as orders and
-// refunds), the hash index of customer ids, the timer wheel and the customer table. A customer's ordinal is their
-// position in that table.
+// Tests the data structures that hold the engine's state: the entry store, the hash index of customer ids, the timer
+// wheel and the customer table. The entry store holds each customer's orders, refunds and similar items. A customer's
+// ordinal is their position in the customer table.
 import CMemory
 import Model
 import Rules
@@ -47,8 +47,8 @@ import Testing
         #expect(store.bytes == bytes, "seed \(seed): blocks did not coalesce")
     }
 
-    /// The index finds every ordinal by its own hash and by no other, even if many hashes agree in the bits that select
-    /// a bucket.
+    /// The index finds every ordinal by its own hash and by no other, even if many hashes share the bits that select a
+    /// bucket.
     @Test(arguments: [UInt64.max, 0xFFFF_FFFF, 0x3F, 0x7_0000_0007])
     func indexFindsWhatWasInserted(mask: UInt64) {
         var random = RandomSource(seed: mask)
@@ -108,7 +108,7 @@ import Testing
         #expect(!PackedTimestamp.canRepresent(origin + 1 << 48 - 1))
     }
 
-    /// Compares the wheel with a plain list. After each clock move, both must report the same customers as due.
+    /// Compares the wheel with a plain list. Each time the clock advances, both must report the same customers as due.
     @Test(arguments: 0..<4)
     func wheelAgreesWithAList(seed: Int) {
         var random = RandomSource(seed: UInt64(seed))
@@ -185,12 +185,13 @@ import Testing
             maxMoved = max(maxMoved, wheel.scheduleCount - before)
         }
         #expect(wheel.due.count == customers)
-        // A perfectly even spread would be 1/2000 of the customers for each wheel level that they pass through.
+        // With a perfectly even spread, each step would move 1/2000 of the customers per wheel level that they pass
+        // through.
         #expect(maxMoved < customers / 100, "\(maxMoved) of \(customers) were moved at once")
     }
 
-    /// The memory pages for click activity are handed out for prefaulting (being touched ahead of their use) only after
-    /// the first click.
+    /// The memory pages for click activity are handed out for prefaulting only after the first click. Prefaulting
+    /// touches a page before it is needed.
     @Test func activityPagesArePrefaultedOnlyAfterAClick() {
         let customers = 2_000_000
         var table = CustomerTable(seed: 1)
@@ -252,7 +253,7 @@ import Testing
         }
     }
 
-    /// A view stays valid when its array outgrows its segment directory.
+    /// A view stays valid when the array outgrows its segment directory.
     @Test func viewStaysValidWhenItsArrayGrows() {
         var array = SegmentedArray<UInt64>(shift: 2)
         defer { array.deallocate() }
@@ -266,8 +267,8 @@ import Testing
         #expect((0..<100).allSatisfy { view[$0] == ($0 == 3 ? 33 : UInt64($0)) })
     }
 
-    /// An index that is built in bulk finds the same customers as one built incrementally. It can keep growing, and it
-    /// detects duplicate ids.
+    /// An index that is built in bulk finds the same customers as one built incrementally. The bulk-built index can
+    /// keep growing, and it detects duplicate ids.
     @Test(arguments: [0, 1, 5, 6, 1_000, 20_001]) func bulkIndexedCustomersAreFound(count: Int) {
         var table = CustomerTable(seed: 3)
         defer { table.deallocate() }

@@ -1,5 +1,5 @@
-// Tests the engine's per-customer limits, its due set (the customers whose timers are due), and the detection of
-// damaged snapshots. An entry is one stored item of a customer, such as an order, a refund or a warning.
+// Tests the engine's per-customer limits, its due set, and the detection of damaged snapshots. The due set holds the
+// customers whose timers are due. An entry is one item in a customer's state, such as an order, a refund or a warning.
 import Model
 import Rules
 import Testing
@@ -49,7 +49,8 @@ import Testing
         #expect(engine.table.row(0).pointee.entryCount == 1)
     }
 
-    /// A refund can be older than the longest window. It is kept as long as its order and counts towards the limit.
+    /// A refund can be older than the longest window. The refund is kept for as long as its order is, and counts
+    /// towards the limit.
     @Test func oldRefundsOfOneOrderCannotGrowWithoutBound() throws {
         let engine = try StateTests.engine()
         let now: Int64 = 1_770_000_000_000
@@ -66,8 +67,8 @@ import Testing
         #expect(engine.table.row(0).pointee.entryCount == 1)
     }
 
-    /// The engine remembers which events it has applied to an order. It drops them when the order is rolled up, which
-    /// means that the old order is kept only as part of the customer's totals.
+    /// The engine remembers which events it has applied to an order. It drops them when the order is rolled up, that
+    /// is, when the order is folded into the customer's totals.
     @Test func seenEventsAreDroppedWithTheirOrder() throws {
         let engine = try StateTests.engine()
         let now: Int64 = 1_770_000_000_000
@@ -135,8 +136,8 @@ import Testing
         }
     }
 
-    /// A customer whose timer was fired by their click leaves the due set. Otherwise, during a flood of timers, every
-    /// slice would examine them again.
+    /// When a click fires a customer's timer, the customer leaves the due set. Otherwise every slice would examine that
+    /// customer again during a flood of timers.
     @Test func timerFiredByAClickIsNoLongerDue() throws {
         let engine = try StateTests.engine()
         let start: Int64 = 1_770_000_000_000

@@ -1,5 +1,5 @@
 // Tests that the cached summary of a customer's entries matches the entries. An engine with cached summaries must
-// behave like one that has to recompute them. An entry is one stored item of a customer, such as an order, a refund or
+// behave like one that has to recompute them. An entry is one item in a customer's state, such as an order, a refund or
 // a warning.
 import Model
 import Rules
@@ -107,7 +107,7 @@ import Testing
                 maxEntries = max(maxEntries, Int(cached.table.row(ordinal).pointee.entryCount))
             }
         }
-        #expect(maxEntries > 60, "no customer had enough entries: at most \(maxEntries)")
+        #expect(maxEntries > 60, "expected a customer with more than 60 entries, but the maximum was \(maxEntries)")
     }
 
     /// A block is large enough for its entries, the summary and a two-byte tag for each entry.

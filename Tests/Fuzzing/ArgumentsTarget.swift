@@ -1,5 +1,5 @@
-// Fuzzes the command-line parser. Any input must yield either a known command with only its own options, or a help or
-// usage message.
+// Fuzzes the command-line parser. Any input must yield either a known command with only the options that it supports,
+// or a help or usage message.
 import Model
 import Options
 
@@ -21,10 +21,11 @@ extension FuzzTarget {
             }
             for argument in arguments {
                 if let time = CommandLineParser.duration(argument) {
-                    try Finding.require(time > 0, "\(argument) is \(time) ms")
+                    try Finding.require(time > 0, "\(argument) parses as \(time) ms, which is not positive")
                 }
                 if let id = DeadLetterIDText.read(argument) {
-                    try Finding.require(DeadLetterIDText.read(id) == id, "\(argument) is \(id)")
+                    try Finding.require(
+                        DeadLetterIDText.read(id) == id, "the id \(id) from \(argument) does not round-trip")
                 }
             }
         })
@@ -45,6 +46,7 @@ private enum ArgumentsCheck {
                 command.options.contains { $0.name == name && $0.argument == nil }, "\(command.name) has no --\(name)")
         }
         try Finding.require(
-            command.operandCount.contains(invocation.operands.count), "\(invocation.operands.count) operands")
+            command.operandCount.contains(invocation.operands.count),
+            "unexpected operand count \(invocation.operands.count)")
     }
 }

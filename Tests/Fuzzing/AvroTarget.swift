@@ -5,7 +5,7 @@ import Intake
 import Model
 
 extension FuzzTarget {
-    /// The first byte selects a built-in schema, or one that follows in the input. The rest is the record.
+    /// The first byte selects either a built-in schema or a schema that is read from the input. The rest is the record.
     static let avro = FuzzTarget(
         "avro",
         tokens: [

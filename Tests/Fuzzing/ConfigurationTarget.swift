@@ -1,6 +1,6 @@
-// Fuzzes the configuration loader. An accepted configuration must yield a usable rules version (the settings that
-// determine rfmd's decisions) that survives encoding and decoding. For a rejected one, every reported location must lie
-// within the file.
+// Fuzzes the configuration loader. An accepted configuration must yield a usable rules version that survives encoding
+// and decoding. For a rejected configuration, every reported location must lie within the file. A rules version holds
+// the settings that determine rfmd's decisions.
 import Codec
 import Daemon
 import Model
@@ -78,10 +78,12 @@ private struct ConfigurationCheck {
                 "\(location) is outside the file: \(problem.description)")
         }
         for scalar in problem.description.unicodeScalars where scalar != "\n" && scalar != "\t" {
-            try Finding.require(!scalar.isTerminalControl, "\\u{\(String(scalar.value, radix: 16))} is printed")
+            try Finding.require(
+                !scalar.isTerminalControl, "\\u{\(String(scalar.value, radix: 16))} is printed unescaped")
         }
         // A problem is printed as one line, optionally followed by the source line and a caret.
         let printed = problem.description.unicodeScalars.filter { $0 == "\n" }.count
-        try Finding.require(printed == 0 || printed == 2, "\(printed + 1) lines: \(problem.description)")
+        try Finding.require(
+            printed == 0 || printed == 2, "expected 1 or 3 lines, but got \(printed + 1): \(problem.description)")
     }
 }

@@ -1,5 +1,5 @@
-// Fuzzes the display of dead letters. Anyone may write to their topic, so any content must be safe to print to a
-// terminal and as JSON.
+// Fuzzes the display of dead letters. Anyone can write to the dead-letter topic, so arbitrary content must be safe to
+// print, both to a terminal and as JSON.
 import Daemon
 import Model
 import Worker
@@ -62,12 +62,13 @@ private enum DeadLettersCheck {
         }
     }
 
-    /// Checks that the output contains no terminal control characters other than line feeds, and has `lines` lines if
-    /// that is set.
+    /// Checks that the output contains no terminal control characters other than line feeds. If `lines` is set, also
+    /// checks the line count.
     private static func checkTerminalSafe(_ buffer: ByteBuffer, lines: Int?) throws(Finding) {
         let text = String(decoding: buffer.bytes, as: UTF8.self)
         for scalar in text.unicodeScalars where scalar != "\n" {
-            try Finding.require(!scalar.isTerminalControl, "\\u{\(String(scalar.value, radix: 16))} is printed")
+            try Finding.require(
+                !scalar.isTerminalControl, "\\u{\(String(scalar.value, radix: 16))} is printed unescaped")
         }
         let count = text.unicodeScalars.filter { $0 == "\n" }.count
         if let lines { try Finding.require(count == lines, "\(count) lines instead of \(lines)") }

@@ -4,7 +4,8 @@ import Codec
 import Model
 
 extension FuzzTarget {
-    /// The first byte selects the mapping, and the second whether CloudEvents headers follow. The rest is the record.
+    /// The first byte selects the mapping, and the second byte determines whether CloudEvents headers follow. The rest
+    /// is the record.
     static let decoder = FuzzTarget(
         "decoder",
         tokens: [
@@ -146,7 +147,7 @@ private struct DecoderCheck {
                 "the time \(event.occurredAt) is out of range")
             if let amount = event.amount {
                 try Finding.require(
-                    (0...Limits.amountMinorUnits).contains(amount) && event.kind != .click, "the amount is \(amount)")
+                    (0...Limits.amountMinorUnits).contains(amount) && event.kind != .click, "invalid amount \(amount)")
             } else {
                 try Finding.require(![.purchase, .order].contains(event.kind), "a \(event.kind) without an amount")
             }
@@ -158,7 +159,7 @@ private struct DecoderCheck {
 
     private func text(_ orderState: OrderState) throws(Finding) -> String {
         if let returned = orderState.returned {
-            try Finding.require((0...Limits.amountMinorUnits).contains(returned), "the refunded amount is \(returned)")
+            try Finding.require((0...Limits.amountMinorUnits).contains(returned), "invalid refunded amount \(returned)")
         }
         if let updated = orderState.updatedAt {
             try Finding.require(
@@ -169,7 +170,7 @@ private struct DecoderCheck {
 
     private func text(_ bytes: UnsafeRawBufferPointer, _ lengths: ClosedRange<Int>) throws(Finding) -> String {
         guard lengths.contains(bytes.count), let text = String(validating: bytes, as: UTF8.self) else {
-            throw Finding("an id of \(bytes.count) bytes is accepted: \(Array(bytes.prefix(50)))")
+            throw Finding("an invalid id of \(bytes.count) bytes was accepted: \(Array(bytes.prefix(50)))")
         }
         return text
     }

@@ -1,4 +1,5 @@
-// Defines the fuzz targets. Each one covers a parser of external input, with invariants that must hold for any bytes.
+// Defines the fuzz targets. Each target exercises a parser for external input, and checks invariants that must hold for
+// any bytes.
 
 /// A violated invariant. The other way for a fuzz target to fail is to crash.
 package struct Finding: Error {

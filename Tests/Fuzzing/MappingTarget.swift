@@ -1,5 +1,5 @@
 // Fuzzes the record mapper, which converts source records of any shape into rfmd's own events. Shards must be able to
-// decode every event that it produces, and one record must not affect the next.
+// decode every event that the mapper produces, and one record must not affect the next.
 import Codec
 import Daemon
 import Intake

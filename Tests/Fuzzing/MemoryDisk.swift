@@ -1,4 +1,4 @@
-// An in-memory folder behind the snapshot storage's system calls, and executors that run their work only on demand.
+// An in-memory folder that stands in for the snapshot storage's system calls, and executors that run only on demand.
 import Glibc
 import Model
 import SnapshotStore
@@ -18,7 +18,7 @@ final class MemoryDisk: @unchecked Sendable {
         } catch { preconditionFailure(error.text) }
     }
 
-    /// Publishes a snapshot and returns its path, or nil if the storage fails to write it.
+    /// Publishes a snapshot and returns its path, or nil if the write fails.
     func publish(_ identity: SnapshotIdentity, _ chunks: [[UInt8]], in storage: FileSnapshotStorage) -> String? {
         let before = Set(files.keys)
         do throws(SnapshotFailure) {

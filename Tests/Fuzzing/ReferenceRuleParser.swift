@@ -12,8 +12,7 @@ struct ReferenceRuleParser {
         var kind: Kind
         /// The text and value of the expression, if it is a number literal.
         var literal: (text: String, value: Rational)?
-        /// For a string expression, the name of a rung (a customer segment) that it spells out, or nil if the
-        /// expression is the variable `tier`.
+        /// For a string literal, the rung (customer segment) that it names. Nil for the variable `tier`.
         var rung: String?
     }
 
@@ -171,7 +170,7 @@ struct ReferenceRuleParser {
         }
     }
 
-    /// Returns a comparison of two strings. nil stands for the customer's current tier.
+    /// Returns a comparison of two strings. A nil operand stands for the customer's current tier.
     private static func compareStrings(_ symbol: String, _ a: String?, _ b: String?) -> Rule {
         switch (a, b) {
         case (nil, let rung?), (let rung?, nil): .compareTier(symbol, rung)

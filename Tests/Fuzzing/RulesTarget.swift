@@ -1,6 +1,6 @@
 // Fuzzes the rule compiler. A rejected rule must be reported with a valid byte offset. An accepted rule must agree with
-// the slow reference evaluator, unless it reads a fit (the churn model and statistics learned from a shop) or the date.
-// Its result must also stay the same until the time at which it predicts the next change.
+// the slow reference evaluator, unless the rule reads the date or a fit. The rule's result must also stay the same
+// until the predicted time of its next change. A fit is the churn model plus the statistics learned from a shop.
 import Model
 import Rules
 import SlowRules
@@ -63,7 +63,7 @@ private struct RulesCheck {
         try Finding.require(result.holds == holds, "'\(text)' holds: \(holds), but its evaluation says \(result.holds)")
         try Finding.require(result.until > now, "'\(text)' changes at \(result.until), which is not after \(now)")
         if RulesCheck.scoringNames.contains(where: { text.utf8.firstRange(of: $0.utf8) != nil }) {
-            // Check only the first four samples, which are the times next to `now` and `until`.
+            // Check only the first four samples, which are the times closest to `now` and `until`.
             for time in samples(until: result.until).prefix(4) {
                 customer.withScoredFeatures(at: time, scope: scope) { holds = compiled.holds($0, $1) }
                 try Finding.require(holds == result.holds, "'\(text)' changes at \(time), before \(result.until)")
@@ -83,7 +83,7 @@ private struct RulesCheck {
         }
     }
 
-    /// Returns sample times from now up to `until`: those next to both ends, day boundaries, times relative to the
+    /// Returns sample times from now up to `until`: the times at both ends, day boundaries, times relative to the
     /// customer's orders, and some random ones.
     private func samples(until: Int64) -> [Int64] {
         var random = random

@@ -6,7 +6,7 @@ import Worker
 
 extension FuzzTarget {
     /// If the first byte is even, the rest is a file whose checksums are repaired before it is read. Otherwise the rest
-    /// supplies the content of a snapshot and one corruption to apply to it.
+    /// supplies the content of a snapshot and describes how to corrupt it.
     static let snapshot = FuzzTarget(
         "snapshot", tokens: ["RFMDSNAP", "RFMDSEND", "rfmd", "shop.events"],
         check: { bytes throws(Finding) in
@@ -91,7 +91,8 @@ struct SnapshotCheck {
     }
 }
 
-/// An independent implementation of docs/development/formats/snapshot.md that rewrites a file with valid checksums.
+/// Rewrites a file so that its checksums are valid. This is an independent implementation of
+/// docs/development/formats/snapshot.md.
 enum SnapshotRepair {
     private static let identityOffset = 20
     private static let footerBytes = 64

@@ -1,12 +1,12 @@
-// Fuzzes the engine state in a snapshot. The engine must either reject it, or restore it, write the same bytes back and
-// keep running.
+// Fuzzes the engine state in a snapshot. The engine must either reject the state or restore it. After a restore, the
+// engine must write back the same bytes and keep running.
 import Engine
 import Model
 import Rules
 
 extension FuzzTarget {
-    /// Bit 0 of the first byte selects whether the previous rules version is known. The state header follows, then all
-    /// customers.
+    /// Bit 0 of the first byte selects whether the previous rules version is known. The rest is the state header,
+    /// followed by all customers.
     static let state = FuzzTarget(
         "state",
         check: { bytes throws(Finding) in
@@ -48,7 +48,7 @@ struct StateCheck {
         try StateCheck.checkMemoryUse(engine, bytes.count)
         let written = StateCheck.snapshot(engine)
         try Finding.require(
-            // The input header has format 2. The field that format 3 adds is still zero.
+            // The input header is in format 2. The field that format 3 adds is still zero.
             written.header.bytes.elementsEqual(header + [UInt8](repeating: 0, count: 8)),
             "the written header differs: \(written.header.array)")
         try Finding.require(
@@ -86,11 +86,12 @@ struct StateCheck {
         try engine.finishRestore()
     }
 
-    /// Checks that memory use is proportionate to the size of the input. The fixed allowance is there because the first
+    /// Checks that memory use is proportionate to the size of the input. A fixed allowance is needed because the first
     /// customers' ordinals may be far apart.
     private static func checkMemoryUse(_ engine: Engine, _ bytes: Int) throws(Finding) {
         let maxBytes = 64 << 20 + bytes * 4_096
-        try Finding.require(engine.stateBytes <= maxBytes, "\(engine.stateBytes) bytes of memory for \(bytes)")
+        try Finding.require(
+            engine.stateBytes <= maxBytes, "\(bytes) bytes of input use \(engine.stateBytes) bytes of memory")
     }
 
     static func snapshot(_ engine: Engine) -> (header: ByteBuffer, customers: ByteBuffer) {
@@ -106,8 +107,8 @@ struct StateCheck {
         var found: [(ordinal: UInt32, bytes: UnsafeRawBufferPointer)] = []
         var rest = bytes
         while !rest.isEmpty {
-            // Each customer starts with 38 fixed bytes, and these fields give the length of the rest
-            // (docs/development/formats/snapshot.md).
+            // Each customer starts with 38 fixed bytes, and the three fields read here determine the length of the
+            // rest. See docs/development/formats/snapshot.md.
             let (entries, idLength, parts) = (Int(rest[32]) | Int(rest[33]) << 8, Int(rest[34]), rest[36])
             var length =
                 38 + idLength + (parts & 2 == 0 ? 0 : 28) + (parts & 4 == 0 ? 0 : 24) + entries

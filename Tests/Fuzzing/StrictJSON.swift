@@ -61,13 +61,13 @@ struct StrictJSON {
         }
     }
 
-    private mutating func collection(close: UInt8, depth: Int, before: (inout StrictJSON) -> Bool) -> Bool {
+    private mutating func collection(close: UInt8, depth: Int, readKey: (inout StrictJSON) -> Bool) -> Bool {
         cursor += 1
         skipWhitespace()
         if take(close) { return true }
         if depth >= maxDepth { return false }
         while true {
-            guard before(&self) else { return false }
+            guard readKey(&self) else { return false }
             skipWhitespace()
             guard value(depth: depth + 1) else { return false }
             skipWhitespace()

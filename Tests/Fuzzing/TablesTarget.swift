@@ -72,9 +72,9 @@ private final class InMemoryFile: ImportFile {
 
     init(_ bytes: UnsafeRawBufferPointer) { self.bytes = bytes }
 
-    func read(at offset: Int, into room: UnsafeMutableRawBufferPointer) -> Int {
-        let count = max(0, min(room.count, bytes.count - offset))
-        if count > 0 { room.copyMemory(from: UnsafeRawBufferPointer(rebasing: bytes[offset..<offset + count])) }
+    func read(at offset: Int, into buffer: UnsafeMutableRawBufferPointer) -> Int {
+        let count = max(0, min(buffer.count, bytes.count - offset))
+        if count > 0 { buffer.copyMemory(from: UnsafeRawBufferPointer(rebasing: bytes[offset..<offset + count])) }
         return count
     }
 }

@@ -29,8 +29,8 @@ import Testing
         for (name, bytes) in corpus { CorpusTests.check(target, bytes, name) }
     }
 
-    /// A trap kills the test process. The stack trace and the test's name show where it happened, and `make fuzz` finds
-    /// the input.
+    /// A trap kills the test process. The stack trace and the test name show where the trap occurred, and `make fuzz`
+    /// finds the input.
     @Test(arguments: FuzzTarget.all.map(\.name))
     func randomlyMutatedInputsPass(name: String) throws {
         let target = try #require(FuzzTarget.all.first { $0.name == name })

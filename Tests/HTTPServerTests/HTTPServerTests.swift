@@ -1,4 +1,5 @@
-// Checks that the HTTP server responds to GET and HEAD requests only, and how it parses and reports its listen address.
+// Checks that the HTTP server responds only to GET and HEAD requests, and that it parses and reports its listen address
+// correctly.
 import Foundation
 import HTTPServer
 import TestSupport

@@ -1,4 +1,5 @@
-// Checks that every client can tell a complete streamed response from one that broke off, and may read it slowly.
+// Checks that every client can tell a complete streamed response from a truncated one, and that clients may read
+// slowly.
 import HTTPServer
 import Synchronization
 import TestSupport
@@ -7,7 +8,8 @@ import Testing
 @Suite struct StreamedResponseTests {
     private let server: HTTPServer
 
-    /// Serves `parts` parts of 64 KiB, and then ends the response, or aborts it if the path is /broken.
+    /// Starts a server that streams 64 KiB parts, as many as the `parts` parameter specifies. The server then ends the
+    /// response, or aborts it if the path is `/broken`.
     init() throws {
         let address = try #require(ListenAddress("127.0.0.1:0"))
         server = try HTTPServer(at: address, .init(usesThreadPerConnection: true)) { request in
@@ -54,7 +56,7 @@ import Testing
         #expect(try fetch("/broken", version: version, via: via).hasPrefix("503 "))
     }
 
-    /// The response is larger than the socket buffers, and the pause is longer than the timeout of idle connections.
+    /// The response is larger than the socket buffers, and the pause is longer than the idle connection timeout.
     @Test func clientMayPauseWhileReading() throws {
         #expect(try fetch("/whole?parts=512", pause: 12) == "200 None 33554432")
     }

@@ -1,4 +1,4 @@
-// Tests ambiguous tables. The import refuses them, and each option that its message suggests must work.
+// Tests ambiguous tables. The import refuses them, and every option suggested in the error message must work.
 import FoundationEssentials
 import Import
 import TestSupport
@@ -250,7 +250,7 @@ import Testing
 }
 
 extension ImportChoices {
-    /// Applies options as a refusal suggests them, such as `--order 'No'`.
+    /// Applies the options suggested by a refusal, such as `--order 'No'`.
     fileprivate mutating func applyOptions(_ advice: String) {
         for option in advice.split(separator: "--") {
             let name = String(option.prefix { $0 != " " })

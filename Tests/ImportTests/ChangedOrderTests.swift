@@ -53,8 +53,8 @@ struct ChangedOrderTests {
     }
 
     @Test(arguments: [
-        // A discount may apply to its row or be repeated on each row of the order. It may be money, a percentage or a
-        // fraction.
+        // A discount may apply to its row or be repeated on each row of the order. The discount may be an amount, a
+        // percentage or a fraction.
         ("discount", ["5.00", "0.00", "1.00"], ["u1 36.00", "u2 6.00"]),
         ("order discount", ["5.00", "5.00", "1.00"], ["u1 36.00", "u2 6.00"]),
         ("discount", ["10%", "", "50%"], ["u1 38.00", "u2 3.50"]),

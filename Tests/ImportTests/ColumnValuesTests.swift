@@ -91,7 +91,7 @@ import Testing
             "date,account_id,customer_id,amount\n2025-01-14,A1,7,1.00\n2025-01-15,A1,8,2.00\n2025-01-16,A2,7,3.00\n",
             orders: ["7 1.00", "8 2.00", "7 3.00"]),
         Export(
-            "one account per customer identifies them as well as their id does",
+            "if each customer has one account, the account id is as good as the customer id",
             "date,account_id,customer_id,amount\n2025-01-14,A1,7,1.00\n2025-01-15,A2,8,2.00\n",
             orders: ["A1 1.00", "A2 2.00"]),
         Export(

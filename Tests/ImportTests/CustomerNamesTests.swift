@@ -1,5 +1,5 @@
-// Tests that the import detects files that identify customers differently from the live topic, which is the Kafka topic
-// that rfmd already reads.
+// Tests that the import notices when the files and the live topic use different kinds of customer id. The live topic is
+// the Kafka topic that rfmd already reads.
 import Import
 import Testing
 
@@ -18,7 +18,8 @@ import Testing
         #expect(message.contains("--customers FILE") && message.contains("--buyer COLUMN"))
     }
 
-    /// One guest who appears on both sides proves nothing about the customers who have a number.
+    /// A single guest who appears in both the files and the live topic proves nothing about customers who have a
+    /// customer number.
     @Test func oneSharedGuestDoesNotHideAMismatch() {
         #expect(CustomerNames.mismatch(["17", "18", "guest@x.de"], ["guest@x.de", "b@x.de", "c@x.de"]) != nil)
     }

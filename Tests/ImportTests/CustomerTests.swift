@@ -81,8 +81,8 @@ struct CustomerTests {
         #expect(try ImportResults.orders(text) == ["7 15.00", "8 26.00"])
     }
 
-    /// `--named-once` means that only a customer's first row names them, so an empty cell stands for the customer
-    /// above.
+    /// `--named-once` means that a customer is named only in their first row, so an empty cell refers to the customer
+    /// in the row above.
     @Test func namedOnceOptionDoesNotAssignAGuestOrderToTheCustomerAbove() throws {
         let text = """
             Order,Date,Customer ID,Customer name,Total

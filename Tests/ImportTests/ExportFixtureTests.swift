@@ -1,4 +1,4 @@
-// Tests realistic exports. Each folder in Histories holds the exported files and the expected result.
+// Tests realistic exports. Each folder in `Histories` holds the exported files and the expected result.
 import Foundation
 import Model
 import TestSupport
@@ -20,10 +20,11 @@ private struct Expected: Decodable {
         var currency: String
         var occurredAt: String
         /// An alternative event time that the test also accepts.
-        var or: Alternative?
+        var alternative: Alternative?
 
         private enum CodingKeys: String, CodingKey {
-            case kind, amount, currency, or
+            case kind, amount, currency
+            case alternative = "or"
             case customerID = "customer_id"
             case orderID = "order_id"
             case occurredAt = "occurred_at"
@@ -53,9 +54,10 @@ private struct Expected: Decodable {
     var leftOut: [SkippedRow]?
     var customers: [String: Customer]?
     var refuse: String?
+    /// Words that the refusal message must contain.
     var messageNames: [String]?
-    /// The options that resolve the refusal. If only a different file would help, the JSON has a string and this is
-    /// nil.
+    /// The options that resolve the refusal. This is nil if only a different file would help, in which case the JSON
+    /// field is a string.
     var resolvingOptions: [String: String]?
 
     private enum CodingKeys: String, CodingKey {
@@ -152,7 +154,7 @@ struct ExportFixtureTests {
             #expect(order["currency"] == sale.currency)
             #expect(hundredths(order["amount"]) == hundredths(sale.amount))
             let time = order["occurred_at"].flatMap { CivilTime.parse($0) } ?? 0
-            let acceptedTimes = [sale.occurredAt, sale.or?.occurredAt ?? sale.occurredAt]
+            let acceptedTimes = [sale.occurredAt, sale.alternative?.occurredAt ?? sale.occurredAt]
             if sale.occurredAt.count == 10 {
                 #expect(CivilTime.text(zone.day(of: time) * CivilTime.millisecondsPerDay).hasPrefix(sale.occurredAt))
             } else {

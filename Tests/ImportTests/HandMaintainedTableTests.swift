@@ -190,8 +190,9 @@ import Testing
         #expect(ImportResults.orders(try ImportResults.events(table, currency: nil)) == ["ann 1200", "ann 12000"])
     }
 
-    /// `--sales` applies to the column that contains its statuses. The other status column still decides what was paid.
-    @Test func salesOptionKeepsThePaymentStatusInForce() throws {
+    /// `--sales` applies only to the column that contains the given statuses. The other status column still determines
+    /// which orders were paid.
+    @Test func salesOptionDoesNotOverrideThePaymentStatus() throws {
         let table =
             "Number,Invoice Date,Partner,Total,Status,Payment Status\nI1,2025-09-14,ann,121.00,Posted,Paid\nI2,2025-09-15,ann,242.00,Posted,Not Paid\nI3,2025-09-16,ann,9.00,,Paid\n"
         #expect(
@@ -242,7 +243,8 @@ import Testing
         #expect(orders == ["さくらタロウ 1200", "さくらタロウ 300"], "\(orders)")
     }
 
-    /// A merged order or customer number applies to all of its rows, but a merged amount is not repeated for each row.
+    /// An order number or customer number in a merged cell applies to every row that the cell spans. An amount in a
+    /// merged cell is not repeated for each row.
     @Test func mergedIdsApplyToAllTheirRows() throws {
         let file = Repository.root.appending(path: "Tests/ImportTests/Workbooks/merged-numbers.xlsx")
         let workbook = MemoryFile("merged-numbers.xlsx", Array(try Data(contentsOf: file)))

@@ -66,7 +66,7 @@ import Testing
         #expect(result.outputText.contains("Nothing was written: add --output FILE"))
     }
 
-    /// Only the second of the two files has a day above 12, and that determines the date order of both.
+    /// Only the second of the two files has a day above 12, and that day determines the date order for both files.
     @Test func aZipOfTablesIsReadAsOneExport() throws {
         let folder = try TemporaryFolder()
         let script = """
@@ -83,7 +83,7 @@ import Testing
     }
 
     @Test(arguments: ["2024.xls", "2024.ODS", "2024.csv.gz"])
-    func filesOfAFolderThatAreNotReadAreListed(name: String) throws {
+    func unreadFilesInAFolderAreListed(name: String) throws {
         let folder = try TemporaryFolder()
         _ = try folder.write(orders, to: "2025.csv")
         _ = try folder.write("older orders", to: name)
@@ -92,7 +92,7 @@ import Testing
         #expect(result.outputText.contains("/\(name): not read in this format"), "\(result.outputText)")
     }
 
-    @Test func zipEntriesThatAreNotReadAreListed() throws {
+    @Test func unreadZipEntriesAreListed() throws {
         let folder = try TemporaryFolder()
         let path = folder.url("all.zip").path
         let script = """

@@ -25,7 +25,7 @@ import Testing
             ImportChoices(), environment)
     }
 
-    /// Returns the customer of each event, followed by the customer's other ids from the event's `also` field.
+    /// Returns each event's customer id, followed by the other ids in its `also` field.
     private func ids(_ importer: Importer) -> [String] {
         var lines: [String] = []
         importer.forEachEvent { event in

@@ -82,7 +82,7 @@ struct LiveRecordsTests {
         #expect(Set(importer.customers) == Set(live.map(\.customer)))
     }
 
-    /// Customers who ordered only before the live records begin may have a customer number too.
+    /// A customer whose orders all predate the live records may also have a customer number.
     @Test func unmatchedCustomersWhoMayHaveANumberAreRefused() throws {
         let rows = (0..<40).map { "\(1_000 + $0),2025-0\($0 < 20 ? 1 : 9)-14T08:12:31Z,user\($0)@x.de,10.00\n" }
         let live = (20..<40).map { number in
@@ -142,7 +142,8 @@ struct LiveRecordsTests {
                 == "1 order was assigned to another customer id by an earlier import, and stays with that customer\n")
     }
 
-    /// A till restarts its numbering every year. This year's order must not replace last year's order with that number.
+    /// A till restarts its numbering every year. This year's order must not replace last year's order with the same
+    /// number.
     @Test func orderNumberReusedInAnotherYearGetsItsOwnId() throws {
         let file = "order no,date,customer,total\n2,2026-01-20,ann,8.00\n3,2026-01-21,ann,9.00\n"
         for _ in 0..<2 {

@@ -23,7 +23,7 @@ final class MemoryFile: ImportFile {
 }
 
 enum SystemZones {
-    /// Loads a zone through Foundation, which reads the same zone files as rfmd with an independent implementation.
+    /// Loads a zone through Foundation, which reads the same zone files as rfmd but is an independent implementation.
     static func load(_ name: String) -> ZoneTable? {
         guard let zone = TimeZone(identifier: name) else { return nil }
         var date = Date(timeIntervalSince1970: 946_684_800)
@@ -40,8 +40,8 @@ enum SystemZones {
 }
 
 extension Importer {
-    /// Imports the files with the current time fixed at 1 December 2026. It also checks that the import reconciles,
-    /// which means that every row and every amount is accounted for.
+    /// Imports the files with the current time fixed at 1 December 2026. Also checks that the import reconciles,
+    /// meaning that every row and every amount is accounted for.
     static func read(
         _ files: [MemoryFile], customers: MemoryFile? = nil, _ choices: ImportChoices = ImportChoices(),
         currency: String? = nil

@@ -12,11 +12,12 @@ struct OnlineRetailPortraitTests {
     /// A Python script that counts the countries and products in the file by these rules:
     ///
     /// - Rows without a customer are left out. An order is an invoice with positive quantities.
-    /// - A row with a negative quantity is a cancellation. In time order, each is subtracted from the customer's earlier
-    ///   orders that have something left: from the latest with a line of at least that many of the product, or else with
-    ///   exactly that amount left, or else with more, or else from the latest. What remains is subtracted likewise.
-    /// - An order that cancellations reduce to nothing does not count. Any other order counts once for each description.
-    /// - A customer's country is that of their latest order, whether it counts or not.
+    /// - A row with a negative quantity is a cancellation. Cancellations are applied in time order to the customer's
+    ///   earlier orders that still have a balance. The script prefers an order with a line for at least that quantity
+    ///   of the product, then an order with exactly that balance, then one with a larger balance, and then any order.
+    ///   Among equal candidates, it picks the latest. Any remainder is subtracted in the same way.
+    /// - An order that is cancelled in full does not count. Any other order counts once per product description.
+    /// - A customer's country comes from their latest order, even if that order does not count.
     private static let script = """
         import collections, csv, decimal, json
         orders, returns = {}, []

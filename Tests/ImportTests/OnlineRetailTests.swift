@@ -9,8 +9,8 @@ import Testing
         "set RFMD_TEST_DATA to the folder that holds online_retail/"))
 struct OnlineRetailTests {
     /// A Python script that computes the expected sums. It keeps one balance for each customer instead of matching
-    /// returns with orders. A return can take no more than that balance. The script prints the lines of the
-    /// reconciliation, and then each customer's spend.
+    /// returns with orders. A return is capped at that balance. The script prints the reconciliation lines, and then
+    /// each customer's spend.
     private static let script = """
         import collections, csv, decimal
         lines = collections.defaultdict(lambda: [0, 0])

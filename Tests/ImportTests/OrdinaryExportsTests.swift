@@ -233,7 +233,7 @@ import Testing
             ImportResults.orders(try ImportResults.events(table) { $0.nonSaleStatuses = ["-1", "4"] }) == ["1 201.86"])
     }
 
-    /// Excluding an unknown status with `--no-sales` keeps the statuses that are known to be sales.
+    /// If `--no-sales` excludes an unknown status, the known sale statuses still count.
     @Test func excludingAnUnknownStatusKeepsKnownSales() throws {
         let table =
             "ID;Client;Total;État;Date\n12;J. DUPONT;50,00;Paiement accepté;14/11/2025\n13;M. ROUX;20,00;Livré;15/11/2025\n14;M. ROUX;9,00;Xyzzy;15/12/2025\n"
@@ -247,7 +247,7 @@ import Testing
             ])
     }
 
-    /// Covers single-byte encodings: Windows code pages here, and those of DOS and old Macs in the next test.
+    /// Covers single-byte encodings: Windows code pages here, and DOS and classic Mac code pages in the next test.
     @Test(arguments: [
         ("Numero ordine;Data;Cliente;Totale", "Nicol\u{f2} Rossi"),
         ("N\u{ba} de pedido;Fecha;Cliente;Importe total", "Jos\u{e9} Mu\u{f1}oz"),

@@ -1,5 +1,5 @@
-// Tests the headers and statuses of marketplaces, payment services and accounting systems, with invented rows. Many
-// columns could be mistaken for the customer or the amount, and many rows for a sale.
+// Tests the headers and statuses used by marketplaces, payment services and accounting systems. The rows are invented.
+// Many columns could be mistaken for the customer or the amount, and many rows could be mistaken for sales.
 import Import
 import Testing
 

@@ -1,6 +1,6 @@
-// Tests how the import finds, converts and writes portrait data: attributes (facts about a customer, such as their
-// region), dimensions (facts about an order, such as its products) and profiles (events that carry only a customer's
-// attributes).
+// Tests how the import finds, converts and writes portrait data. Attributes are facts about a customer, such as their
+// region. Dimensions are facts about an order, such as its products. Profiles are events that carry only a customer's
+// attributes.
 import Foundation
 import Model
 import TestSupport
@@ -28,7 +28,7 @@ import Testing
         return lines
     }
 
-    /// Returns the JSON of each order event after its last standard field, which holds its dimensions and attributes.
+    /// Returns each order event's dimensions and attributes, which are the JSON that follows the last standard field.
     private func orderValues(_ importer: Importer) -> [String] {
         lines(importer).compactMap { $0.firstMatch(of: #/"updated_at":"[^"]*",?(.*)\}/#).map { String($0.1) } }
     }
@@ -133,7 +133,7 @@ import Testing
         #expect(Set(names).subtracting(schema.attributes.map(\.name) + schema.dimensions) == [])
     }
 
-    @Test func onlyACustomerExportHasTheSignUpDateUnderCreatedAt() throws {
+    @Test func createdAtIsTheSignUpDateOnlyInACustomerExport() throws {
         let importer = try read(
             "Order ID,Customer ID,Created at,Total\n1,17,2025-09-14,5.00\n",
             customers: "Customer ID,Created at\n17,2024-03-01\n")

@@ -1,5 +1,5 @@
-// Tests the questions that the import has for the user when it refuses an ambiguous table, and the options that each
-// answer selects. It also tests what a finished import reports to its caller.
+// Tests the questions that the import asks the user when it refuses an ambiguous table, and the options that each
+// answer selects. Also tests what a finished import reports to its caller.
 import Model
 import Testing
 

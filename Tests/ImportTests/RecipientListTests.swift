@@ -1,4 +1,4 @@
-// Tests how the list of a campaign's recipients is read, in the forms in which people save it.
+// Tests reading a campaign's recipient list in the formats that people commonly save it in.
 import Import
 import Model
 import Testing

@@ -1,4 +1,5 @@
-// Tests that the import report accounts for every row and every amount, and from which orders a return is deducted.
+// Tests that the import report accounts for every row and every amount, and that returns are deducted from the right
+// orders.
 import Testing
 
 @testable import Import
@@ -86,8 +87,8 @@ struct ReconciliationTests {
             ])
     }
 
-    /// The first return names a product that was never sold. The second one matches an order that the first has already
-    /// refunded in full.
+    /// The first return names a product that was never sold. The second return matches an order that the first return
+    /// has already refunded in full.
     @Test func unmatchedReturnIsDeductedFromEarlierOrders() throws {
         let importer = try read(
             """

@@ -1,4 +1,5 @@
-// Tests the pitfalls that shop systems, spreadsheets and people introduce into order tables, each with a few rows.
+// Tests the pitfalls that shop systems, spreadsheets and people introduce into order tables. Each test uses only a few
+// rows.
 import Import
 import Model
 import TestSupport
@@ -330,7 +331,8 @@ struct TablePitfallTests {
         #expect(refusal?.message.contains("--customers") == true)
     }
 
-    /// An export folder contains more than orders. A table that may contain orders but cannot be read is still refused.
+    /// An export folder contains more than orders. The import still refuses an unreadable table if that table might
+    /// contain orders.
     @Test func customerAndProductTablesAreSkipped() throws {
         let orders = """
             Order,Date,Email,Total

@@ -1,4 +1,5 @@
-// Tests values that the import must either understand or refuse, and that one refusal names all missing options.
+// Tests values that the import must either understand or refuse, and checks that a single refusal lists all missing
+// options.
 import Foundation
 import Testing
 
@@ -74,7 +75,7 @@ struct UnreadableValueTests {
     @Test(
         arguments: [("Total", "2025-09-15,bo,ask Cy"), ("Date", "last week,bo,5.00"), ("Date", "last week,bo,ask Cy")],
         [true, false])
-    func manyUnreadableRowsAreRefusedWhateverTheOptions(fault: (String, String), hasNumbers: Bool) {
+    func manyUnreadableRowsAreRefusedRegardlessOfOptions(fault: (String, String), hasNumbers: Bool) {
         let (column, faultyRow) = fault
         func refusal(unreadable: Int) -> String? {
             let rows = (0..<40).map {
@@ -91,7 +92,7 @@ struct UnreadableValueTests {
         #expect(refusal(unreadable: 30)?.contains("in '\(column)', row 2") == true)
     }
 
-    @Test func mostlyEmptyAmountsAreRefusedWhateverTheOptions() {
+    @Test func mostlyEmptyAmountsAreRefusedRegardlessOfOptions() {
         let text = "Order,Date,Customer,Total\n1,2025-09-14,ann,5.00\n2,2025-09-15,bo,\n3,2025-09-16,cy,\n"
         let refusal = #expect(throws: Refusal.self) { try ImportResults.events(text) { $0.columns[.amount] = "Total" } }
         #expect(refusal?.message.contains("2 of 3 rows would be left out") == true)

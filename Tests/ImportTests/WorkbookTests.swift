@@ -1,4 +1,4 @@
-// Tests the details of XLSX that change what a cell means: the date system, number formats and escaped text.
+// Tests the XLSX features that change what a cell means: the date system, number formats and escaped text.
 import Foundation
 import Import
 import TestSupport
@@ -72,7 +72,7 @@ import Testing
     @Test(
         arguments: [("1", "2024-06-19"), ("true", "2024-06-19"), ("false", "2020-06-18")],
         ["yyyy\\-mm\\-dd", "General"])
-    func datesCountFromTheEpochOfTheWorkbook(epoch: (flag: String, day: String), format: String) throws {
+    func datesCountFromTheWorkbookEpoch(epoch: (flag: String, day: String), format: String) throws {
         var workbook = TestWorkbook()
         workbook.properties = "<workbookPr date1904='\(epoch.flag)'/>"
         workbook.extensions = "<extLst><ext><x15:workbookPr chartTrackingRefBase='1'/></ext></extLst>"
