@@ -71,7 +71,7 @@ import Testing
         #expect(try json(schema, bytes) == expected)
     }
 
-    @Test func binaryDecimalsOfAnyLengthHaveAllTheirDigits() {
+    @Test func binaryDecimalsOfAnyLengthKeepAllTheirDigits() {
         func text(_ bytes: [UInt8], _ scale: Int) -> String? {
             let text = ByteBuffer()
             return bytes.withUnsafeBytes { BinaryDecimal.append($0, scale: scale, to: text) }
@@ -97,8 +97,8 @@ import Testing
         }
     }
 
-    /// Nested types inherit the namespace, and a type may refer to itself or to types in other schemas. Defaults do not
-    /// affect the encoding.
+    /// Nested types inherit the namespace, and a type may refer to itself or to types in other schemas. Default values
+    /// do not affect the encoding.
     @Test func namedTypesAreResolved() throws {
         let line =
             #"{"type":"record","name":"Line","namespace":"shop.parts","fields":[{"name":"n","type":"int","default":1}]}"#

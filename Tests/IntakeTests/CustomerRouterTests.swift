@@ -1,6 +1,6 @@
-// Tests how `CustomerRouter` merges and erases customer ids, and the records in which its state is stored. A merge
-// sends `leave` to the old id's shard and `suspend` to the surviving id's shard. When the old id's state comes back on
-// the relay topic, the router forwards it in a `join`. A link is a merge that is inferred from an event's `also` ids.
+// Tests how `CustomerRouter` merges and erases customer ids, and how it stores its state. A merge sends `leave` to the
+// old id's shard and `suspend` to the surviving id's shard. The old id's state then comes back on the relay topic, and
+// the router forwards that state in a `join`. A link is a merge that is inferred from an event's `also` ids.
 import Codec
 import Model
 import Testing
@@ -43,7 +43,7 @@ extension CustomerRouter {
         return outputs + (rejection.map { [$0.reason.name] } ?? [])
     }
 
-    /// Simulates a shard's reply with the state of `id` for the merge `number`. Returns descriptions of the outputs.
+    /// Simulates a shard that replies to merge `number` with the state of `id`. Returns descriptions of the outputs.
     fileprivate func relay(_ id: String, _ number: Int64?) -> [String] {
         var (state, outputs) = (ControlRecord(.state), [String]())
         state.merge = number ?? 0
@@ -93,7 +93,7 @@ extension CustomerRouter {
         #expect(router.send(.erase, "b") == [])
     }
 
-    @Test func erasuresAreLimitedPerHourAndNeedTheirSetting() {
+    @Test func erasuresAreLimitedPerHourAndMustBeEnabled() {
         let router = CustomerRouter(maxIDs: 9)
         #expect(["a", "b", "c"].flatMap { router.send(.erase, $0) } == ["erase a", "erase b", "limit_erasures"])
         #expect(router.send(.erase, "c", at: 3_600_010) == ["erase c"])
@@ -101,7 +101,7 @@ extension CustomerRouter {
         #expect(router.send(.erase, "d") == ["erasure_off"])
     }
 
-    /// The digests are those of Python's `hashlib.blake2b(id, digest_size=16, key=salt)`.
+    /// The expected digests were computed with Python's `hashlib.blake2b(id, digest_size=16, key=salt)`.
     @Test func theErasedListHasAFixedFormat() {
         var list = ErasedList()
         for (key, value) in [
@@ -117,7 +117,7 @@ extension CustomerRouter {
         #expect(records.map { $0.value } == [utf8("1 2")])
     }
 
-    @Test func theStateRecordsAreReadBack() {
+    @Test func stateRecordsRoundTrip() {
         let key = Digest(of: utf8("a"))
         let records: [IntakeStateRecord] = [
             .hasErased, .clock(-7), .alias(key: key, nil),

@@ -1,4 +1,4 @@
-// Tests that a database column without a time zone gives the same time in every precision mode and converter.
+// Tests that a database column without a time zone yields the same time with every precision mode and converter.
 import Intake
 import Model
 import Testing
@@ -72,7 +72,7 @@ import Testing
         let zoned = try time(
             "io.debezium.time.ZonedTimestamp", "2025-03-01T22:15:00Z", converter, DebeziumTimeTests.tokyo)
         #expect(zoned == "2025-03-01T22:15:00.000Z")
-        // The JDBC connector converts a column to an instant itself.
+        // The JDBC connector has already converted the column to an instant.
         let jdbc = "format: jdbc\nzone: Asia/Tokyo\nfields: { occurred_at: { at: /paid_at, unit: any, zone: input } }"
         #expect(
             try time(DebeziumTimeTests.connectTimestamp, "\(DebeziumTimeTests.milliseconds)", converter, jdbc) == zoned)
@@ -89,7 +89,7 @@ import Testing
         for converter in Converter.allCases {
             #expect(try time("io.debezium.time.IsoDate", "2025-03-01Z", converter, DebeziumTimeTests.tokyo) == midnight)
         }
-        // Without a zone on the input, `time.zone` applies.
+        // If the input sets no zone, `time.zone` applies.
         var mapping = try TestMapping.read("format: debezium\nintake: true")
         mapping.dateZone = ZoneTable(name: "Asia/Tokyo", transitions: [], offsets: [9 * 3_600_000])
         for value in ["\"2025-03-01Z\"", "20148"] { #expect(try time(Array(row(value).utf8), mapping) == midnight) }

@@ -1,4 +1,4 @@
-// Runs the records of every source through the mapping and the engine, and checks the resulting customers.
+// Runs each source system's records through the mapping and the engine, and checks the resulting customers.
 import Codec
 import Engine
 import Intake
@@ -16,7 +16,8 @@ import Worker
         money: { currency: EUR, rates: { USD: "1", JPY: "1", GBP: "1", CNY: "1" } }
         """
 
-    /// Returns each customer's expected spend and number of orders that still count. All exchange rates are 1 here.
+    /// Returns each customer's expected spend and order count, for orders that still count. All exchange rates are 1
+    /// here.
     private func expected(_ topic: TopicCase) -> [String] {
         topic.customers.compactMap { customer, value in
             let state = value as? [String: Any] ?? [:]

@@ -1,4 +1,4 @@
-// Tests how many events a record is mapped to, and their types and customers.
+// Tests how many events a record maps to, and each event's type and customer.
 import Codec
 import Intake
 import Testing
@@ -83,7 +83,7 @@ import Testing
         #expect(owners.owners.count == 1)
     }
 
-    /// Anonymous sales at a till and their refunds are skipped until a record gives the order a customer.
+    /// An anonymous point-of-sale order and its refunds are skipped until a later record names the customer.
     @Test func anonymousOrdersAreSkippedIfTheMappingAllowsIt() throws {
         let sale = #"{"no":1,"sum":5,"state":20}"#
         let refund = #"{"kind":"refund","no":1,"id":5}"#
@@ -126,8 +126,8 @@ import Testing
         }
     }
 
-    /// Shards must be able to decode every event that the intake (the mapping stage) writes, with the same customer and
-    /// time.
+    /// Shards must be able to decode every event written by the intake, which is the mapping stage. Decoding must
+    /// preserve the customer and the time.
     @Test(arguments: try TopicCase.names)
     func shardsCanDecodeEveryMappedEvent(name: String) throws {
         let topic = try TopicCase(name)
@@ -161,7 +161,7 @@ import Testing
             case .rejected = mapper.texts(.init(key: nil, value: [0, 0, 0, 0, 12, 2, 4], headers: [], timestamp: 0))
                 .outcome
         else {
-            Issue.record("Avro was read as JSON")
+            Issue.record("expected the Avro value to be rejected")
             return
         }
     }

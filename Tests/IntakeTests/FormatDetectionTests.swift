@@ -1,5 +1,5 @@
-// Tests how `rfmd init` chooses an input's settings from sampled records, and the configuration that it writes for
-// them. The intake is the stage that maps source records to events and repartitions them by customer id.
+// Tests how `rfmd init` chooses an input's settings from sampled records, and what configuration it writes. The intake
+// is the stage that maps source records to events and repartitions them by customer id.
 import Codec
 import Foundation
 import Settings
@@ -34,7 +34,7 @@ import Worker
         #"{"type":"purchase","event_id":"\#(id)","order_id":"\#(id)","customer_id":"c1","amount":"9","currency":"\#(currency)","occurred_at":"2025-01-01T00:00:00Z"}"#
     }
 
-    /// Returns the draft for a sample, and the configuration that its text loads as.
+    /// Returns the draft for a sample, and the configuration loaded from the draft's text.
     private func draft(_ sample: TopicSample, currency: String? = nil) throws -> (ConfigurationDraft, Configuration) {
         let draft = ConfigurationDraft(
             brokers: "localhost:9092", topic: "shop", zone: "Europe/Berlin", chosenCurrency: currency,

@@ -1,4 +1,4 @@
-// Tests orders that are edited, partly captured, closed or refunded, in the format of each source system.
+// Tests orders that are edited, partly captured, closed or refunded, in each source system's format.
 import Testing
 
 @Suite struct LifeCycleTests {

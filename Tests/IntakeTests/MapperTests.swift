@@ -18,8 +18,8 @@ import Testing
         }
     }
 
-    /// Maps a purchase whose field `name` is read from `source`, and returns that field of the first event. If there is
-    /// no event, returns the reason.
+    /// Maps a purchase whose field `name` is read from `source`, and returns that field of the first event. If no event
+    /// is produced, returns the reason instead.
     private func field(
         _ name: String, _ source: String, _ json: String, key: String? = nil, headers: [(String, String)] = [],
         extraSettings: String = ""

@@ -67,7 +67,7 @@ import Testing
         #expect(found == ["7: 2 orders, 2000"])
     }
 
-    @Test func theRecipeForGiftCardsSubtractsTheirPart() throws {
+    @Test func theRecipeForGiftCardsSubtractsTheGiftCardAmount() throws {
         let found = try customers(
             "jdbc", recipes("Gift cards")[0], row(1), row(2, #","gift_card_amount":"4.00""#),
             row(3, #","gift_card_amount":-10"#), row(4, #","gift_card_amount":"some""#))
@@ -86,7 +86,7 @@ import Testing
         #expect(try customers("native", "", purchase) == ["c: 1 orders, 0"])
     }
 
-    @Test func theRecipeForLatePaymentsUsesTheDayOfPayment() throws {
+    @Test func theRecipeForLatePaymentsUsesThePaymentDate() throws {
         let input = "format: woocommerce\n\(try recipes("Late payments")[0])"
         let mapper = RecordMapper(try TestMapping.read(input), owners: TestOwners())
         let paid = mapper.texts(wooOrder(1, #","date_paid_gmt":"2025-05-06T07:00:00""#)).events
@@ -112,7 +112,7 @@ import Testing
         }
     }
 
-    /// Every key that a mapping may contain must appear on the page.
+    /// Every key that a mapping may contain must appear in docs/mapping.md.
     @Test func everyMappingKeyIsDocumented() throws {
         let text = try Repository.text("docs/mapping.md")
         let reader = try Repository.text("Sources/App/Settings/Loader/MappingReader.swift")

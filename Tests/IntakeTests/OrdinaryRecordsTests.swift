@@ -19,7 +19,7 @@ import Testing
 
     static let shops = [
         Shop(
-            "a point before three digits is ambiguous next to a currency", purchaseInput,
+            "a dot before three digits is ambiguous if the amount has a currency symbol", purchaseInput,
             """
             {"no":1,"who":"ann","sum":"1.234,50 €","at":"2025-09-14T10:00:00Z"}
             {"no":2,"who":"bo","sum":"1.500 €","at":"2025-09-14T10:00:00Z"}
@@ -45,7 +45,7 @@ import Testing
             {"no":3,"who":"ann","sum":"4","at":"2025-09-14T10:00:00Z","paid":"0001-01-01T00:00:00Z"}
             """, "ann: 3 orders, 700"),
         Shop(
-            "1 marks a test in a database without booleans", purchaseInput + "\ntest: { /is_test: true }",
+            "1 marks a test order in a database without booleans", purchaseInput + "\ntest: { /is_test: true }",
             """
             {"no":1,"who":"ann","sum":"10","is_test":1,"at":"2025-09-14T10:00:00Z"}
             {"no":2,"who":"bo","sum":"20","is_test":0,"at":"2025-09-14T10:00:00Z"}
@@ -60,7 +60,7 @@ import Testing
             {"op":"u","after":{"id":1,"customer_id":1,"status":"cancelled","total":"10.00","currency":"EUR","created_at":"2025-09-14T08:12:31Z"}}
             """, "wrong_field", "1: 0 orders, 0", "2: 1 orders, 2000"),
         Shop(
-            "a refund that is dated by day has its time in another column", debeziumInput,
+            "a refund with a date-only column takes its time from another column", debeziumInput,
             """
             {"op":"c","after":{"id":1,"type":"order","customer_id":1,"status":"paid","total":"50.00","refund_amount":"0.00","currency":"EUR","order_date":"2025-09-14","created_at":"2025-09-14T08:00:00Z","updated_at":"2025-09-14T09:00:00Z"}}
             {"op":"c","after":{"id":2,"type":"refund","customer_id":1,"status":"done","orig_order_id":1,"refund_amount":"20.00","currency":"EUR","order_date":"2025-09-14","created_at":"2025-09-14T17:00:00Z"}}
@@ -122,7 +122,7 @@ import Testing
             {"id":2,"created_at":"2025-09-14T08:12:31Z","updated_at":"2025-09-16T08:00:00Z","financial_status":"partially_refunded","customer":{"id":8},"currency":"EUR","total_price":"100.00","refunds":[{"transactions":[{"kind":"refund","status":"success","amount":"30.00"}]}]}
             """, "7: 1 orders, 7000", "8: 1 orders, 7000"),
         Shop(
-            "a cancelled part was never paid, and a credit memo may be a second later than the order update that includes it",
+            "a cancelled amount was never paid, and a credit memo may be dated a second after the order update that includes it",
             "format: magento",
             """
             {"entity_id":1,"increment_id":"1","state":"complete","grand_total":129.9,"total_canceled":69.9,"order_currency_code":"EUR","customer_id":7,"created_at":"2025-09-14 08:12:31","updated_at":"2025-09-20 10:00:00"}

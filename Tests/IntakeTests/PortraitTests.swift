@@ -1,5 +1,5 @@
-// Tests how mappings and the built-in formats supply portrait data: attributes (facts about a customer), dimensions
-// (facts about an order), actions (what a click was for) and profiles (events that carry only a customer's attributes).
+// Tests how mappings and the built-in formats supply portrait data. Attributes describe a customer, dimensions describe
+// an order, and an action says what a click was for. A profile is an event that carries only a customer's attributes.
 // The intake is the stage that maps source records to events and repartitions them by customer id.
 import Codec
 import Intake
@@ -27,7 +27,7 @@ import Testing
         return RecordMapper(source, owners: TestOwners())
     }
 
-    /// Returns the JSON members with portrait data in the record's first event, or the outcome if there is no event.
+    /// Returns the portrait fields of the record's first event as JSON, or the outcome if there is no event.
     private func portrait(_ input: String, _ record: String, declaring declared: String = declarations) throws -> String
     {
         let (events, outcome) = try mapper(input, declaring: declared).texts(record)
@@ -193,7 +193,7 @@ import Testing
                 == #""attributes":{"born":"1980-05-17","points":"1234e-2"}"#)
     }
 
-    /// Declaring names adds portrait data and profiles to a recorded topic, and changes nothing else.
+    /// Declaring portrait names adds portrait data and profiles to a recorded topic's events, and changes nothing else.
     @Test(arguments: try TopicCase.names) func declarationsChangeNoOtherOutcome(name: String) throws {
         let topic = try TopicCase(name)
         var declared = topic.mapping
@@ -209,7 +209,9 @@ import Testing
             for (old, new) in zip(old.events, others) where !old.contains("same_order") {
                 #expect(new.hasPrefix(old.dropLast()))
             }
-            if case .rejected = new.outcome, case .skipped = old.outcome { Issue.record("a new dead letter") }
+            if case .rejected = new.outcome, case .skipped = old.outcome {
+                Issue.record("a skipped record must not become a dead letter")
+            }
         }
     }
 
@@ -217,7 +219,7 @@ import Testing
         let record = shopifyOrder(#""customer":{"id":7,"email":"a@example.com","phone":null},"source_name":"web""#)
         let sample = TopicSample(records: [.init(key: nil, value: Array(record.utf8))])
         guard case .found(let match) = try FormatDetection(sample, currency: "EUR", zone: "UTC") else {
-            Issue.record("no format was found")
+            Issue.record("expected a format to be detected")
             return
         }
         #expect(match.schema == PortraitSchema(attributes: [.init("email", .contact)], dimensions: ["channel"]))

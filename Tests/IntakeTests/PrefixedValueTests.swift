@@ -1,12 +1,12 @@
-// Tests records with a schema id in a prefix or header. Avro is decoded with the registry's schema, JSON is read as it
-// is, and unreadable records are rejected with a reason.
+// Tests records with a schema id in a prefix or header. Avro is decoded with the registry's schema, JSON is read as is,
+// and unreadable records are rejected with a reason.
 import Codec
 import Intake
 import TestSupport
 import Testing
 
 @Suite struct PrefixedValueTests {
-    /// A schema source that returns the responses that a test sets.
+    /// A schema source that returns canned responses.
     private final class StubSchemaSource: SchemaSource {
         var responses: [SchemaID: SchemaLookup] = [:]
         private(set) var requests: [String] = []
@@ -43,7 +43,7 @@ import Testing
         }
     }
 
-    /// An Avro record of schema 7 that contains `ann` and 2025-09-14T08:12:31.123Z in milliseconds.
+    /// An Avro record with schema id 7 that contains `ann` and 2025-09-14T08:12:31.123Z in milliseconds.
     private let ann: [UInt8] = [0, 0, 0, 0, 7, 6, 0x61, 0x6E, 0x6E, 0xA6, 0x98, 0xC3, 0xF4, 0xA8, 0x66]
 
     @Test func aRecordWaitsForTheRegistry() throws {
@@ -110,7 +110,8 @@ import Testing
     private static let annEvent = #""customer_id":"ann","occurred_at":"2025-09-14T08:12:31.123Z""#
     private let annJSON = Array(#"{"who":"ann","at":"2025-09-14T08:12:31.123Z"}"#.utf8)
 
-    /// Returns a mapper whose registry has the click schema under `id`, with an extra first field of the given type.
+    /// Returns a mapper whose registry has the click schema under `id`. The schema starts with an extra field of type
+    /// `firstField`.
     private func clickMapper(_ id: SchemaID, firstField: String) throws -> (RecordMapper, StubSchemaSource) {
         let schemas = StubSchemaSource()
         let text = PrefixedValueTests.click.replacing("[", with: #"[{"name":"first","type":\#(firstField)},"#)
@@ -135,7 +136,7 @@ import Testing
         }
     }
 
-    /// The ids are those of an Avro schema, a JSON Schema and an unknown schema.
+    /// Id 7 is an Avro schema, id 8 is a JSON Schema, and id 9 is unknown.
     @Test(arguments: [7, 8, 9] as [UInt8]) func jsonIsReadWhateverItsSchemaIs(id: UInt8) throws {
         let (mapper, schemas) = try clickMapper(.number(7), firstField: #""double""#)
         schemas.responses[.number(8)] = .schema(RegisteredSchema(type: "JSON", text: "{}"))

@@ -6,7 +6,7 @@ import Foundation
 struct ReferenceOrderModel {
     struct Order {
         var amount: Decimal
-        /// The amounts of further purchases that add to this order, by event id.
+        /// The amounts of later purchases that add to this order, keyed by event id.
         var lines: [String: Decimal] = [:]
         var currency: String
         var isGone = false
@@ -66,7 +66,7 @@ struct ReferenceOrderModel {
         }
     }
 
-    /// A sorted list with a line of the form `customer: orders, sum currency, clicks` for each customer.
+    /// One line per customer, sorted, in the form `customer: orders, sum currency, clicks`.
     var summary: [String] {
         Set(customers.keys).union(clicks.keys).compactMap { customer -> String? in
             let counted = (customers[customer] ?? [:]).values.filter(\.stillCounts)

@@ -103,6 +103,6 @@ import Testing
     ])
     func patternIgnoresCaseAndSurroundingSpaces(pattern: String, text: String, shouldMatch: Bool) {
         let matches = Array(text.utf8).withUnsafeBytes { TextPattern(pattern).matches($0) }
-        #expect(matches == shouldMatch, "\(pattern) and \(text)")
+        #expect(matches == shouldMatch, "pattern \(pattern), text \(text)")
     }
 }

@@ -6,8 +6,8 @@ import TestSupport
 
 @testable import Daemon
 
-/// One fixture. `input.yaml` has the input's settings apart from the topic, `records.ndjson` has one record per line,
-/// and `expect.json` has the expected result for each record.
+/// One fixture. `input.yaml` has all of the input's settings except the topic, `records.ndjson` has one record per
+/// line, and `expect.json` has the expected result for each record.
 struct TopicCase {
     struct Record {
         var key: [UInt8]?
@@ -62,8 +62,8 @@ struct TopicCase {
         try JSONSerialization.jsonObject(with: Data(text.utf8)) as? [String: Any] ?? [:]
     }
 
-    /// Parses one line of `records.ndjson`. The value is copied verbatim from between the first `,"value":` and the
-    /// last brace, so that numbers keep all their digits.
+    /// Parses one line of `records.ndjson`. The value is the text between the first `,"value":` and the last brace. It
+    /// is copied verbatim so that numbers keep all their digits.
     private static func record(_ line: Substring) throws -> Record {
         let object = try object(line)
         var value = (object["value_text"] as? String).map { Array($0.utf8) }
@@ -111,7 +111,7 @@ final class TestSchemas: SchemaSource {
     }
 }
 
-/// Remembers the customer of each order, as the daemon's mapping stage does.
+/// Remembers each order's customer, as the daemon's mapping stage does.
 final class TestOwners: OrderOwners {
     private(set) var owners: [String: [UInt8]] = [:]
 
@@ -131,7 +131,7 @@ final class TestOwners: OrderOwners {
 }
 
 extension RecordMapper {
-    /// Maps a record. Returns its events as JSON, and the outcome, which gives the reason if there are none.
+    /// Maps a record. Returns its events as JSON, along with the outcome. If there are no events, the outcome says why.
     func texts(_ record: TopicCase.Record, offset: Int64 = 0) -> (events: [String], outcome: Outcome) {
         func allocateCopy(_ bytes: [UInt8]?) -> UnsafeMutableRawBufferPointer? {
             bytes.map { bytes in

@@ -43,14 +43,14 @@ import Testing
                     continue
                 }
             } else if case .rejected = outcome {
-                Issue.record("\(context)")
+                Issue.record("unexpected rejection: \(context)")
             }
             #expect(actual.summary == expected.summary, "\(context)")
         }
         #expect(actual.summary == self.expected(topic), "\(name)")
     }
 
-    /// Checks that an event has the time at which the order was placed, whichever record reports the order.
+    /// Checks that an event carries the time the order was placed, regardless of which record reports the order.
     private func checkTimes(_ expected: [String: Any], _ events: [String], _ context: String) throws {
         guard expected["kind"] as? String != "refund" else { return }
         let times = [expected["occurred_at"], (expected["or"] as? [String: Any])?["occurred_at"]]

@@ -1,5 +1,5 @@
-// Tests that the intake (the stage that repartitions records by customer id) assigns customer keys to the same
-// partitions as Kafka's own clients do.
+// Tests that the intake assigns customer keys to the same partitions as Kafka's own clients do. The intake is the stage
+// that repartitions records by customer id.
 import CRDKafka
 import TestSupport
 import Testing

@@ -1,4 +1,4 @@
-// Tests closing a producer that still has requests in flight, against librdkafka's mock cluster.
+// Uses librdkafka's mock cluster to test closing a producer that still has requests in flight.
 import CRDKafka
 import Glibc
 import TestSupport
@@ -11,8 +11,8 @@ import Worker
     private static let produceAPIKey: Int16 = 0
 
     /// Two brokers reject a producer as fenced. The first response fails the commit, and the second one is due while
-    /// the client is being destroyed. If librdkafka handles it then, it frees its error text twice and corrupts the
-    /// heap (docs/development/decisions/0002).
+    /// the client is being destroyed. Handling a response at that point makes librdkafka double-free its error string
+    /// and corrupt the heap (docs/development/decisions/0002).
     @Test func fencedProducerHandlesNoResponseWhileItIsDestroyed() throws {
         let plugin = PreloadLibrary("Tests/KafkaTransportTests/Plugin/slow_exit.c", libraries: ["-lrdkafka"])
         defer { withExtendedLifetime(plugin) {} }
@@ -44,7 +44,7 @@ import Worker
         rd_kafka_mock_push_request_errors_array(cluster, ProducerCloseTests.produceAPIKey, errors.count, &errors)
         let failure = #expect(throws: TransportFailure.self) { try commitToBothPartitions(producer) }
         guard case .fenced? = failure else {
-            Issue.record("the producer was not fenced: \(String(describing: failure))")
+            Issue.record("expected the producer to be fenced, got \(String(describing: failure))")
             return
         }
         producer.close()

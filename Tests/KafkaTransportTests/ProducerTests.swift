@@ -5,7 +5,7 @@ import Testing
 import Worker
 
 @Suite struct ProducerTests {
-    /// A mock broker that fails the next five InitProducerId requests with `error`, unless that is nil.
+    /// A mock broker that fails the next five InitProducerId requests with `error`, if one is given.
     private final class Broker {
         private static let initProducerID: Int16 = 22
         let host: OpaquePointer
@@ -45,15 +45,15 @@ import Worker
             Issue.record("initialisation succeeded, but should have been denied")
         } catch {
             guard case .denied(let text) = error else {
-                Issue.record("\(error)")
+                Issue.record("expected initialisation to be denied, got \(error)")
                 return
             }
             #expect(text.contains(remedy), "\(text)")
         }
     }
 
-    /// The producer reinitialises after an oversized dead letter. If its owner has cancelled it by then, doing so would
-    /// fence the next producer with the same transactional id.
+    /// The producer reinitialises after an oversized dead letter. A cancelled producer must not reinitialise, because
+    /// that would fence the next producer with the same transactional id.
     @Test func cancelledProducerDoesNotReinitialise() throws {
         let broker = try Broker(nil)
         let producer = try TransactionalProducer(
@@ -77,7 +77,7 @@ import Worker
         #expect(throws: TransportFailure.abort("cancelled")) { try produce() }
     }
 
-    /// Kafka allows a heartbeat interval of up to a third of session.timeout.ms.
+    /// Kafka allows a heartbeat interval of up to a third of `session.timeout.ms`.
     @Test func heartbeatIntervalFollowsTheConfiguration() {
         let options = { ClientOptions(bootstrap: "", group: "g", instance: "i", properties: $0) }
         #expect(options([]).heartbeatMilliseconds == 3_000)

@@ -1,4 +1,4 @@
-// Tests that an idle partition reader drains the events of its clients, against librdkafka's mock cluster.
+// Uses librdkafka's mock cluster to test that an idle partition reader drains its clients' event queues.
 import CRDKafka
 import KafkaTransport
 import Synchronization
@@ -11,8 +11,8 @@ import Worker
         let count = Atomic(0)
     }
 
-    /// A worker's reader is idle once the shards are recovered. During an outage, librdkafka adds events every 30 s and
-    /// queues them until the client is polled.
+    /// A worker's reader is idle once the shards are recovered. During an outage, librdkafka generates events every 30
+    /// s and queues them until the client is polled.
     @Test func idleReaderDrainsClientEvents() throws {
         let host = try #require(rd_kafka_new(RD_KAFKA_PRODUCER, rd_kafka_conf_new(), nil, 0))
         let cluster = try #require(rd_kafka_mock_cluster_new(host, 1))
@@ -30,7 +30,7 @@ import Worker
                 onLog: { _, facility, _ in if facility == "FAIL" { failures.count.add(1, ordering: .relaxed) } }),
             name: "a-reader")
         defer { reader.close() }
-        try wait(for: "the failed connections of both clients", seconds: 20) {
+        try wait(for: "both clients to report a failed connection", seconds: 20) {
             reader.serveCallbacks()
             return failures.count.load(ordering: .relaxed) >= 2
         }

@@ -1,4 +1,4 @@
-// Compares the formatting of numbers and digests with the standard library's, and tests appending a buffer's own bytes.
+// Checks number and digest formatting against the standard library, and tests appending a buffer to itself.
 import Model
 import Testing
 

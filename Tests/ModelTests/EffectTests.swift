@@ -1,5 +1,5 @@
-// Tests that effects round-trip and that truncated effects are rejected. An effect is a decision of the engine, from
-// which an output event is written.
+// Tests that effects round-trip and that truncated effects are rejected. An effect is an engine decision that is later
+// written as an output event.
 import Model
 import Testing
 
@@ -36,7 +36,8 @@ import Testing
         for condition in conditions.dropFirst() { buffer.append(condition) }
     }
 
-    /// The distance lists the conditions that separate a customer from the rungs (segments) above and below theirs.
+    /// The distance lists the conditions that separate a customer from the rungs, or segments, above and below their
+    /// own.
     @Test func distanceSurvivesARoundTrip() throws {
         let buffer = ByteBuffer()
         EffectTests.write(.warningRaised, to: buffer)

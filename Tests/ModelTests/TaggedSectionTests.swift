@@ -1,5 +1,5 @@
 // Tests that tagged sections round-trip, and that a reader refuses whatever it cannot read in full. A tagged section is
-// an optional part of a binary format that consists of a tag, a length and the contents.
+// an optional part of a binary format. It consists of a tag, a length and the contents.
 import Model
 import Testing
 
@@ -38,7 +38,7 @@ import Testing
         let (first, second) = (TaggedSectionTests.first, TaggedSectionTests.second)
         let invalid: [String: [UInt8]] = [
             "unknown tag": [2, 0, 1, 0, 0, 0, 7], "out of order": second + first, "repeated": first + first,
-            "unread contents": [1, 0, 2, 0, 0, 0, 7, 7], "too little contents": [1, 0, 0, 0, 0, 0] + second,
+            "unread contents": [1, 0, 2, 0, 0, 0, 7, 7], "contents too short": [1, 0, 0, 0, 0, 0] + second,
             "length beyond the end": [1, 0, 255, 255, 255, 255, 7],
         ]
         for (name, bytes) in invalid {

@@ -18,7 +18,7 @@ private func usageError(_ arguments: String...) -> String {
     return String(text.prefix { $0 != "\n" })
 }
 
-/// The suite is serialised because getopt_long has global state.
+/// The suite is serialised because `getopt_long` has global state.
 @Suite(.serialized) struct CommandLineTests {
     @Test func acceptsValuesAfterASpaceOrAnEqualsSign() throws {
         for invocation in [
@@ -101,7 +101,7 @@ private func usageError(_ arguments: String...) -> String {
         let conflict = "rfmd validate: 'a.yaml' and --config 'b.yaml' name different configurations; give only one"
         #expect(usageError("validate", "a.yaml", "-c", "b.yaml") == conflict)
         #expect(usageError("validate", "--config=b.yaml", "a.yaml") == conflict)
-        // The operand of whatif is a second configuration, so it may differ.
+        // The operand of `whatif` is a second configuration, so it may differ from `-c`.
         #expect(try parse("whatif", "new.yaml", "-c", "a.yaml").value("config") == "a.yaml")
     }
 
@@ -138,7 +138,7 @@ private func usageError(_ arguments: String...) -> String {
         #expect(usageError() == String(Help.overview.prefix { $0 != "\n" }))
     }
 
-    /// An argument that follows an option with a value is that value, even if it looks like an option.
+    /// If an option takes a value, the next argument is that value, even if it looks like an option.
     @Test func aValueIsNotMistakenForAnOption() throws {
         #expect(try parse("replay", "--config", "--input", "f").value("config") == "--input")
         #expect(try parse("run", "--config", "--weird-file").value("config") == "--weird-file")
@@ -149,7 +149,7 @@ private func usageError(_ arguments: String...) -> String {
         for command in OptionTable.commands {
             for arguments in [[command.name, "--help"], [command.name, "-h"], [command.name, "operand", "--help"]] {
                 guard case .help(let text) = CommandLineParser.parse(arguments) else {
-                    Issue.record("\(arguments)")
+                    Issue.record("expected help for \(arguments)")
                     continue
                 }
                 #expect(text == Help.text(command))
@@ -183,7 +183,7 @@ private func usageError(_ arguments: String...) -> String {
         #expect(Set(OptionTable.commands.map(\.name)).count == OptionTable.commands.count)
     }
 
-    /// roff starts a new output line at a leading space, so no line may have one.
+    /// A leading space makes roff break the line, so no line may be indented.
     @Test func manPageHasADateAndNoIndentedLines() {
         let manual = Help.manual(version: "1.2.3", date: "2026-11-30")
         #expect(manual.hasPrefix(".TH RFMD 8 \"2026-11-30\" \"rfmd 1.2.3\" "))

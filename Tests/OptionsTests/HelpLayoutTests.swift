@@ -1,4 +1,4 @@
-// Tests that help and the man page group the commands, and that help fits a terminal of 100 columns.
+// Tests that help and the man page group the commands, and that help fits a 100-column terminal.
 import Foundation
 import Options
 import Testing

@@ -11,8 +11,8 @@ private func python(_ script: String, _ arguments: [String]) throws -> Command {
     try Command.run("python3", [Repository.root.appendingPathComponent("Tests/Oracle/\(script)").path] + arguments)
 }
 
-/// Runs a comparison. If it finds a difference, it exits with code 1 and prints the difference and a command to
-/// reproduce it to standard error.
+/// Runs a comparison script. If the script finds a difference, it exits with code 1. Its standard error then shows the
+/// difference and a command that reproduces it.
 private func compare(_ arguments: [String], script: String = "compare.py") throws -> Command {
     try python(script, ["--binary", Repository.binary()] + arguments)
 }
@@ -85,7 +85,7 @@ struct OracleTests {
         for run in try await [first, second] { #expect(run.status == 0, "\(run.errorText)") }
     }
 
-    /// A comparison that cannot fail proves nothing, so this test gives the oracle different rules from rfmd.
+    /// A comparison that cannot fail proves nothing, so this test gives the oracle and rfmd different rules.
     @Test("a difference is detected and reported with a command to reproduce it")
     func differenceIsDetected() throws {
         let run = try compare(["--seed", "7", "--mutate"])

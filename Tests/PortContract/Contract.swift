@@ -44,15 +44,16 @@ package enum ContractOutcome: Sendable { case committed, aborted }
 
 /// A test environment that gives one clause an empty Kafka cluster.
 package protocol BrokerHarness: AnyObject {
-    /// The names of three topics with two partitions each: an input, an output, and one that rejects messages of 2,000
-    /// bytes as too large.
+    /// The name of the input topic, which has two partitions.
     var input: String { get }
+    /// The name of the output topic, which has two partitions.
     var output: String { get }
+    /// The name of a two-partition topic that rejects 2,000-byte messages as too large.
     var sizeLimited: String { get }
-    /// The current time in ms, on the clock that the record sources use.
+    /// The current time in ms, on the record sources' clock.
     var clock: Int64 { get }
 
-    /// Creates a member of the clause's consumer group that subscribes to `input`.
+    /// Creates a consumer that joins the clause's group and subscribes to `input`.
     func source(_ instance: String) throws -> any RecordSource
     func sink(_ instance: String) throws -> any TransactionSink
     func reader() throws -> any LogReader
@@ -98,11 +99,11 @@ func require(_ condition: Bool, _ message: @autoclosure () throws -> String) thr
     if !condition { throw ContractViolation(try message()) }
 }
 
-/// Runs `body` and requires that it throws a failure that `isExpected` accepts.
+/// Runs `body`, which must throw a failure that satisfies `isExpected`.
 func mustFail(_ what: String, _ isExpected: (TransportFailure) -> Bool, _ body: () throws -> Void) throws {
     do { try body() } catch let failure as TransportFailure {
         if isExpected(failure) { return }
         throw ContractViolation("\(what): failed with an unexpected error: \(failure)")
     }
-    throw ContractViolation("\(what): did not fail")
+    throw ContractViolation("\(what): succeeded, but should have failed")
 }

@@ -1,6 +1,5 @@
-// The contract of `TransactionSink`, including the offsets that it commits for the group
-// (Sources/Runtime/Worker/Ports/Ports.swift). Each clause tests one guarantee that both the simulated and the real
-// implementation must give.
+// The contract of `TransactionSink` (Sources/Runtime/Worker/Ports/Ports.swift), including how it commits group offsets.
+// Each clause tests one guarantee that both the simulated and the real implementations must provide.
 import Model
 import Worker
 
@@ -20,8 +19,8 @@ struct ContractTransaction {
         try sink.abort(InputOffsets(offsets: offsets, membership: membership))
     }
 
-    /// Produces each message in a separate `produce` call and then overwrites the buffer, so that a sink that keeps a
-    /// pointer to it fails the clause.
+    /// Produces each message in a separate `produce` call and then overwrites the buffer. A sink that keeps a pointer
+    /// to the buffer therefore fails the clause.
     private func produce(to sink: any TransactionSink) throws(TransportFailure) {
         let buffer = ByteBuffer()
         var topics: [String] = []
@@ -48,7 +47,7 @@ struct ContractTransaction {
 }
 
 extension BrokerHarness {
-    /// Returns a group member that is assigned both partitions, and an initialised producer.
+    /// Returns a group member that owns both partitions, and an initialised producer.
     func memberAndSink(_ instance: String) throws -> (member: Member, sink: any TransactionSink) {
         let member = try Member(self, instance, acceptsAssignments: true)
         try member.awaitAssignment(of: 2)
@@ -99,9 +98,9 @@ package let sinkContract: [Clause<any BrokerHarness>] = [
                 "transaction \(iteration): \(outcome)")
         }
         let seen = try harness.read(harness.outputs[0])
-        try require(seen.map(\.offset) == [0, 1, 3, 4], "offsets \(seen.map(\.offset))")
+        try require(seen.map(\.offset) == [0, 1, 3, 4], "expected offsets 0, 1, 3 and 4, got \(seen.map(\.offset))")
         try require(seen.map(\.key) == [[1], [4], [1], [4]] && seen.map(\.value) == [[2], nil, [2], nil], "\(seen)")
-        try require(seen[1].timestamp == 1_700_000_000_000, "timestamp \(seen[1].timestamp ?? -1)")
+        try require(seen[1].timestamp == 1_700_000_000_000, "unexpected timestamp \(seen[1].timestamp ?? -1)")
         let empty = try harness.read(harness.outputs[1])
         try require(
             empty.map(\.key) == [[], []] && empty.map(\.value) == [[], []], "an empty key or value was not preserved")
@@ -118,7 +117,7 @@ package let sinkContract: [Clause<any BrokerHarness>] = [
             messages: [(harness.outputs[0], ContractRecord("a"))], offsets: [(harness.first, 7)])
         _ = try transaction.commit(to: sink, as: try harness.membership(member))
         let committed = try member.source.committedOffsets([harness.first, harness.second])
-        try require(committed == [harness.first: 7], "committed \(committed)")
+        try require(committed == [harness.first: 7], "expected committed offset 7, got \(committed)")
     },
     Clause("an aborted transaction reaches the broker but is invisible, and the producer stays usable") { harness in
         let (member, sink) = try harness.memberAndSink("a")
@@ -134,13 +133,13 @@ package let sinkContract: [Clause<any BrokerHarness>] = [
         try transaction.abort(on: sink, as: try harness.membership(member))
         let outcome = try transaction.commit(to: sink, as: try harness.membership(member))
         // Offsets 0 and 1 hold the aborted message and its marker.
-        try require(outcome == .committed(offsets: [2]), "\(outcome)")
+        try require(outcome == .committed(offsets: [2]), "expected a commit at offset 2, got \(outcome)")
         try require(try harness.read(harness.outputs[0]).map(\.offset) == [2], "an aborted message is visible")
         try transaction.abort(on: sink, as: try harness.membership(member))
         try harness.waitFor("the abort marker") { try reader.openTransactions(in: harness.outputs).isEmpty }
         try require(try harness.read(harness.outputs[1]).count == 1, "an aborted message is visible")
         let committed = try member.source.committedOffsets([harness.first])
-        try require(committed == [harness.first: 7], "committed \(committed)")
+        try require(committed == [harness.first: 7], "expected committed offset 7, got \(committed)")
     },
     Clause("offsets from an earlier generation are rejected, which fails their transaction") { harness in
         let (member, sink) = try harness.memberAndSink("a")
@@ -156,17 +155,18 @@ package let sinkContract: [Clause<any BrokerHarness>] = [
         }
         let transaction = ContractTransaction(
             messages: [(harness.outputs[0], ContractRecord("no"))], offsets: [(harness.first, 7)])
-        try mustFail("a commit of an earlier generation", { if case .abort = $0 { true } else { false } }) {
+        try mustFail("a commit from an earlier generation", { if case .abort = $0 { true } else { false } }) {
             _ = try transaction.commit(to: sink, as: old)
         }
-        // Initialising the next producer aborts the transaction that this one left open.
+        // Initialising the next producer aborts the transaction that the closed producer left open.
         sink.close()
         let next = try harness.sink("a")
         defer { next.close() }
         try next.initialize { false }
         try require(try harness.read(harness.outputs[0]).isEmpty, "the rejected transaction is visible")
         try require(
-            try member.source.committedOffsets([harness.first, harness.second]).isEmpty, "its offsets were committed")
+            try member.source.committedOffsets([harness.first, harness.second]).isEmpty,
+            "the rejected transaction's offsets were committed")
         _ = try transaction.commit(to: next, as: try harness.membership(member))
         try require(
             try harness.read(harness.outputs[0]).map(\.text) == ["no"], "the current generation's commit is missing")
@@ -200,7 +200,7 @@ package let sinkContract: [Clause<any BrokerHarness>] = [
         guard case .refused(let large) = try transaction.commit(to: sink, as: try harness.membership(member)) else {
             throw ContractViolation("the oversized message was not rejected")
         }
-        try require(large.contains(1), "\(large)")
+        try require(large.contains(1), "expected message 1 to be rejected, got \(large)")
         try require(try harness.read(harness.outputs[0]).isEmpty, "the small message is visible")
         try require(try member.source.committedOffsets([harness.first]).isEmpty, "the offsets were committed")
         transaction.messages[1].record.value = [120]
@@ -210,7 +210,7 @@ package let sinkContract: [Clause<any BrokerHarness>] = [
         try require(try harness.read(limitedPartition).map(\.value) == [[120]], "expected only the shortened message")
         try require(try harness.read(harness.outputs[0]).map(\.text) == ["small"], "expected the small message once")
     },
-    Clause("an oversized message is reported even if many messages follow it, and those stay invisible") {
+    Clause("an oversized message is reported even if many messages follow it, and none becomes visible") {
         harness in
         let (member, sink) = try harness.memberAndSink("a")
         defer { member.source.close() }
@@ -225,7 +225,7 @@ package let sinkContract: [Clause<any BrokerHarness>] = [
         guard case .refused(let large) = try transaction.commit(to: sink, as: try harness.membership(member)) else {
             throw ContractViolation("the oversized message was not rejected")
         }
-        try require(large == [0], "\(large)")
+        try require(large == [0], "expected only message 0 to be rejected, got \(large)")
         transaction.messages.removeLast(39_999)
         transaction.messages[0].record.value = [120]
         guard case .committed = try transaction.commit(to: sink, as: try harness.membership(member)) else {

@@ -1,8 +1,8 @@
 // The contracts of `RecordSource` and `LogReader` (Sources/Runtime/Worker/Ports/Ports.swift). Each clause tests one
-// guarantee that both the simulated and the real implementations must give.
+// guarantee that both the simulated and the real implementations must provide.
 import Worker
 
-/// A copy of a consumed record that owns its bytes.
+/// A copy of a consumed record. The copy owns its bytes.
 struct ReadRecord: Equatable {
     var offset: Int64
     var key: [UInt8]?
@@ -25,7 +25,8 @@ struct ReadRecord: Equatable {
 final class Member {
     let source: any RecordSource
     private let harness: any BrokerHarness
-    /// Whether to accept each assignment immediately. A rebalance only completes once the member has accepted it.
+    /// Whether to accept each assignment immediately. A rebalance does not complete until the member accepts its
+    /// assignment.
     private let acceptsAssignments: Bool
     private(set) var membership: (any Membership)?
     private(set) var assigned: [TopicPartition] = []
@@ -117,11 +118,11 @@ package let sourceContract: [Clause<any BrokerHarness>] = [
         let partitions = [harness.first, harness.second]
         try harness.send([ContractRecord("a")], to: harness.first)
         try harness.send([ContractRecord("a")], to: harness.second)
-        try require(try reader.openTransactions(in: partitions).isEmpty, "open without a transaction")
+        try require(try reader.openTransactions(in: partitions).isEmpty, "expected no open transactions")
         for outcome in [ContractOutcome.committed, .aborted] {
             let end = try harness.sendInOpenTransaction([ContractRecord("b")], to: harness.second)
             let open = try reader.openTransactions(in: partitions)
-            try require(open == [harness.second], "open: \(open)")
+            try require(open == [harness.second], "expected only the second partition to be open, got \(open)")
             try end(outcome)
             try harness.waitFor("the end of the transaction") { try reader.openTransactions(in: partitions).isEmpty }
         }
@@ -141,12 +142,12 @@ package let sourceContract: [Clause<any BrokerHarness>] = [
         try member.awaitAssignment(of: 2)
         try member.source.assign([harness.first: 0, harness.second: 0])
         let read = try member.read(harness.first, to: 4)
-        try require(read.map(\.offset) == [0, 1, 2, 3], "offsets \(read.map(\.offset))")
+        try require(read.map(\.offset) == [0, 1, 2, 3], "expected offsets 0 to 3, got \(read.map(\.offset))")
         for (record, sent) in zip(read, sent) {
             try require(
                 record.key == sent.key && record.value == sent.value && record.headers == sent.headers,
                 "sent \(sent), read \(record)")
-            try require(sent.timestamp == nil || record.timestamp == sent.timestamp, "timestamp of \(record)")
+            try require(sent.timestamp == nil || record.timestamp == sent.timestamp, "wrong timestamp in \(record)")
         }
         try require(try member.read(harness.second, to: 0).isEmpty, "an empty partition returned a record")
     },
@@ -167,9 +168,9 @@ package let sourceContract: [Clause<any BrokerHarness>] = [
         try member.awaitAssignment(of: 2)
         try member.source.assign([harness.first: 0, harness.second: 0])
         let end = try harness.range(of: harness.first).end
-        try require(end == 5, "three records and two markers end at \(end)")
+        try require(end == 5, "expected end offset 5 after three records and two markers, got \(end)")
         let read = try member.read(harness.first, to: end)
-        try require(read.map(\.text) == ["plain", "yes"], "read \(read.map(\.text))")
+        try require(read.map(\.text) == ["plain", "yes"], "expected the committed records, got \(read.map(\.text))")
     },
     Clause("an open transaction holds back the end offset, but not the high watermark") { harness in
         try harness.send([ContractRecord("a")], to: harness.first)
@@ -225,7 +226,7 @@ package let sourceContract: [Clause<any BrokerHarness>] = [
                 "\(next.requestedAt - last.requestedAt) ms between two requests")
             try require(
                 next.requestedAt <= acknowledged || next.offset == 1,
-                "a request after the record was acknowledged missed it: \(next)")
+                "an end offset requested after the acknowledgement does not include the record: \(next)")
         }
     },
     Clause("deleted records cause a failure, and are not skipped") { harness in
@@ -254,7 +255,7 @@ package let sourceContract: [Clause<any BrokerHarness>] = [
         let before = harness.clock
         member.source.wake()
         member.source.wait(timeout: 20_000)
-        try require(harness.clock - before < 10_000, "waited \(harness.clock - before) ms")
+        try require(harness.clock - before < 10_000, "wake did not interrupt a wait of \(harness.clock - before) ms")
     },
     Clause("members share the partitions, and each is notified of revocations") { harness in
         let one = try Member(harness, "a", acceptsAssignments: true)
@@ -267,7 +268,7 @@ package let sourceContract: [Clause<any BrokerHarness>] = [
             try other.poll()
             return one.assigned.count == 1 && other.assigned.count == 1
         }
-        try require(one.revocations == 1, "\(one.revocations) revocations")
+        try require(one.revocations == 1, "expected one revocation, got \(one.revocations)")
         try require(
             Set(one.assigned + other.assigned) == [harness.first, harness.second],
             "both members have the same partition")
@@ -304,12 +305,14 @@ package let readerContract: [Clause<any BrokerHarness>] = [
             if isOpen { try end(.committed) }
             isOpen = false
         }
-        try require(read.map(\.text) == ["late"], "read \(read.map(\.text))")
+        try require(read.map(\.text) == ["late"], "expected the late record, got \(read.map(\.text))")
     },
     Clause("a reader starts at the log start offset") { harness in
         try harness.send((0..<4).map { ContractRecord("\($0)") }, to: harness.first)
         try harness.deleteRecords(before: 2, of: harness.first)
-        try require(try harness.range(of: harness.first) == (2, 4), "range \(try harness.range(of: harness.first))")
+        try require(
+            try harness.range(of: harness.first) == (2, 4),
+            "expected the range (2, 4), got \(try harness.range(of: harness.first))")
         try require(try harness.read(harness.first).map(\.offset) == [2, 3], "expected offsets 2 and 3")
     },
 ]

@@ -1,5 +1,5 @@
 // The contract of `SnapshotStorage` (Sources/Runtime/Worker/Ports/SnapshotPort.swift). Each clause tests one guarantee
-// that both the simulated and the real implementation must give.
+// that both the simulated and the real implementations must provide.
 import Model
 import Worker
 
@@ -95,13 +95,14 @@ package let storageContract: [Clause<any StorageHarness>] = [
         try require(try harness.batches(storage, shard: 1) == [6], "wrong snapshots for the other shard")
         try require(try harness.batches(storage, group: "h") == [8], "wrong snapshots for the other group")
     },
-    Clause("pruning keeps the newest, and removes nothing while there are fewer") { harness in
+    Clause("pruning keeps the newest snapshots, and removes nothing if there are too few") { harness in
         let storage = try harness.storage("a")
         try harness.publish(harness.identity(5), to: storage)
         try require(storage.prune(group: "g", shard: 0, keep: 2) { _ in true } == nil, "pruned with too few snapshots")
         for batch in [7, 9] { try harness.publish(harness.identity(UInt64(batch)), to: storage) }
         try harness.publish(harness.identity(6, shard: 1), to: storage)
-        try require(storage.prune(group: "g", shard: 0, keep: 2) { _ in true } == 7, "expected the oldest kept batch")
+        try require(
+            storage.prune(group: "g", shard: 0, keep: 2) { _ in true } == 7, "expected the oldest retained batch")
         try require(try harness.batches(storage) == [9, 7], "\(try harness.batches(storage))")
         try require(try harness.batches(storage, shard: 1) == [6], "another shard's snapshot was pruned")
     },
@@ -114,7 +115,7 @@ package let storageContract: [Clause<any StorageHarness>] = [
     Clause("diagnostics are saved, and are not listed as a snapshot") { harness in
         let storage = try harness.storage("a")
         let path = try storage.saveDiagnostics(group: "g", shard: 0, batch: 5, bytes: [1, 2, 3])
-        try require(!path.isEmpty, "no path")
-        try require(try harness.batches(storage).isEmpty, "listed as a snapshot")
+        try require(!path.isEmpty, "expected the path of the diagnostics file")
+        try require(try harness.batches(storage).isEmpty, "the diagnostics were listed as a snapshot")
     },
 ]

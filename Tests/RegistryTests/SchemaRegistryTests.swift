@@ -1,4 +1,4 @@
-// Tests fetching schemas by id from a schema registry, including caching and retries while it is unreachable.
+// Tests fetching schemas by id from a schema registry, including caching and retries during an outage.
 import Foundation
 import Intake
 import TestSupport
@@ -11,7 +11,7 @@ extension SchemaRegistry {
 }
 
 @Suite struct SchemaRegistryTests {
-    /// A clock in milliseconds that follows real time. A test can also move it forward.
+    /// A millisecond clock that tracks real time. A test can also move it forward.
     private final class Clock {
         var offset: Int64 = 0
 
@@ -73,7 +73,7 @@ extension SchemaRegistry {
         #expect(registry.schema(7) == .schema(RegisteredSchema(text: "order", references: ["buyer", "late"])))
     }
 
-    /// Two contexts have a schema 7, and each has its own subject `buyer`.
+    /// Two registry contexts each have their own schema 7 and their own `buyer` subject.
     @Test func subjectSelectsTheContext() throws {
         let server = try MockSchemaRegistry(
             [
@@ -100,8 +100,7 @@ extension SchemaRegistry {
         #expect(registry.schema(.guid(1), subject: "orders-value") == .unknown)
     }
 
-    /// A registry that does not support GUIDs must not count as unreachable, because the records would then wait for it
-    /// forever.
+    /// A registry that does not support GUIDs must not be treated as unreachable, or records would wait for it forever.
     @Test func registryWithoutGUIDsIsNotMistakenForAWrongURL() throws {
         let server = try MockSchemaRegistry([:], ["--no-guids"])
         #expect(registry(RegistryOptions(url: server.url())).schema(.guid(1), subject: "orders-value") == .unknown)

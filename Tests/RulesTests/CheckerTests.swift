@@ -1,5 +1,5 @@
-// Tests the rule checker: which expressions it accepts, and which error it reports for the others. A `§` in a rule
-// marks the position of the expected error.
+// Tests the rule checker: which expressions it accepts, and what error it reports for each one that it rejects. A `§`
+// in a rule marks the position of the expected error.
 import Model
 import Rules
 import Testing

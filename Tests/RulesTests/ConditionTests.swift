@@ -23,7 +23,8 @@ import Testing
         #expect(compiled.conditions.count == texts.count)
     }
 
-    /// The customer has two orders, of 100.01 and 50.00. They are four days apart, and the last was a day ago.
+    /// The customer has two orders, of 100.01 and 50.00. The orders are four days apart, and the second was placed a
+    /// day ago.
     @Test(
         arguments: [
             ("orders_total >= 5", .number, 2_000_000, 5_000_000), ("5 <= orders_total", .number, 2_000_000, 5_000_000),
@@ -125,7 +126,7 @@ import Testing
 
     // MARK: Rounding
 
-    /// Halves round to the even neighbour, for both signs and for both narrow (Int128) and wide (arbitrary-precision)
+    /// Ties round to even for either sign. This applies to both narrow (`Int128`) and wide (arbitrary-precision)
     /// numbers.
     @Test(
         arguments: [

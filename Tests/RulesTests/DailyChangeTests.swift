@@ -1,5 +1,5 @@
-// Checks that rules on predictions, scores or dates never change their result before their timer fires, by evaluating
-// them on every day. A rule's timer is the earliest time at which its result can change without a new event.
+// Evaluates rules that read predictions, scores or dates day by day, to check that no result changes before the rule's
+// timer fires. A rule's timer is the earliest time at which its result can change without a new event.
 import Model
 import Rules
 import SlowRules
@@ -17,7 +17,8 @@ import Testing
             weights: [max(0, number(-0.2...1.5)), max(0, number(-0.3...0.8)), number(-1...0.5), number(-0.5...0.5)])
     }
 
-    /// Returns a comparison of a feature that can change every day, with a threshold that customers often cross.
+    /// Returns a rule that compares a feature with a threshold. The feature can change daily, and customers often cross
+    /// the threshold.
     private static func randomRule(_ random: inout RandomSource) -> String {
         let probability = "0.\(random.int(1...9))\(random.int(0...9))"
         let sides = random.pick([
@@ -88,7 +89,8 @@ import Testing
         #expect(try timerDays("churn_risk > 1") == [31, 155, 651, 2_635])
     }
 
-    /// Returns the times in `range` at which `rule` changes its result, following only its timers.
+    /// Returns the times in `range` at which `rule` changes its result. The rule is re-evaluated only when its timer
+    /// fires.
     private func changes(of rule: String, in range: Range<Int64>, _ zone: ZoneTable) throws -> [Int64] {
         let customer = Customer(zone: zone)
         var changes: [Int64] = []
@@ -109,7 +111,7 @@ import Testing
         let zone = TestZones.all[zoneIndex]
         let start = try #require(CivilTime.parse("2026-01-15T12:00:00Z"))
         let end = try #require(CivilTime.parse("2029-03-15T12:00:00Z"))
-        // The date can change only at midnight in one of the zone's UTC offsets, or at a transition.
+        // The date can change only at a transition, or at local midnight under one of the zone's UTC offsets.
         let midnights = (start / DailyChangeTests.day...end / DailyChangeTests.day).flatMap { day in
             Set(zone.offsets).map { day * DailyChangeTests.day - $0 }
         }

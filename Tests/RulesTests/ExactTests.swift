@@ -8,7 +8,7 @@ import Testing
 @testable import Rules
 
 @Suite struct ExactTests {
-    /// Evaluates rules at the limit of what is accepted, with the largest values that a customer can have.
+    /// Evaluates the most extreme valid rules with the largest values that a customer can have.
     @Test(arguments: [
         "orders_total" + String(repeating: " * 0.1", count: 40) + " > 1",
         "orders_total" + String(repeating: " * 0.1", count: 31) + " > 1",
@@ -51,7 +51,7 @@ import Testing
         let shared = SharedConstants(zone: .utc, windows: scope.windows, halfLives: scope.halfLives)
         defer { withExtendedLifetime(shared) {} }
         let constants = shared.constants
-        // `evaluate` returns the rule's current result, and the earliest time at which that can change.
+        // `evaluate` returns the rule's current result, and the earliest time at which the result can change.
         let result = compiled.evaluate(features, constants)
         #expect(result.holds == compiled.holds(features, constants))
         // Every one of these rules is a single comparison.

@@ -1,5 +1,5 @@
-// Checks every feature (a per-customer value that rules can read) against its descriptor, so that a new feature cannot
-// end up without a timer. The timer re-evaluates a rule when time alone could change its result.
+// Checks every feature against its descriptor, so that a new feature cannot end up without a timer. A feature is a
+// per-customer value that rules can read. A timer re-evaluates a rule when time alone could change its result.
 import Model
 import SlowRules
 import TestSupport
@@ -31,7 +31,7 @@ import Testing
         return customers
     }
 
-    /// Returns a scope with a churn model, and with cut points that the customers cross as time passes.
+    /// Returns a scope that has a churn model, and score cut points that the customers cross as time passes.
     private func scope() -> RuleScope {
         var scope = fittedScope()
         scope.scores.window = 7
@@ -41,7 +41,7 @@ import Testing
         return scope
     }
 
-    /// Returns the feature as a rule writes it. 7d is valid both as a window and as a half-life.
+    /// Returns the feature as it is written in a rule. `7d` is valid both as a window and as a half-life.
     private func expression(_ feature: Feature) -> String {
         feature.descriptor.name + (feature.descriptor.takesWindow ? "(7d)" : "")
     }
@@ -59,7 +59,7 @@ import Testing
         return result
     }
 
-    /// Returns a rule that compares the feature with half of `sum`, which is in the unit that `value` returns.
+    /// Returns a rule that compares the feature with half of `sum`. `sum` uses the same unit as `value`.
     private func comparison(_ feature: Feature, _ symbol: String, halfOf sum: Int64) -> String {
         switch feature.descriptor.type {
         case .number: "\(expression(feature)) * 2000000 \(symbol) \(sum)"
@@ -77,8 +77,8 @@ import Testing
         return result
     }
 
-    /// Whenever time alone changes a value, a rule with a threshold between the two values must have a timer by then.
-    /// `today` is not a value that a rule can compute with, so `DailyChangeTests` covers it.
+    /// If time alone moves a value across a rule's threshold, the rule's timer must fire no later than the change.
+    /// Rules cannot do arithmetic on `today`, so `DailyChangeTests` covers it instead.
     @Test(arguments: Feature.standard.filter { $0 != .today })
     func aFeatureThatChangesWithTimeHasATimer(feature: Feature) throws {
         let (now, day) = (FeatureTests.now, FeatureTests.day)
@@ -106,7 +106,7 @@ import Testing
         #expect(hasChanged != isConstant, "the descriptor's time behaviour does not match the values")
     }
 
-    /// Timers rely on these combinations, and the types do not enforce them.
+    /// Timers rely on these invariants, which the type system does not enforce.
     @Test(arguments: Feature.standard)
     func theDescriptorIsConsistent(feature: Feature) {
         let descriptor = feature.descriptor

@@ -1,6 +1,6 @@
 // Compares rules with the reference implementation, and tests the guarantee that timers rely on. Each evaluation
-// predicts when time alone will change its result. The result does not change before the predicted time, and it does
-// change at the predicted millisecond.
+// predicts when time alone will change its result. The result does not change before the predicted time, and it changes
+// exactly at that millisecond.
 import Model
 import SlowRules
 import TestSupport
@@ -121,7 +121,8 @@ import Testing
         return samples.filter { $0 >= from && $0 < to }
     }
 
-    /// A single comparison of a time-varying feature changes at the predicted time, and not a millisecond earlier.
+    /// A single comparison on a time-varying feature changes its result at the predicted time, and not a millisecond
+    /// earlier.
     @Test(arguments: [
         "recency < 30", "recency <= 30", "recency > 30", "30 <= recency", "recency == 30", "recency != 30",
         "recency / 7 > 4.2",
@@ -160,11 +161,12 @@ import Testing
     }
 
     /// While a decaying feature is above its threshold, a click can only postpone the crossing. A customer who keeps
-    /// clicking is therefore not evaluated for every click.
+    /// clicking is therefore not re-evaluated on every click.
     @Test(arguments: [
         ("activity_trend < 0.5", true), ("activity_trend >= 0.5", true), ("activity(7d) > 0.25", true),
         ("idle < 30d", true), ("idle >= 90d", true),
-        // Below the threshold, a click may lift the feature above it. Nothing is assumed about computed expressions.
+        // A click may lift a feature from below the threshold to above it. Nothing is assumed about computed
+        // expressions.
         ("activity_trend < 3.9", false), ("activity(28d) >= 2", false), ("activity(7d) * 2 > 0.5", false),
         ("idle >= 1d", false), ("idle == 40d", false), ("-idle < -90d", false), ("activity(7d) > 0 - 1", false),
     ])

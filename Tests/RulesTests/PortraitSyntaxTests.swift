@@ -1,5 +1,5 @@
-// Tests which rules about a customer's portrait (their attributes, order dimensions and click actions) compile, and the
-// error messages for those that do not.
+// Tests which portrait rules compile, and the error messages for invalid ones. A customer's portrait consists of their
+// attributes, order dimensions and click actions.
 import Model
 import Testing
 

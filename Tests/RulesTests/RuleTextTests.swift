@@ -1,4 +1,5 @@
-// Tests splitting a rule at its numbers, and deriving the query for customers who are one order short of a rule.
+// Tests splitting a rule at its numbers, and deriving the query for customers who are one order short of matching a
+// rule.
 import Rules
 import Testing
 

@@ -1,6 +1,6 @@
 // Tests the churn model, and the parts of the rule language that read a fit, a score or the date. A fit holds the churn
-// model and the statistics that rfmd has learned from a shop's customers. A margin is the factor by which the
-// thresholds of a rung (a customer segment) are loosened for customers who are already on it.
+// model and the statistics that rfmd has learned from a shop's customers. A rung is a customer segment. A margin is a
+// factor that loosens a rung's thresholds for customers who are already on that rung.
 import Model
 import Rules
 import SlowRules
@@ -8,7 +8,8 @@ import Testing
 
 @Suite struct ScoringRuleTests {
     private let now: Int64 = 1_794_744_000_000  // 2026-11-15T12:00:00Z
-    /// A customer who ordered on five days within 200 days, spent 200.00 in total, and has not ordered for 30 days.
+    /// A customer who ordered on five different days in a 200-day span, spent 200.00 in total, and has not ordered for
+    /// 30 days.
     private var customer: Customer { Customer(daysAgo: [30, 80, 130, 180, 230], now: now) }
 
     private func holds(_ rule: String, margin: Int64 = LadderSource.noMargin, _ scope: RuleScope = fittedScope())
@@ -71,10 +72,10 @@ import Testing
         #expect(try holds("spend_total / orders_total < mean(spend_total / orders_total)", scope))
         var compiled = scope
         _ = try CompiledRule("mean(orders(30d)) > 1", scope: &compiled)
-        #expect(compiled.windows.isEmpty, "a statistic does not add its window to those of the rules")
+        #expect(compiled.windows.isEmpty, "a statistic must not add its window to the rules' windows")
     }
 
-    /// The customer's recency is 30, and they have 5 orders for 200.00 in the window.
+    /// The customer's recency is 30, and they have 5 orders totalling 200.00 in the window.
     @Test func aValueOnACutPointGetsTheScoreBelowIt() throws {
         var scope = fittedScope(nil)
         scope.scores.recency = .init(cuts: [10, 29, 30, 30], weight: 1)
@@ -148,7 +149,7 @@ import Testing
         #expect(try !holds("today >= 11-16 || today < 2026-11-15", margin: 2_000))
     }
 
-    @Test func rungsAreRankedByDeclarationOrWithTheLostOnesLast() {
+    @Test func rungsUseDeclaredRanksOrElseRankLostOnesLast() {
         var ladder = Presets.fourTierLadders[0]
         #expect(ladder.ranking.map { ladder.rungs[$0].name } == ["high_value", "potential", "ordinary", "lost"])
         ladder.rungs[0].isLost = true

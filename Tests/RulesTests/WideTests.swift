@@ -1,5 +1,5 @@
-// Tests wide numbers, which are those too large for Int128, against the reference implementation. Rules are accepted
-// however large their numbers get (docs/rules.md).
+// Tests wide numbers against the reference implementation. A number is wide if it does not fit in an `Int128`. A rule
+// is accepted no matter how large its numbers get (docs/rules.md).
 import Model
 import SlowRules
 import TestSupport
@@ -29,7 +29,7 @@ import Testing
         #expect(wide > 50, "the generator produced too few wide rules for a meaningful test")
     }
 
-    /// Checks one case from each predicted change to the next. Returns whether the rule needs wide numbers.
+    /// Checks one case, stepping from each predicted change to the next. Returns whether the rule needs wide numbers.
     private func checkCase(_ seed: UInt64) throws -> Bool {
         var generator = RuleGenerator(seed: seed)
         let zone = generator.random.pick(TestZones.all)
@@ -69,7 +69,7 @@ import Testing
     private static let spend = Rule.feature("spend_total", window: nil)
     private static let recency = Rule.feature("recency", window: nil)
 
-    /// Each case is a term to repeat, the operator that joins the repetitions, and the other side of the comparison.
+    /// Each case repeats `part`, joins the copies with the operator `symbol`, and compares the result with `other`.
     private static let longest: [(part: Rule, symbol: Character, other: Rule)] = [
         (gap, "+", .feature("since_order", window: nil)),
         (.arithmetic("/", .duration("9w", 5_443_200_000), .duration("8w", 4_838_400_000)), "*", recency),
@@ -79,7 +79,7 @@ import Testing
         (.number("9", Rational(9, 1)), "*", recency),
     ]
 
-    /// The longest possible rules with wide numbers are evaluated at 2048 bytes and rejected at 2049.
+    /// A rule with wide numbers can be evaluated at the maximum length of 2048 bytes, and is rejected at 2049.
     @Test(arguments: 0..<longest.count)
     func evaluatesRulesOfMaximumLength(number: Int) throws {
         let (part, symbol, other) = WideTests.longest[number]
@@ -179,7 +179,7 @@ import Testing
         body(&arena)
     }
 
-    /// Returns an integer of up to six limbs, many of which have boundary values.
+    /// Returns an integer of up to six limbs. The limbs are biased towards boundary values.
     private static func integer(_ random: inout RandomSource, _ arena: inout WideArena) -> WideInteger {
         var value = WideInteger(0, &arena)
         for _ in 0..<random.int(0...6) {

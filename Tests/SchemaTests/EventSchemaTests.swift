@@ -21,8 +21,8 @@ import Testing
         tags: [{ name: recent, when: "recency < 10" }]
         """
 
-    /// Records that produce every event type, caused by both a record and a timer where both are possible. They also
-    /// cover absent values and ids that need escaping.
+    /// Input records that produce every event type. Where possible, each type is triggered both by a record and by a
+    /// timer. The records also cover absent values and ids that need escaping.
     private static let input = """
         {"type":"click","event_id":"k1","customer_id":"c\\"1\\\\\\u000a客","occurred_at":"2026-01-01T09:00:00Z"}
         {"type":"purchase","event_id":"e1","customer_id":"c\\"1\\\\\\u000a客","occurred_at":"2026-01-01T10:00:00Z","amount":"80.00"}
@@ -53,7 +53,7 @@ import Testing
         var errors: [String]
     }
 
-    /// Validates each line against its schema. If `closed` is true, a field that the schema lacks is an error too.
+    /// Validates each line against its schema. If `closed` is true, fields that are not in the schema are errors too.
     private static func validate(_ lines: [String], closed: Bool = false) throws -> [Verdict] {
         let script = Repository.root.appendingPathComponent("Tests/SchemaTests/validate.py").path
         // Only Debian's own interpreter can import the Debian package that the script needs.
@@ -97,7 +97,7 @@ import Testing
           - { name: win_back, trigger: { tag: recent }, holdout: 50% }
         """
 
-    /// The second order withdraws the action of `thanks`. `win_back` puts this customer in its holdout (control) group.
+    /// The second order withdraws the `thanks` action. `win_back` puts this customer in its holdout (control) group.
     private static let campaignInput = """
         {"type":"purchase","event_id":"e1","customer_id":"c7","occurred_at":"2026-01-01T10:00:00Z","amount":"80","category":"tea"}
         {"type":"purchase","event_id":"e2","customer_id":"c7","occurred_at":"2026-01-02T10:00:00Z","amount":"20"}
@@ -141,7 +141,8 @@ import Testing
         playbooks: [{ name: thanks, trigger: { tag: recent } }, { name: later, trigger: { tag: recent }, wait: 5d }]
         """
 
-    /// When c6 is merged and c8 is erased, each has an open action from `thanks` and is still waiting for `later`.
+    /// At the time `c6` is merged and `c8` is erased, each has an open `thanks` action and is still waiting for
+    /// `later`.
     private static let identityInput = """
         {"type":"purchase","event_id":"e1","customer_id":"c6","occurred_at":"2026-01-01T10:00:00Z","amount":"80"}
         {"type":"purchase","event_id":"e2","customer_id":"c8","occurred_at":"2026-01-01T11:00:00Z","amount":"20"}
@@ -180,7 +181,7 @@ import Testing
         }
     }
 
-    @Test func theExamplesOfTheDocumentationAreValid() throws {
+    @Test func theDocumentedExamplesAreValid() throws {
         let examples = try EventSchemaTests.examples()
         #expect(examples.count == 14)
         let verdicts = try EventSchemaTests.validate(examples, closed: true)
@@ -214,7 +215,8 @@ import Testing
         #expect(text.contains("\n| `\(reason.name)` | "))
     }
 
-    /// Changes that make any event invalid. Each replaces the value at a JSON path, and nil removes the field.
+    /// Changes that make any event invalid. Each change replaces the value at a JSON path. A nil value removes the
+    /// field.
     private static var commonMutations: [(path: [String], value: Any?)] {
         [
             (["specversion"], "0.3"), (["specversion"], nil), (["id"], nil), (["id"], "12"), (["source"], "rfmd"),
@@ -328,7 +330,7 @@ import Testing
         try #require(try JSONSerialization.jsonObject(with: Data(line.utf8)) as? [String: Any])
     }
 
-    /// Returns the JSON code blocks of docs/events.md, each joined into one line.
+    /// Returns the JSON code blocks in docs/events.md, each joined into one line.
     private static func examples() throws -> [String] {
         let text = String(decoding: try Data(contentsOf: docs.appendingPathComponent("events.md")), as: UTF8.self)
         return text.components(separatedBy: "```json\n").dropFirst().compactMap {

@@ -1,4 +1,4 @@
-// Measures the preset `adaptive` on three public data sets. It prints the results that docs/presets.md quotes.
+// Measures the `adaptive` preset on three public data sets, and prints the results quoted in docs/presets.md.
 import Foundation
 import Model
 import Rules
@@ -12,8 +12,8 @@ import Testing
         if: ProcessInfo.processInfo.environment["RFMD_TEST_DATA"] != nil,
         "set RFMD_TEST_DATA to the folder that holds cdnow/, online_retail/ and science/"))
 struct AdaptiveOnRealShopsTests {
-    /// Each file, with an awk program that prints the customer, the date's digits and the amount of each order. The
-    /// lines of an Online Retail invoice are added up, and cancellations are left out.
+    /// Pairs each data file with an awk program that prints every order's customer, date (as `YYYYMMDD`) and amount.
+    /// The lines of an Online Retail invoice are added up, and cancellations are left out.
     private static let shops = [
         ("cdnow/CDNOW_master.txt.xz", "NR > 1 { print $1, $2, $4 + 0 }"),
         (
@@ -46,13 +46,13 @@ struct AdaptiveOnRealShopsTests {
         }
     }
 
-    /// Counts how often one warning was raised. It includes only the cases whose prediction horizon ends within the
-    /// data set.
+    /// Outcome counts for one type of warning. A raised warning is counted only if its prediction horizon ends within
+    /// the data set.
     private struct Outcomes: CustomStringConvertible {
         var raised = 0.0
-        /// `right` counts the warnings that were followed by no order within the horizon. `predicted` is the number
-        /// that their churn risks predicted.
+        /// The number of warnings that proved correct: the customer placed no order within the horizon.
         var right = 0.0
+        /// The expected number of correct warnings, which is the sum of their churn risks.
         var predicted = 0.0
 
         var description: String { "\(Int(raised)) raised, \(right / raised) right, \(predicted / raised) predicted" }

@@ -17,7 +17,7 @@ import Testing
 
     // MARK: The schema and the loader
 
-    /// A part of the schema, with a function that puts a value at its position in an otherwise minimal configuration.
+    /// A node of the schema. `document` builds a minimal configuration that has the given value at this node.
     private struct Position {
         var node: Object
         var path: String
@@ -41,7 +41,7 @@ import Testing
         add(node["additionalProperties"], ".*") { ["/a": $0] }
         for (key, property) in node["properties"] as? Object ?? [:] {
             var siblings = example(node)
-            // Only inputs that are read directly accept this key.
+            // This key is valid only for inputs that are read directly.
             if key == "same_order" { siblings["intake"] = nil }
             add(property, ".\(key)") { [siblings] value in siblings.merging([key: value]) { $1 } }
         }
@@ -70,8 +70,8 @@ import Testing
         }
     }
 
-    /// The loader's error for an unknown key lists every key that it looked up in that section.
-    @Test func everySectionHasExactlyTheKeysOfTheLoader() throws {
+    /// When the loader finds an unknown key, its error lists every key that it looked up in that section.
+    @Test func everySectionHasTheSameKeysAsTheLoader() throws {
         let sections = positions.filter { $0.node["properties"] != nil }
         #expect(sections.count > 50)
         for section in sections {
@@ -84,7 +84,7 @@ import Testing
         }
     }
 
-    @Test func everyEnumHasTheChoicesOfTheLoader() throws {
+    @Test func everyEnumHasTheSameChoicesAsTheLoader() throws {
         let enums = positions.filter { $0.node["enum"] != nil }
         #expect(enums.count > 20)
         for position in enums {

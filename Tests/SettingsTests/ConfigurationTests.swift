@@ -41,8 +41,8 @@ private let minimalConfiguration = "kafka: { bootstrap: \"localhost:9092\" }\nin
 
 /// The suite is serialised because its tests share the process environment.
 @Suite(.serialized) struct ConfigurationTests {
-    /// `bad-NAME.yaml` has one error and `good-NAME.yaml` has none. The `.txt` file beside each holds the expected
-    /// output, and UPDATE=1 regenerates it.
+    /// `bad-NAME.yaml` has one error and `good-NAME.yaml` has none. Each has a matching `.txt` file with the expected
+    /// output. Set `UPDATE=1` to regenerate those files.
     @Test(arguments: try Repository.files("Tests/SettingsTests/Fixtures", suffixes: [".yaml"]))
     func fixturesProduceTheExpectedMessages(path: String) throws {
         let expected = path.replacing(".yaml", with: ".txt")
@@ -66,9 +66,9 @@ private let minimalConfiguration = "kafka: { bootstrap: \"localhost:9092\" }\nin
         #expect(runCommand(["validate", "--config", "/nonexistent/rfmd.yaml"]) == 78)
     }
 
-    /// A transaction that times out before a broker is back may be delivered twice, and brokers reject a very long
-    /// timeout. Both cases get a warning with the location, but the configuration stays valid. The same applies to a
-    /// property that has no effect.
+    /// A transaction that times out before a failed broker comes back may be delivered twice, and brokers reject a very
+    /// long timeout. Both cases get a warning with a source location, but the configuration stays valid. A property
+    /// that has no effect gets a warning too.
     @Test func warnsOfHarmfulOrIneffectiveProperties() throws {
         func warnings(_ value: String, of name: String = "transaction.timeout.ms") throws -> [String] {
             let text =
@@ -131,8 +131,8 @@ private let minimalConfiguration = "kafka: { bootstrap: \"localhost:9092\" }\nin
         }
     }
 
-    /// Many users list the rungs (customer segments) from the lowest up. The first rung then matches every customer of
-    /// the higher ones.
+    /// Many users list their rungs, or customer segments, from lowest to highest. The first rung then matches all the
+    /// customers who belong on the higher ones.
     @Test func warnsOfUnreachableRungs() throws {
         let ladder = """
             ladders:
@@ -201,7 +201,7 @@ private let minimalConfiguration = "kafka: { bootstrap: \"localhost:9092\" }\nin
             #"{"type":"track","event":"\#(event)","messageId":"1","userId":"u","properties":{"total":1},"timestamp":"2026-01-01T00:00:00Z"}"#
         let decoded = Array(record.utf8).withUnsafeBytes { decoder.decode($0) }
         guard case .event = decoded else {
-            Issue.record("\(decoded)")
+            Issue.record("expected an event, got \(decoded)")
             return
         }
         #expect(decoder.event.pointee.kind == (event.lowercased().contains("paid") ? .purchase : .click))

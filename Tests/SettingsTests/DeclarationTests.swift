@@ -1,6 +1,6 @@
-// Tests how the configuration's declarations are read and merged with those of a preset, and the errors for mistakes in
-// them. A configuration can declare attributes (facts about a customer), dimensions (facts about an order), actions
-// (what a click was for) and tags (named rules).
+// Tests how a configuration's declarations are read and merged with a preset's, and how invalid ones are reported. A
+// configuration can declare attributes, dimensions, actions and tags. Attributes describe a customer, dimensions
+// describe an order, an action says what a click was for, and a tag is a named rule.
 import Codec
 import Foundation
 import Model
@@ -42,7 +42,7 @@ import Testing
             try load("attributes: {}\ndimensions: []\nactions:\ntags: []").version.digest == load("").version.digest)
     }
 
-    @Test func ownDeclarationsAndTagsReplaceThoseOfAPreset() throws {
+    @Test func configuredDeclarationsAndTagsOverrideThePreset() throws {
         let configuration = try load(
             """
             preset: personas

@@ -102,7 +102,7 @@ import Testing
         _ = try Configuration.load(path, isForKafka: false)
     }
 
-    /// Covers ISO 4217 with its amendments, and withdrawn currencies, which still appear in old orders.
+    /// Covers ISO 4217 and its amendments. Withdrawn currencies are included because they still appear in old orders.
     @Test(arguments: [
         ("EUR", 2), ("JPY", 0), ("KWD", 3), ("CLF", 4), ("XCG", 2), ("XAD", 2), ("VED", 2), ("ZWG", 2), ("HRK", 2),
         ("SLL", 2), ("ZWL", 2), ("CUC", 2), ("LTL", 2), ("ANG", 2), ("BGN", 2), ("DEM", 2), ("ITL", 0), ("TRL", 0),

@@ -1,4 +1,4 @@
-// Tests which customers get each tag of the preset `personas`, by replaying the events of a small shop.
+// Replays a small shop's events to test which customers get each tag in the `personas` preset.
 import Foundation
 import TestSupport
 import Testing

@@ -1,5 +1,5 @@
-// Checks on which rung (customer segment) each preset puts typical customers. A preset is a built-in set of rules. Most
-// customers are named after the rung that they should be on.
+// Checks which rung each preset assigns to typical customers. A preset is a built-in set of rules, and a rung is a
+// customer segment. Most customers are named after the rung that they should be on.
 import Model
 import Rules
 import Testing
@@ -22,7 +22,7 @@ import Testing
             ? PresetShop(settings, fit: shop.fit(), events.flatMap { $0 }, today: Self.today).rungs : shop.rungs
     }
 
-    /// Expects each customer to be on the rung that their id names, ignoring a slash and anything after it.
+    /// Expects each customer to be on the rung named by their id. Any `/suffix` in the id is ignored.
     private func expectRungsMatchIDs(_ rungs: [String: String], count: Int) {
         #expect(rungs.count == count)
         for (customer, rung) in rungs { #expect(customer.prefix { $0 != "/" } == rung, "\(customer)") }
@@ -117,7 +117,7 @@ import Testing
         expectRungsMatchIDs(try rungs("preset: subscription", isFitted: true, events), count: 37)
     }
 
-    /// The first customer is right at a threshold of `four-tier`, and the second one orders only once a quarter.
+    /// The first customer is right at a `four-tier` threshold, and the second one orders only once a quarter.
     @Test func adaptiveKeepsRegularBuyersInTheirTiersWithoutAFit() throws {
         let events =
             orders("often", daysAgo: (0..<10).map { 4 + 19 * $0 }, cents: 12_000)

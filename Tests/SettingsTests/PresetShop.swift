@@ -1,4 +1,5 @@
-// An engine with a preset's rules that has applied a list of orders and clicks. A preset is a built-in set of rules.
+// A test shop: an engine that runs a preset's rules over a list of orders and clicks. A preset is a built-in set of
+// rules.
 import Analysis
 import Codec
 import Engine
@@ -23,7 +24,7 @@ struct PresetShop {
     private let rules: Ruleset
     private let engine: Engine
 
-    /// Applies the events in the order of their days, and advances the clock to the end of `today`.
+    /// Applies the events in date order, and advances the clock to the end of `today`.
     init(
         _ settings: String, fit: Fit? = nil, _ events: [Event], today: Int64, onEffect: (Effect) -> Void = { _ in }
     ) throws {
@@ -60,11 +61,11 @@ struct PresetShop {
         try settle(at: (today + 1) * length - 1)
     }
 
-    /// Fits the churn model and statistics to this shop's customers. The fit is for the rules `other`, or for the
-    /// shop's own rules if that is nil.
+    /// Fits the churn model and statistics to this shop's customers. The fit targets the ruleset `other`, which
+    /// defaults to the shop's own rules.
     func fit(for other: Ruleset? = nil) -> Fit { Fit([engine], rules: other ?? rules, currency: "USD") }
 
-    /// Each customer's rung (segment) on the first ladder (segmentation) of the rules.
+    /// Each customer's rung on the first ladder, that is, their segment in the first segmentation.
     var rungs: [String: String] {
         let reader = CustomerReader(engine, Query(against: rules), at: engine.clock ?? 0)
         var rungs: [String: String] = [:]

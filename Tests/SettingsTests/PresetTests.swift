@@ -1,6 +1,6 @@
 // Tests the preset files, how they combine, and the settings for ranks, downgrades, scores and fits. A preset is a
-// built-in set of warnings and ladders (ordered lists of customer segments, called rungs). A fit holds the churn model
-// and the statistics that rfmd has learned from a shop's customers.
+// built-in set of warnings and ladders. A ladder is an ordered list of customer segments, called rungs. A fit holds the
+// churn model and the statistics that rfmd has learned from a shop's customers.
 import Codec
 import Foundation
 import Model
@@ -25,7 +25,7 @@ import Testing
         #expect(version.ladders == Presets.fourTierLadders && version.warnings == Presets.fourTierWarnings)
     }
 
-    /// Release 0.2.0 identifies its default rules by this digest in its journals. Undoing the later corrections to
+    /// Journals written by release 0.2.0 identify the default rules by this digest. Undoing the later corrections to
     /// those rules must give the same digest.
     @Test(arguments: ["", "preset: four-tier", "preset: [four-tier]"])
     func defaultPresetWithoutLaterCorrectionsMatchesEarlierReleases(text: String) throws {
@@ -117,7 +117,7 @@ import Testing
         #expect(rules.scores.monetary.cuts == [4_999, 10_000, 25_000, 100_000])
     }
 
-    /// The `fit` section only says how fits are made, so it changes none of the engine's decisions.
+    /// The `fit` section only controls how fits are computed, so it does not affect the engine's decisions.
     @Test func theFitSectionIsNotPartOfTheRulesVersion() throws {
         let configuration = try load("fit: { horizon: 13w, every: 7d, max_moved: 5 % }")
         let fit = configuration.settings.fit

@@ -121,7 +121,8 @@ import Testing
     }
 
     @Test(arguments: [
-        // Each case is a rule, and the line and column of its error: a '<' between incompatible types.
+        // Each case gives a rule and the line and column of its error. The error is always a `<` between incompatible
+        // types.
         (">\n      recency < 30 &&\n      recency < 30d\n", 6, 15),
         ("|\n      recency < 30\n      && recency < 30d\n", 6, 18),
         (">2-\n\n\n      recency   <   30d\n", 7, 17), ("recency < 30 &&\n      recency < 30d\n", 5, 15),
@@ -137,7 +138,7 @@ import Testing
                 "\(error.problems.map(\.description))")
             return
         }
-        Issue.record("accepted: \(text)")
+        Issue.record("expected this configuration to be rejected: \(text)")
     }
 
     /// The snippet is omitted for a line that contains a secret or is nested below a secret's key.

@@ -1,4 +1,4 @@
-// Tests the rfmd-simulate command: its counts, its exit codes, and the command that it prints to reproduce a failure.
+// Tests the `rfmd-simulate` command: its counts, its exit codes, and the command that it prints to reproduce a failure.
 import Foundation
 import TestSupport
 import Testing
@@ -23,7 +23,7 @@ import Testing
         #expect(reproduction.outputText.hasSuffix("0 passed, 1 failed\n"))
     }
 
-    /// A failed precondition crashes the child process that runs the seed. This test imitates that with a signal.
+    /// A failed precondition crashes the child process that runs the seed. This test simulates the crash with a signal.
     @Test func trappingSeedIsReportedAndTheOthersContinue() throws {
         let folder = try TemporaryFolder()
         let path = try folder.write("", to: "output")

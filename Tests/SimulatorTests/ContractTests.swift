@@ -1,5 +1,5 @@
-// Tests that the simulated ports (a worker's interfaces to Kafka and the disk) satisfy the same contract as the real
-// ones, so that simulation results apply to the real daemon.
+// Tests that the simulated ports satisfy the same contract as the real ones, so that simulation results apply to the
+// real daemon. Ports are a worker's interfaces to Kafka and the disk.
 import PortContract
 import Testing
 

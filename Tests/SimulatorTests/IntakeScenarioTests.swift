@@ -6,7 +6,7 @@ import Worker
 @testable import Simulator
 
 @Suite struct IntakeScenarioTests {
-    /// Runs one process after another, each for 8 simulated seconds without faults. Returns how their workers and
+    /// Runs the processes in sequence, each for 8 simulated seconds without faults. Returns how their workers and
     /// intakes ended.
     private static func endings(of starts: [(rebuilds: Bool, before: (World) -> Void)]) -> [WorkerEnding] {
         var options = Options(seed: 1)
@@ -52,7 +52,7 @@ import Worker
         #expect(endings.count == 2 && endings.contains(where: Self.isRefused), "\(endings)")
     }
 
-    /// The second start omits --rebuild, as the manual instructs, and no new records have arrived by then.
+    /// The second start omits `--rebuild`, as the manual instructs, and no new records have arrived by then.
     @Test func acceptedLossStaysAcceptedAfterARestart() {
         let endings = Self.endings(of: [(true, Self.loseRecords), (false, { _ in })])
         #expect(endings.count == 4 && !endings.contains(where: Self.isRefused), "\(endings)")

@@ -1,7 +1,7 @@
-// Tests scripted merges and erasures of customers with the simulator's rules, in situations that no random seed can
-// reach. In a merge, the old id leaves its shard, and its state joins the survivor (the id that remains). The survivor
-// is suspended meanwhile, so nothing is decided about them. A sweep re-evaluates every customer after the rules have
-// changed.
+// Scripted tests of customer merges and erasures, for situations that no random seed can reach. The tests use the
+// simulator's rules. In a merge, the old id leaves its shard, and its state joins the surviving id. The survivor is
+// suspended during the merge, so the engine makes no decisions about them. A sweep re-evaluates every customer after
+// the rules have changed.
 import Codec
 import Engine
 import Model
@@ -73,7 +73,7 @@ import Worker
             return join
         }
 
-        /// Returns the customer and the name of each new effect of this kind.
+        /// Returns a (customer, name) pair for each new effect of the given kind.
         func takeEffects(_ kind: EffectKind) -> [[String]] {
             var found: [[String]] = []
             engine.takeEffects { effect in
@@ -92,8 +92,8 @@ import Worker
         try #require(!shard.engine.isSettled)
         let (digest, header, customers) = (shard.engine.stateDigest(), ByteBuffer(), ByteBuffer())
         shard.engine.beginSnapshot(into: header)
-        // The sweep has passed the first two customers, but not the third or the customers who take over the removed
-        // ones' positions in the table.
+        // The sweep has passed the first two customers, but not the third. Nor has it reached the customers who move
+        // into the vacated table slots.
         shard.send(ControlRecord(.erase), for: "c0")
         _ = shard.leave("c1", into: "elsewhere")
         shard.send(ControlRecord(.erase), for: "c\(count - 10)")
@@ -130,7 +130,7 @@ import Worker
         receiver.buy("survivor")
         receiver.send(ControlRecord(.suspend), for: "survivor")
         receiver.send(sender.leave("old", into: "survivor"), for: "survivor")
-        // The second tag needs the late-night orders of both ids.
+        // The second tag needs the late-night orders from both ids.
         #expect(receiver.takeEffects(.tagEntered) == [["survivor", "adult"], ["survivor", "likes_tea"]])
         #expect(receiver.engine.clock == Self.start)
     }

@@ -1,5 +1,5 @@
 // Runs the simulator from the test suite. A range of seeds must pass, each seed must be deterministic, and every
-// mutation (a deliberately injected bug) must be detected.
+// mutation must be detected. A mutation is a deliberately injected bug.
 //
 // The seeds run in this process, in a debug build, which checks arithmetic, exclusive access and assertions throughout
 // the daemon. `make simulate` runs many more seeds on the release build.
@@ -18,16 +18,16 @@ import Testing
         }
     }
 
-    /// Seeds that once found bugs. They involve a snapshot rename undone by a power failure, a recreated input, deleted
-    /// records of an input that is no longer read, a journal that is trimmed while it is read, and a clock that is only
-    /// briefly correct.
+    /// Seeds that once found bugs. They involve a snapshot rename undone by a power failure, a recreated input, records
+    /// deleted from an input that is no longer read, a journal that is trimmed while being read, and a clock that is
+    /// only briefly correct.
     @Test(arguments: [49_903, 37_482, 59_270, 94_102, 3_016_188, 3_081_452] as [UInt64])
     func regressionSeedsStillPass(seed: UInt64) {
         let outcome = Simulation.run(seed)
         #expect(outcome.passed, "make simulate SEED=\(seed): \(outcome.violations)")
     }
 
-    /// Seeds that once found bugs in the intake (the stage that maps and repartitions records). They involve a machine
+    /// Seeds that once found bugs in the intake, the stage that maps and repartitions records. They involve a machine
     /// that starts with its clock days behind, a clock that was temporarily ahead, and a hanging transaction on a
     /// broker.
     @Test(arguments: [1, 141, 725, 2_735, 7_440] as [UInt64]) func intakeRegressionSeedsStillPass(seed: UInt64) {
@@ -49,7 +49,7 @@ import Testing
             (all.tagEvents, "events about tags"), (all.actionEvents, "events about actions"), (all.intakes, "intakes"),
             (all.intakeWaits, "times the intake was blocked"),
             (all.followerQueries, "follower queries"), (all.droppedShards, "shards dropped by followers"),
-        ] { #expect(count > 5, "\(counterName): \(count)") }
+        ] { #expect(count > 5, "expected more than 5 \(counterName), got \(count)") }
         for situation in IdentitySituation.allCases { #expect(all[situation] > 0, "\(situation) never occurred") }
     }
 
@@ -71,7 +71,7 @@ import Testing
         }
     }
 
-    /// Returns the path of this build's rfmd-simulate, which is next to the test executable.
+    /// Returns the path of this build's `rfmd-simulate`, which is next to the test executable.
     static func program() throws -> String {
         try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe").replacing(/[^\/]*$/, with: "")
             + "rfmd-simulate"
@@ -86,7 +86,7 @@ import Testing
             "\(mutation.rawValue) was not detected in \(mutation.seedBudget) seeds")
     }
 
-    /// For each mutation of merges and erasures, a part of the violation message that the intended check reports.
+    /// Maps each merge or erasure mutation to a substring of the violation message that it should trigger.
     private static let identityViolations: [Mutation: String] = [
         .everyJoinLast: "instead of the join",
         .stateAfterErasure: "the erased id",
@@ -112,8 +112,8 @@ import Testing
         #expect(isDetected, "\(mutation.rawValue) caused no '\(violation)' in \(mutation.seedBudget) seeds")
     }
 
-    /// The simulator has two checks on which fit (churn model and statistics) a shard uses. Each must detect a bug by
-    /// itself.
+    /// The simulator has two checks that a shard uses the right fit, that is, the right churn model and statistics.
+    /// Each check must detect a bug on its own.
     @Test(arguments: [
         (Mutation.newestFitOverlooked, "is older than the shard's last one"), (.fitsNotWatched, "ends on"),
     ])
@@ -124,8 +124,8 @@ import Testing
             })
     }
 
-    /// A follower, which replays the journal to keep a copy of the state, reports the mismatch while the daemon is
-    /// running, without any recovery taking place.
+    /// A follower replays the journal to keep a copy of the state. It therefore reports a mismatch while the daemon is
+    /// running, even if no recovery takes place.
     @Test func followerDetectsAReplayMismatch() {
         #expect(
             (1...10).contains { seed in

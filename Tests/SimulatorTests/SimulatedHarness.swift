@@ -1,5 +1,5 @@
-// Adapts the simulated brokers and disk to the contract tests in Tests/PortContract. Each clause (one tested guarantee)
-// runs as a fiber in a simulation without faults.
+// Adapts the simulated brokers and disk to the contract tests in Tests/PortContract. Each clause tests one guarantee,
+// and runs as a fiber in a fault-free simulation.
 import Model
 import PortContract
 import SnapshotStore

@@ -17,7 +17,7 @@ package struct Customer {
 
     package var zone: ZoneTable
     package var orders: [Order] = []
-    /// The times at which the customer's clicks count.
+    /// The effective times of the customer's clicks.
     package var clicks: [Int64] = []
     package var lastEvent: Int64 = 0
     /// The name of the customer's tier.
@@ -37,7 +37,7 @@ package struct Customer {
         clicks.reduce(0) { $0 + pow(2, -Double(now - $1) / Double(halfLife)) }
     }
 
-    /// Returns the first later time at which the calendar day differs, found by linear search.
+    /// Returns the first time after `now` at which the calendar day changes. Uses a linear search.
     private func dayEnd(after now: Int64) -> Int64 {
         let day = zone.day(of: now)
         // All test zones change their offset on whole minutes.

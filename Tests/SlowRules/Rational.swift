@@ -1,7 +1,7 @@
-// Exact numbers for the reference implementation of rules. Numbers of any size use schoolbook decimal arithmetic. Small
-// ones use Int128, which is fast enough to try many cases.
+// Exact numbers for the reference implementation of rules. Arbitrary-precision numbers use schoolbook decimal
+// arithmetic. Small numbers use `Int128`, which is fast enough to try many cases.
 
-/// A rational number in Int128, reduced after every operation. It throws on overflow.
+/// A rational number backed by `Int128` and reduced after every operation. Operations throw on overflow.
 package struct Rational: Equatable, Sendable, Number {
     package struct Overflow: Error {}
 
@@ -64,7 +64,7 @@ extension Number {
     package init(_ whole: Int128) { self.init(whole, 1) }
 }
 
-/// A signed integer of any size in base 10,000, with the least significant digit first.
+/// An arbitrary-precision signed integer in base 10,000, with the least significant digit first.
 package struct BigInteger: Equatable {
     package var digits: [Int]
     package var isNegative: Bool
@@ -123,7 +123,7 @@ package struct BigInteger: Equatable {
     }
 }
 
-/// A rational number of any size, which is never reduced.
+/// An arbitrary-precision rational number. It is never reduced to lowest terms.
 package struct LongRational: Number {
     package var numerator: BigInteger
     /// Always positive.

@@ -1,5 +1,5 @@
-// A rule as a syntax tree that tests build. It is rendered as text for rfmd, and evaluated with rational numbers to get
-// the expected result.
+// A rule syntax tree for tests. The tree is rendered as text for rfmd to compile, and is evaluated with rational
+// numbers to get the expected result.
 import Foundation
 import Model
 
@@ -78,7 +78,7 @@ extension Rule {
         }
     }
 
-    /// The type of the value. It is not defined for conditions.
+    /// The type of the value. Undefined for conditions.
     var kind: RuleGenerator.Kind {
         switch self {
         case .money: return .money
@@ -157,7 +157,8 @@ extension Rule {
 
     private static func compare(_ symbol: String, _ a: Double?, _ b: Double?) -> ConditionResult {
         guard let a, let b else { return .no }
-        // A decaying value loses about 1e-9 of itself per millisecond, and is practically zero after a few centuries.
+        // A decaying value shrinks by about one part in 1e9 per millisecond, and is practically zero after a few
+        // centuries.
         if abs(a - b) <= max(3e-9 * max(abs(a), abs(b)), 1e-100) { return .borderline }
         return holds(symbol, a < b ? -1 : 1) ? .yes : .no
     }

@@ -1,4 +1,4 @@
-// Generates random comparisons of many large values, most of which overflow Int128.
+// Generates random comparisons that combine many large values. Most of these comparisons overflow `Int128`.
 import Model
 import TestSupport
 

@@ -1,4 +1,4 @@
-// Generates random rules that cover every feature and operator, and random customers.
+// Generates random customers, and random rules that cover every feature and operator.
 import Model
 import TestSupport
 

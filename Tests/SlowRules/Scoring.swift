@@ -1,9 +1,9 @@
-// A fit for tests, and the evaluation of rules that read one. A fit holds the churn model and the statistics that rfmd
-// has learned from a shop's customers.
+// Helpers for building a test fit and evaluating rules that read it. A fit holds the churn model and the statistics
+// that rfmd has learned from a shop's customers.
 import Model
 import Rules
 
-/// The churn model of the public CDNOW data set at the end of 1 January 1998.
+/// The churn model fitted to the public CDNOW data set, as of the end of 1 January 1998.
 package let referenceModel = ChurnModel(
     horizon: 90, r: 0.6054, alpha: 56.41, a: 0.6387, b: 1.176, meanSpend: 36.587, intercept: 0.583,
     weights: [0.622, 0.229, -0.521, -0.257])
@@ -26,7 +26,7 @@ extension Customer {
         lastEvent = lastOrderTime ?? now
     }
 
-    /// Like `withFeatures`, with a scorer for the fit and the score settings of `scope`.
+    /// Like `withFeatures`, but adds a scorer built from the fit and score settings in `scope`.
     package func withScoredFeatures<Result>(
         at now: Int64, scope: RuleScope, _ body: (Features, RuleConstants) -> Result
     ) -> Result {
@@ -46,7 +46,7 @@ extension Customer {
         }
     }
 
-    /// Compiles `rule`, loosened by `margin` thousandths, and evaluates it.
+    /// Compiles and evaluates `rule`. `margin` is the factor by which its thresholds are loosened, in thousandths.
     package func evaluate(
         rule: String, margin: Int64 = LadderSource.noMargin, at now: Int64, scope: RuleScope = fittedScope()
     ) throws -> RuleResult {

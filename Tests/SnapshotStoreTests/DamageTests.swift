@@ -24,8 +24,8 @@ import Worker
         bytes = try folder.read(name)
     }
 
-    /// Expects that loading the file fails with `.damaged`. `list` reports it as damaged too, unless the corruption is
-    /// inside a chunk, because `list` does not read chunks.
+    /// Expects that loading the file fails with `.damaged`. `list` also reports the file as damaged, unless the
+    /// corruption is inside a chunk. `list` does not read chunks.
     private func expectDamaged(_ changed: [UInt8], _ scenario: String) throws {
         try folder.write(name, changed)
         let failure = #expect(throws: SnapshotFailure.self, "\(scenario)") { _ = try storage.chunks(of: original) }
@@ -47,8 +47,8 @@ import Worker
         }
     }
 
-    /// Flips every bit of the file's fixed-size head, which precedes the header checksum, and two bits of every other
-    /// byte.
+    /// Flips every bit in the fixed-size part of the header, which precedes the header checksum. In each remaining
+    /// byte, flips two bits.
     @Test func bitFlipsInEveryByteAreDetected() throws {
         for byte in bytes.indices {
             for bit in byte < SnapshotFormat.fixedHeaderBytes ? Array(0..<8) : [byte % 8, (byte + 3) % 8] {
@@ -143,7 +143,7 @@ import Worker
         #expect(folder.openDescriptors == 0)
     }
 
-    /// Forges files that have valid checksums but false chunk lengths.
+    /// Forges files that have valid checksums but wrong chunk lengths.
     @Test(arguments: [(0, 128 << 20 + 1), (0, 1 << 30), (0, 1), (4_000_000_000, 40), (1, 40)])
     func forgedChunkLengthsAreRejected(extraStoredBytes: Int, length: Int) throws {
         let compressor = try #require(Compressor())

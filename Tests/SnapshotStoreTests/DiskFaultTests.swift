@@ -63,8 +63,8 @@ import Worker
         return text == reason
     }
 
-    /// Fails each of the five writes (the header, three chunks and the footer) in turn, either with an error or by
-    /// writing zero bytes.
+    /// Fails each of the five writes in turn: the header, three chunks and the footer. The write either returns an
+    /// error or writes zero bytes.
     @Test(arguments: 0..<5, [ENOSPC, EIO, EFBIG, EDQUOT, 0])
     func everyFailedWriteIsReported(at writeIndex: Int, with code: Int32) throws {
         let counter = Counter()
@@ -106,7 +106,7 @@ import Worker
             return Glibc.write(descriptor, copy, count)
         }
         guard case .damaged = try failure(try storage(calls)) else {
-            Issue.record("write \(writeIndex) was corrupted, but that was not detected")
+            Issue.record("write \(writeIndex) was corrupted, but the corruption was not detected")
             return
         }
         #expect(folder.names == [])
@@ -188,8 +188,8 @@ import Worker
         #expect(folder.names == [] && folder.openDescriptors == 0)
     }
 
-    /// Exceeding the file size limit raises SIGXFSZ, which would kill the process. With the signal blocked, it is an
-    /// ordinary write error.
+    /// Exceeding the file size limit raises SIGXFSZ, which would kill the process. With the signal blocked, the write
+    /// just fails with an ordinary error.
     @Test func writerThreadBlocksSignals() throws {
         let problems = FailureCollector()
         var calls = FileCalls.system

@@ -1,7 +1,7 @@
 // Tests snapshots that are written incrementally while the engine keeps applying events. The restored engine must have
-// the state from when the snapshot began, and must make the same decisions as the original from there on. A slice is
-// the part of a batch that the engine applies in one step. An effect is a decision of the engine, from which an output
-// event is written.
+// the original's state as of the start of the snapshot, and must make the same decisions from then on. A slice is the
+// part of a batch that the engine applies in one step. An effect is an engine decision that is later written as an
+// output event.
 import Engine
 import Model
 import Rules
@@ -102,7 +102,7 @@ import Worker
         let customers = engine.customerCount
         let identity = identity(batch: UInt64(snapshotSlice))
         let expected = try snapshot(engine, as: identity, limit: limit, while: Array(script.slices[snapshotSlice...]))
-        #expect(expected.parts > 5, "the state changes while it is written")
+        #expect(expected.parts > 5, "the state should change while the snapshot is being written")
         #expect(expected.effects.contains { !$0.isEmpty })
 
         let restored = Engine(rules: EngineRoundTripTests.rules, hashKey: seed)

@@ -1,5 +1,5 @@
 // Tests which snapshot a follower starts from while the daemon keeps committing. A follower is a thread that replays
-// the journal (the topic of committed batches) to keep a copy of the daemon's state.
+// the journal to keep a copy of the daemon's state. The journal is the topic that records each committed batch.
 import Codec
 import Engine
 import Glibc
@@ -11,8 +11,8 @@ import Testing
 @testable import Worker
 
 @Suite struct FollowedShardTests {
-    /// A fake daemon that commits empty batches and writes a snapshot of each. It commits another batch after every
-    /// read of its journal.
+    /// A fake daemon that commits empty batches and writes a snapshot after each one. It commits another batch after
+    /// every read of its journal.
     private final class FakeDaemon: LogReader {
         let version: Version
         private let storage: FileSnapshotStorage
@@ -97,8 +97,8 @@ import Testing
         func saveDiagnostics(group: String, shard: Int32, batch: UInt64, bytes: [UInt8]) -> String { "" }
     }
 
-    /// Runs `body` with a follower of a daemon that has committed two batches. Returns the events that the follower
-    /// reported about snapshots.
+    /// Runs `body` with a follower of a daemon that has committed two batches. Returns the snapshot events that the
+    /// follower reported.
     private func follow(
         daemonEngineRevision: UInt32 = Engine.revision, snapshotsToKeep: Int = .max,
         _ body: (FollowedShard, CountingStorage) throws -> Void
@@ -122,7 +122,7 @@ import Testing
     }
 
     /// The newest snapshot belongs to a batch that was committed after the journal was read, so the follower uses the
-    /// previous one.
+    /// previous snapshot.
     @Test func followerStartsWhileTheDaemonWritesSnapshots() throws {
         let events = try follow { shard, _ in
             let recoveryPoint = try shard.load()
@@ -131,8 +131,8 @@ import Testing
         #expect(events == [])
     }
 
-    /// Only one of the daemon and the follower has been upgraded, so their `Engine.revision` differs. The follower
-    /// retries repeatedly, so it must fail without loading a snapshot.
+    /// Either the daemon or the follower has been upgraded, but not both, so their `Engine.revision` values differ. The
+    /// follower keeps retrying, so it must fail without loading a snapshot.
     @Test func batchesOfAnotherEngineRevisionFailWithoutLoading() throws {
         _ = try follow(daemonEngineRevision: Engine.revision - 1, snapshotsToKeep: 1) { shard, storage in
             do throws(FollowedShard.FollowError) {

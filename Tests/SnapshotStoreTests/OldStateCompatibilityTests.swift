@@ -1,4 +1,5 @@
-// Tests that the exact state written by earlier versions of rfmd (the fixtures in Left/) can be recovered and updated.
+// Tests that state written by earlier versions of rfmd can be recovered and updated. The fixtures in Left/ are exact
+// copies of that state.
 import Codec
 import Foundation
 import Model
@@ -25,7 +26,7 @@ import Testing
         }
     }
 
-    /// A journal that an earlier release began stays in format 2, and its ids keep their hashes.
+    /// A journal started by an earlier release stays in format 2, and its ids keep their hashes.
     @Test func oldJournalRecordsKeepTheirBytesAndTheirHashKey() throws {
         let fixture = try StateFixture("engine-7")
         var chain = Digest.zero
@@ -43,8 +44,9 @@ import Testing
     }
 
     /// Each customer has one retained order. Their older orders are rolled up, so only the count, the sum and the date
-    /// range remain. Of those, ann placed 3 on separate days and ben 5 on two consecutive days. cleo placed 3 on two
-    /// days that are months apart, which the totals cannot show.
+    /// range remain. Of the rolled-up orders, `ann` placed 3 on separate days and `ben` placed 5 on two consecutive
+    /// days. `cleo` placed 3 on two days that are months apart, but the totals do not reveal that there were only two
+    /// days.
     @Test func purchaseDaysAreEstimatedFromAReleasedSnapshot() throws {
         let path = Repository.root.appending(path: "Tests/SnapshotStoreTests/Left/engine-8-replay/state.snapshot")
             .path()
@@ -142,14 +144,14 @@ import Testing
         #expect(
             try order("ben", "b1", "\"amount\":\"100.00\",\"currency\":\"EUR\",\"returned\":\"20.00\"")
                 == "2 9900 potential")
-        // These two orders have pending refunds: one of 40, and one for the full amount.
+        // These two orders have pending refunds: one for 40, and one for the full amount.
         #expect(try order("cleo", "c1", "\"amount\":\"90.00\"") == "1 5000 potential")
         #expect(try order("cleo", "c2", "\"amount\":\"90.00\"") == "1 5000 potential")
         #expect(try order("cleo", "c2", "\"amount\":\"90.00\",\"returned\":0") == "2 14000 potential")
     }
 
-    /// The fixture has an order of 50, with 15 refunded in an order update and another 5 since, and a second order of
-    /// 9.
+    /// The fixture has two orders, for 50 and 9. An order update refunded 15 of the first, and another 5 was refunded
+    /// later.
     @Test func storedOrderUpdatesAreRecovered() throws {
         let shard = try StateFixture("engine-7-orders").recover()
         #expect(try OldStateCompatibilityTests.customer("ida", of: shard.engine) == "2 3900 potential")
@@ -168,7 +170,8 @@ import Testing
         #expect(try OldStateCompatibilityTests.customer("ida", of: shard.engine) == "2 5900 potential")
     }
 
-    /// The earlier build crashed before it wrote its last snapshot. The batches since then include a change of rules.
+    /// The earlier build crashed before it wrote its last snapshot. The batches after the surviving snapshot include a
+    /// rules change.
     @Test(arguments: [6, 7]) func batchesOfAnOlderEngineAreReplayed(engine number: Int) throws {
         let fixture = try StateFixture("engine-\(number)", snapshots: 1)
         let (shard, versions) = try fixture.recover(from: .snapshot(batch: 2))
@@ -181,7 +184,7 @@ import Testing
     }
 }
 
-/// Serves the records and snapshots of one fixture folder in Left/.
+/// Serves the records and snapshots from one fixture folder in Left/.
 private final class StateFixture: LogReader {
     private struct Line: Decodable {
         var topic: String
@@ -196,7 +199,8 @@ private final class StateFixture: LogReader {
     private let storage: FileSnapshotStorage
     private let folder = try? TestFolder()
 
-    /// Loads a fixture with only its oldest `snapshots` snapshots, as if the others had never been written.
+    /// Loads a fixture. Keeps only the oldest snapshots, up to a count of `snapshots`, as if the others had never been
+    /// written.
     init(_ name: String, snapshots: Int = .max) throws {
         let fixture = Repository.root.appending(path: "Tests/SnapshotStoreTests/Left/\(name)")
         let text = try String(contentsOf: fixture.appending(path: "records.ndjson"), encoding: .utf8)
@@ -219,7 +223,7 @@ private final class StateFixture: LogReader {
         Dictionary(uniqueKeysWithValues: records(of: "rfm.versions").map { (Digest(of: $0), $0) })
     }
 
-    /// Returns a source of the fixture's input records.
+    /// Returns a source that serves the fixture's input records.
     func source() -> MemoryLog {
         let log = MemoryLog()
         for line in lines {
@@ -233,8 +237,8 @@ private final class StateFixture: LogReader {
 
     func recover() throws -> Shard { try recover(from: nil).shard }
 
-    /// Recovers the shard from `point`, or else from a snapshot of its last batch. The configured rules are the
-    /// fixture's last rules version, as this build would read them from a configuration.
+    /// Recovers the shard from `point`, or from a snapshot of its last batch if `point` is nil. The configured rules
+    /// are the fixture's last rules version, as this build would read them from a configuration.
     func recover(from point: RecoveryPoint?) throws -> (shard: Shard, versions: VersionCache) {
         let history = try JournalHistory.read(TopicPartition(topic: "rfm.journal", partition: 0), of: "rfmd", self) {}
         let versions = try versions()

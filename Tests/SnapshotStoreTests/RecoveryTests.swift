@@ -66,14 +66,14 @@ import Testing
             Issue.record("recovery succeeded, but should have been refused")
         } catch {
             guard case .refused(let text) = error else {
-                Issue.record("\(error)")
+                Issue.record("expected a refusal, got \(error)")
                 return
             }
             #expect(text.contains("cannot be read") && !text.contains("--rebuild"), "\(text)")
         }
     }
 
-    /// An older rfmd was stopped with a backlog of due timers. They stay due, so that this build fires them.
+    /// An older rfmd was stopped with a backlog of due timers. The timers stay due, so that this build fires them.
     @Test(arguments: [true, false], [true, false])
     func dueTimersOfAnOlderEngineAreTakenOver(isSettled: Bool, hasOtherLimits: Bool) throws {
         let folder = try TestFolder()
@@ -105,8 +105,8 @@ import Testing
         #expect(try recovery.recover().shard.engine.isSettled == isSettled)
     }
 
-    /// After a downgrade without a snapshot, only the newer rfmd can replay its batches, and only if this build has not
-    /// committed since. `--rebuild` gets past the refusal in either case.
+    /// After a downgrade without a snapshot, this build refuses to replay the newer build's batches. The newer build
+    /// can still replay them, unless this build has committed since. In either case, `--rebuild` overrides the refusal.
     @Test(arguments: [false, true]) func batchesOfANewerEngineAreRefused(thisEngineHasCommitted: Bool) throws {
         let folder = try TestFolder()
         let storage = try FileSnapshotStorage(folder: folder.path, instance: "one")
@@ -134,7 +134,7 @@ import Testing
             Issue.record("recovery succeeded, but should have been refused")
         } catch {
             guard case .refused(let text) = error else {
-                Issue.record("\(error)")
+                Issue.record("expected a refusal, got \(error)")
                 return
             }
             #expect(text.contains("--rebuild"), "\(text)")
@@ -144,8 +144,8 @@ import Testing
         #expect(try recovery.recover().point == .newGenesis)
     }
 
-    /// Adds more customers than one slice can fire timers for, then advances the clock past every customer's first
-    /// timer.
+    /// Adds enough customers that their timers cannot all fire in one slice, then advances the clock past every
+    /// customer's first timer.
     static func createTimerBacklog(_ engine: Engine) {
         let day: Int64 = 86_400_000
         for number in 0..<Limits.deadlinesPerSlice + 100 {
@@ -160,8 +160,8 @@ import Testing
         engine.finishSlice(advancingTo: 40 * day)
     }
 
-    /// A rules version added an input, and records that were read from it have since been deleted. Without a later
-    /// snapshot, the state cannot be recovered.
+    /// A rules version added an input, and records that were read from that input have since been deleted. Without a
+    /// later snapshot, the state cannot be recovered.
     @Test func deletedRecordsOfAnAddedInputAreReported() throws {
         let folder = try TestFolder()
         let storage = try FileSnapshotStorage(folder: folder.path, instance: "one")
@@ -217,7 +217,7 @@ import Testing
                 Issue.record("another group's journal was accepted")
             } catch {
                 guard case .refused(let text) = error else {
-                    Issue.record("\(error)")
+                    Issue.record("expected a refusal, got \(error)")
                     continue
                 }
                 #expect(
@@ -250,7 +250,7 @@ import Testing
             money: MoneyRules(currency: "EUR", exponent: 2), mappings: topics.map { .native(topic: $0) })
     }
 
-    /// Returns the recovery for a shard whose journal has already been read.
+    /// Returns a `ShardRecovery` for a shard whose journal has already been read.
     static func recovery(
         _ version: Version, _ storage: FileSnapshotStorage, _ log: any LogReader, _ journal: JournalHistory,
         _ versions: VersionCache

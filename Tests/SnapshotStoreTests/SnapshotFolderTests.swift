@@ -188,8 +188,8 @@ import Worker
                     let snapshotIdentity = identity(batch: UInt64(round), shard: Int32(shard))
                     try storage.publish(
                         snapshotIdentity, [[UInt8(shard)], [UInt8](repeating: UInt8(round), count: 50_000)])
-                    // The neighbouring shard is being written and pruned concurrently. Every snapshot that is listed
-                    // must be complete.
+                    // The neighbouring shard is being written and pruned concurrently. Every listed snapshot must be
+                    // complete.
                     let neighbour = storage.list(group: "rfmd", shard: Int32((shard + 1) % shards))
                     for failure in neighbour.damaged { problems.add("\(failure)") }
                     if storage.prune(group: "rfmd", shard: Int32(shard), keep: 2, isCurrent: { _ in true })

@@ -1,5 +1,5 @@
-// Tests that a snapshot's chunks are read, verified and decompressed ahead of their consumer. They must arrive in
-// order, read-ahead must be bounded, and it must stop when the load returns.
+// Tests that a snapshot's chunks are read, verified and decompressed ahead of their consumer. The chunks must arrive in
+// order. Read-ahead must be bounded, and must stop when the load returns.
 import Glibc
 import Model
 import Synchronization
@@ -117,7 +117,7 @@ import Worker
         expectAllEnded(counters)
     }
 
-    /// The chunks before the corrupt one are delivered in order, and none after it.
+    /// The chunks before the corrupt one are delivered in order. No later chunk is delivered.
     @Test(arguments: [0, 1, 7, 39]) func loadStopsAtADamagedChunk(damaged: Int) throws {
         let name = SnapshotName(original).text
         let size = try fileSize(name)
@@ -131,7 +131,7 @@ import Worker
             try storage.load(original) { (chunk) throws(SnapshotFailure) in seen.append([UInt8](chunk)) }
         }
         guard case .damaged(_, let reason) = failure else {
-            Issue.record("\(String(describing: failure))")
+            Issue.record("expected a damaged snapshot, got \(String(describing: failure))")
             return
         }
         #expect(reason.hasPrefix("a chunk does not match its checksum"))
@@ -172,14 +172,14 @@ import Worker
             try storage.load(original) { (_) throws(SnapshotFailure) in seen += 1 }
         }
         guard case .io(_, "cannot be read: Input/output error") = failure else {
-            Issue.record("\(String(describing: failure))")
+            Issue.record("expected a read error, got \(String(describing: failure))")
             return
         }
         #expect(seen == 10, "the chunks before the failed read are delivered")
         expectAllEnded(counters)
     }
 
-    /// The executors of a dead process never run anything. The load must fail instead of waiting forever.
+    /// A dead process's executors never run anything. The load must fail instead of waiting forever.
     @Test func loadFailsIfItsExecutorNeverRuns() throws {
         final class DeadExecutor: ExecutorFactory, BackgroundExecutor {
             func makeExecutor(_ name: String, _ priority: ExecutorPriority) -> any BackgroundExecutor { self }

@@ -64,7 +64,8 @@ final class TestFolder {
         }
     }
 
-    /// The number of file descriptors that this process has open in this folder, including those of deleted files.
+    /// The number of file descriptors that this process has open in this folder, including descriptors for deleted
+    /// files.
     var openDescriptors: Int {
         TestFolder.names("/proc/self/fd").filter { number in
             var target = [CChar](repeating: 0, count: 4_096)

@@ -1,5 +1,5 @@
-// Tests how this build takes over a consumer group from a crashed build with an older engine revision. It covers the
-// check before the start, and the replay of the older build's batches after it.
+// Tests how this build takes over a consumer group from a crashed build with an older engine revision. The tests cover
+// the upgrade check that runs before start-up, and the replay of the older build's batches that follows.
 import Codec
 import Engine
 import Glibc
@@ -11,7 +11,7 @@ import Testing
 @testable import Worker
 
 @Suite struct UpgradeTests {
-    /// A group of two shards that an older engine runs. Each starts with one batch and a snapshot of it.
+    /// A two-shard group run by an older engine. Each shard starts with one batch and a snapshot of that batch.
     private final class Group {
         let log = MemoryLog()
         let folder: TestFolder
@@ -52,7 +52,7 @@ import Testing
         }
 
         /// Commits a batch with a new customer's purchase. If `differently` is true, the batch has no output event for
-        /// it, so a replay gives a different result.
+        /// the purchase, so a replay gives a different result.
         func purchase(_ shard: Shard, differently: Bool = false) {
             let offset = shard.inputs[0].nextOffset
             let json = """
@@ -83,7 +83,7 @@ import Testing
             while case .writing = progress.step(shard.engine, isCommitted: true) { usleep(1_000) }
         }
 
-        /// Runs the check, and returns its refusal or nil.
+        /// Runs the upgrade check. Returns the refusal message, or nil if the check passes.
         func refusal(configured: Version? = nil) -> String? {
             let check = UpgradeCheck(
                 group: "rfmd",
@@ -94,7 +94,7 @@ import Testing
             return nil
         }
 
-        /// Recovers shard 0 and replays its journal, as a worker of this build does.
+        /// Recovers shard 0 and replays its journal, as a worker in this build does.
         func takeOver() throws -> Shard {
             let versions = VersionCache(source: "")
             try versions.setConfigured(new)
@@ -135,7 +135,7 @@ import Testing
         #expect(group.refusal() == nil)
     }
 
-    /// Shard 1 already has a batch of this engine, so the older build cannot start any more.
+    /// Shard 1 already has a batch written by this engine, so the older build can no longer start.
     @Test func aPartlyUpgradedGroupContinuesDespiteDifferences() throws {
         let group = try Group()
         for differently in [true, false] { group.purchase(group.shards[0], differently: differently) }
@@ -152,8 +152,8 @@ import Testing
         #expect(again.differingBatches == [2] && again.engine.stateDigest() == shard.engine.stateDigest())
     }
 
-    /// Release 0.2.0 committed to shard 1 and then refused shard 0. Neither it nor the release before it can start now,
-    /// so this build must not refuse too.
+    /// Release 0.2.0 committed to shard 1 and then refused shard 0. Neither 0.2.0 nor its predecessor can start now, so
+    /// this build must accept the group.
     @Test func groupThatNoEarlierReleaseCanRunIsTakenOver() throws {
         let group = try Group()
         group.purchase(group.shards[0], differently: true)
@@ -172,7 +172,7 @@ import Testing
         #expect(group.refusal() == nil && !group.log.partitionsRead.contains(group.journal(1)))
     }
 
-    /// The older engine had no timer due when it installed new rules, but this one has a backlog at that point.
+    /// The older engine had no timers due when it installed new rules, but this engine has a backlog at that point.
     @Test func timersThatAreDueFireBeforeAReplayedChangeOfRules() throws {
         let group = try Group()
         let original = group.shards[0]

@@ -1,5 +1,5 @@
-// Checks with systemd's own tools that the unit of the sender (`rfmd deliver`, which passes events on to other systems)
-// is valid and sufficiently hardened.
+// Uses systemd's own tools to check that the sender's unit is valid and sufficiently hardened. The sender,
+// `rfmd deliver`, forwards events to other systems.
 import Foundation
 import TestSupport
 import Testing

@@ -1,4 +1,4 @@
-// Checks with systemd's own tools the units that run `rfmd fit` on a schedule. That command fits the churn model and
+// Uses systemd's own tools to check the units that run `rfmd fit` on a schedule. That command fits the churn model and
 // statistics to a shop's customers.
 import Foundation
 import TestSupport

@@ -1,4 +1,4 @@
-// Checks that `make install` puts every file in the right place below DESTDIR, and keeps an existing configuration.
+// Checks that `make install` puts every file in the right place under `DESTDIR`, and keeps an existing configuration.
 import Foundation
 import TestSupport
 import Testing
@@ -8,7 +8,7 @@ import Testing
         try Command.run("make", ["-C", Repository.root.path, "--no-print-directory"] + arguments)
     }
 
-    /// Returns the paths of the files below a folder, with their permissions.
+    /// Returns the paths of the files under a folder, with their permissions.
     private func files(_ folder: URL) throws -> [String: Int] {
         var found: [String: Int] = [:]
         for path in try FileManager.default.subpathsOfDirectory(atPath: folder.path) {

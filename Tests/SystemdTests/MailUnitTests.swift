@@ -1,5 +1,5 @@
-// Checks that the units that mail lists and reports can use the machine's mail server, and that they cannot hang or
-// retry forever.
+// Checks the units that send lists and reports by email. They must be able to use the machine's mail server, and must
+// not hang or retry forever.
 import Foundation
 import TestSupport
 import Testing
@@ -11,7 +11,7 @@ import Testing
         Set(try Repository.text("systemd/\(unit)").split(separator: "\n").map { String($0.prefix { $0 != "=" }) })
     }
 
-    /// Returns a setting's number. A duration is in seconds.
+    /// Returns a setting's numeric value. Durations are converted to seconds.
     private func number(_ key: String, _ unit: String) throws -> Int {
         let lines = try Repository.text("systemd/\(unit)").split(separator: "\n")
         let line = try #require(lines.first { $0.hasPrefix(key + "=") })
@@ -53,7 +53,7 @@ import Testing
         #expect(verification.status == 0 && verification.outputText + verification.errorText == "")
     }
 
-    /// The unit retries the exit code 1, but not 78.
+    /// The unit retries after exit code 1, but not after 78.
     @Test(arguments: zip(["[]", "[mei@shop.example]"], [Int32(78), 1]))
     func theReportIsRetriedOnlyIfItHasRecipients(recipients: String, status: Int32) throws {
         let folder = try TemporaryFolder()

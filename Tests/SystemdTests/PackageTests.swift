@@ -1,9 +1,9 @@
-// Checks what can be checked about the Debian package without building it. `make deb-test` tests the installation.
+// Checks the Debian package as far as possible without building it. `make deb-test` tests the installation.
 import TestSupport
 import Testing
 
 @Suite struct PackageTests {
-    /// debian/build.sh refuses to build a package if the two versions differ.
+    /// debian/build.sh refuses to build a package if the changelog version differs from the program version.
     @Test func changelogStartsWithTheProgramVersion() throws {
         let first = try Repository.text("debian/changelog").prefix { $0 != "\n" }
         let version = try #require(first.firstMatch(of: #/^rfmd \(([^)]+)\) /#)?.1)
@@ -15,7 +15,9 @@ import Testing
         let numbers = versions.map { $0.split(separator: ".").compactMap { Int($0) } }
         #expect(numbers.count > 2 && zip(numbers, numbers.dropFirst()).allSatisfy { $1.lexicographicallyPrecedes($0) })
         let guide = try Repository.text("docs/tasks/upgrade.md")
-        for version in versions { #expect(guide.contains("\n| \(version) |"), "the upgrade guide lacks \(version)") }
+        for version in versions {
+            #expect(guide.contains("\n| \(version) |"), "the upgrade guide does not list \(version)")
+        }
         for version in versions.dropFirst() { #expect(guide.contains("\n## Coming from \(version)\n")) }
     }
 }

@@ -1,4 +1,4 @@
-// Checks with systemd's own tools that the service unit is valid and sufficiently hardened.
+// Uses systemd's own tools to check that the service unit is valid and sufficiently hardened.
 import Foundation
 import TestSupport
 import Testing
@@ -73,8 +73,8 @@ import Testing
         }
     }
 
-    /// systemd applies RestartPreventExitStatus= only to the main process. A check in ExecStartPre= that exits with 78
-    /// would be retried until the start limit is reached.
+    /// systemd applies `RestartPreventExitStatus=` only to the main process. A check in `ExecStartPre=` that exits with
+    /// 78 would be retried until the start limit is reached.
     @Test func mainProcessDetectsAnInvalidConfiguration() throws {
         let lines = try unit().split(separator: "\n")
         #expect(lines.contains("RestartPreventExitStatus=78"))
@@ -84,8 +84,8 @@ import Testing
         #expect(try Command.run(try Repository.binary(), ["run", "--config", path]).status == 78)
     }
 
-    /// According to systemd.special(7), services are ordered after time-sync.target but must not pull it in. Otherwise
-    /// the target is reached without waiting for the clock to be set.
+    /// According to systemd.special(7), services should be ordered after `time-sync.target` but must not pull it in.
+    /// Otherwise the target is reached without waiting for the clock to be set.
     @Test func unitIsOrderedAfterTimeSyncWithoutPullingItIn() throws {
         let lines = try unit().split(separator: "\n")
         #expect(lines.contains { $0.hasPrefix("After=") && $0.contains("time-sync.target") })

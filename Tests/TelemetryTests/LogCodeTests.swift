@@ -1,4 +1,4 @@
-// Tests the spelling of log codes, and that each message keeps its MESSAGE_ID in the systemd journal.
+// Tests the spelling of log codes, and that each message keeps its `MESSAGE_ID` in the systemd journal.
 import Model
 import Telemetry
 import Testing
@@ -41,7 +41,7 @@ import Testing
         #expect(messageID(.configWarning, "any other wording") == digest(of: "config_warning"))
     }
 
-    /// Some messages contain topic names or numbers, which must not affect their id.
+    /// Some messages contain topic names or numbers, which must not affect the message id.
     @Test func noIDDependsOnTheText() {
         for code in LogCode.allCases {
             #expect(messageID(code, "one wording") == messageID(code, "another wording"), "\(code.rawValue)")

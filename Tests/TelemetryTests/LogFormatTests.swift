@@ -1,4 +1,4 @@
-// Tests the choice of the log format and the order of the log levels.
+// Tests log format selection and the ordering of log levels.
 import Telemetry
 import Testing
 

@@ -1,4 +1,4 @@
-// Tests each log format, the escaping of values that could forge a line, and repeat suppression.
+// Tests each log format, the escaping of values that could forge a log line, and repeat suppression.
 import Foundation
 import Synchronization
 import Telemetry

@@ -4,7 +4,7 @@ import Telemetry
 import Testing
 
 @Suite(.serialized) struct ServiceNotifierTests {
-    /// A stand-in for systemd. $NOTIFY_SOCKET points to it for as long as it exists.
+    /// A stand-in for systemd. `$NOTIFY_SOCKET` points to its socket for the lifetime of this object.
     private final class FakeServiceManager {
         let descriptor: Int32
         let path: String
@@ -35,7 +35,7 @@ import Testing
             unlink(path)
         }
 
-        /// Returns all received messages. A local datagram has already arrived when the call that sends it returns.
+        /// Returns all received messages. A local datagram has already arrived by the time the send call returns.
         func messages() -> [String] {
             var result: [String] = []
             var bytes = [UInt8](repeating: 0, count: 4_096)
@@ -47,7 +47,7 @@ import Testing
         }
     }
 
-    /// systemd 253 and later only matches the next READY=1 to a reload if the same message carries a timestamp.
+    /// systemd 253 and later match the next `READY=1` to a reload only if the reload notification carries a timestamp.
     @Test func aReloadNotificationCarriesATimestamp() throws {
         let manager = try FakeServiceManager()
         ServiceNotifier().reloading()

@@ -2,8 +2,8 @@
 import Foundation
 import Synchronization
 
-/// Starts every process from one long-lived thread. With `setpriv --pdeathsig`, the kernel kills a child when the
-/// thread that started it exits, and the threads that run tests can exit at any time.
+/// Starts every process from one long-lived thread. With `setpriv --pdeathsig`, the kernel kills a child as soon as its
+/// parent thread exits. Test threads can exit at any time, so they must not start processes themselves.
 enum Spawner {
     /// A request to start a process. It passes from the caller to the spawner thread and back, so only one thread uses
     /// it at a time.

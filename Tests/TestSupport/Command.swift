@@ -13,7 +13,7 @@ package struct Command {
         package var description: String
     }
 
-    /// Runs a program with `input` as its standard input. `name` is either a path or a name to look up in PATH.
+    /// Runs a program with `input` as its standard input. `name` is either a path or a name to look up in `PATH`.
     package static func run(_ name: String, _ arguments: [String], input: Data = Data()) throws -> Command {
         let folder = try TemporaryFolder()
         let process = Process()

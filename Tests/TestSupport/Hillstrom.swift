@@ -1,8 +1,8 @@
-// Reads Kevin Hillstrom's e-mail experiment (MineThatData, 2008) from the folder that RFMD_TEST_DATA names.
+// Reads Kevin Hillstrom's e-mail experiment (MineThatData, 2008) from the folder named by `RFMD_TEST_DATA`.
 import Foundation
 
 package struct HillstromCustomer: Sendable {
-    /// One of "No E-Mail", "Mens E-Mail" and "Womens E-Mail".
+    /// One of `No E-Mail`, `Mens E-Mail` or `Womens E-Mail`.
     package var group: String
     package var hasVisited: Bool
     /// The amount that the customer spent in the two weeks after the email, in cents.

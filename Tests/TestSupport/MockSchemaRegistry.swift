@@ -31,7 +31,7 @@ package final class MockSchemaRegistry {
 
     package func url(_ scheme: String = "http") -> String { "\(scheme)://localhost:\(port)" }
 
-    /// Adds a response while the registry runs.
+    /// Adds a response while the registry is running.
     package func add(_ text: String, at path: String) throws {
         try MockSchemaRegistry.write(text, at: path, in: folder)
     }

@@ -11,7 +11,7 @@ package enum Promtool {
         }
     }()
 
-    /// Runs promtool and returns its complaints. The result is empty if it has none or is not installed.
+    /// Runs promtool and returns its complaints. The result is empty if promtool has no complaints or is not installed.
     package static func run(_ arguments: [String], input: String = "") throws -> String {
         guard let path else { return "" }
         let result = try Command.run(path, arguments, input: Data(input.utf8))

@@ -9,20 +9,20 @@ package enum Repository {
         try String(contentsOf: root.appending(path: path), encoding: .utf8)
     }
 
-    /// Returns the sorted paths of the files under `folder` that have one of these suffixes, relative to the repository
-    /// root.
+    /// Returns the files under `folder` that end in one of `suffixes`. The paths are sorted and relative to the
+    /// repository root.
     package static func files(_ folder: String, suffixes: [String]) throws -> [String] {
         let base = root.appending(path: folder)
         let found = try FileManager.default.subpathsOfDirectory(atPath: base.path())
         return found.filter { path in suffixes.contains { path.hasSuffix($0) } }.map { "\(folder)/\($0)" }.sorted()
     }
 
-    /// Returns the Swift files of a target, whichever subfolder of Sources holds it.
+    /// Returns a target's Swift files, regardless of which subfolder of Sources the target is in.
     package static func sources(of target: String) throws -> [String] {
         try files("Sources", suffixes: [".swift"]).filter { $0.split(separator: "/").dropFirst(2).first == target[...] }
     }
 
-    /// Returns the path of the binary under test. `make test` sets it in `$RFMD_BINARY`.
+    /// Returns the path of the binary under test. `make test` passes the path in `$RFMD_BINARY`.
     package static func binary() throws -> String {
         let path =
             ProcessInfo.processInfo.environment["RFMD_BINARY"] ?? root.appending(path: ".build/release/rfmd").path()
@@ -33,6 +33,6 @@ package enum Repository {
         return path
     }
 
-    /// True if tests should regenerate their expected output (UPDATE=1), so that it can be reviewed and committed.
+    /// True if tests should regenerate their expected output (`UPDATE=1`), so that it can be reviewed and committed.
     package static var updatesExpectedOutput: Bool { ProcessInfo.processInfo.environment["UPDATE"] == "1" }
 }

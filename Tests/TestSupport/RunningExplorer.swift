@@ -7,7 +7,8 @@ package final class RunningExplorer {
     package let process: BackgroundProcess
     private let folder: TemporaryFolder
 
-    /// Runs a shell command in `directory`, with the binary as `$RFMD`, and waits for its link.
+    /// Runs a shell command in `directory`, and waits for it to print a sign-in link. `$RFMD` is set to the path of the
+    /// binary.
     package init(_ command: String, in directory: URL) throws {
         folder = try TemporaryFolder()
         var environment = ProcessInfo.processInfo.environment
@@ -41,6 +42,6 @@ package final class RunningExplorer {
         try JSONSerialization.jsonObject(with: Data(try text(path).utf8)) as? JSON ?? [:]
     }
 
-    /// Returns the objects in the member `key` of a response.
+    /// Returns the array of objects under `key` in the JSON response.
     package func rows(_ path: String, _ key: String) throws -> [JSON] { try json(path)[key] as? [JSON] ?? [] }
 }

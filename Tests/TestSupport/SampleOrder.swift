@@ -1,4 +1,5 @@
-// Orders for tests of the churn model: a seeded shop whose customers drop out over time, and the CDNOW data sets.
+// Sample orders for churn model tests. They come from the CDNOW data sets, or from a shop that is generated from a seed
+// and whose customers drop out over time.
 import Foundation
 import Model
 
@@ -35,7 +36,7 @@ package struct SampleOrder: Sendable {
 
     package static let dataFolder = ProcessInfo.processInfo.environment["RFMD_TEST_DATA"]
 
-    /// Returns the orders of the public CDNOW data set named "master" or "sample", oldest first.
+    /// Returns the orders in a public CDNOW data set, oldest first. `name` is either `master` or `sample`.
     package static func cdnow(_ name: String) throws -> [SampleOrder] {
         let file = try Command.run("xz", ["-dc", "\(dataFolder ?? ".")/cdnow/CDNOW_\(name).txt.xz"])
         guard file.status == 0 else { throw Command.Failure(description: file.errorText) }

@@ -7,7 +7,7 @@ package final class TemporaryFolder {
 
     private static let initialCleanup: Void = removeOrphaned()
 
-    /// Removes the folders that killed test processes left behind.
+    /// Removes folders left behind by test processes that were killed.
     package static func removeOrphaned() {
         let base = FileManager.default.temporaryDirectory
         let names = (try? FileManager.default.contentsOfDirectory(atPath: base.path)) ?? []
@@ -19,8 +19,8 @@ package final class TemporaryFolder {
         }
     }
 
-    /// Creates the folder. Its name contains the process id, so that `removeOrphaned` can check whether its owner is
-    /// alive.
+    /// Creates the folder. Its name contains the process id, so that `removeOrphaned` can check whether the owning
+    /// process is still alive.
     package init() throws {
         _ = TemporaryFolder.initialCleanup
         url = FileManager.default.temporaryDirectory.appendingPathComponent(

@@ -1,4 +1,4 @@
-// Waits for a condition, and fails with a description of it after a timeout.
+// Waits for a condition. On timeout, fails with a message that describes the condition.
 import Foundation
 
 /// An error thrown when something that a test relies on did not happen.

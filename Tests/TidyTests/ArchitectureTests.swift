@@ -44,7 +44,8 @@ import Testing
                 {
                     let name = String(match.1)
                     used.insert(name)
-                    #expect(row.libraries.contains(name) || row.system.contains(name), "\(path) imports \(name)")
+                    #expect(
+                        row.libraries.contains(name) || row.system.contains(name), "\(path) must not import \(name)")
                 }
             }
             #expect(row.libraries.union(row.system).subtracting(used) == [], "\(target) has unused dependencies")
@@ -53,7 +54,7 @@ import Testing
 }
 
 @Suite struct ArchitectureTests {
-    /// Checks that each type, function and file that the page mentions exists in the sources.
+    /// Checks that every type, function and file mentioned in docs/ARCHITECTURE.md exists in the sources.
     @Test func everyMentionedNameExists() throws {
         let paths = try Repository.files("Sources", suffixes: [".swift"])
         let files = Set(paths.map { String($0.dropFirst("Sources/".count).dropLast(".swift".count)) })
@@ -69,7 +70,9 @@ import Testing
                 count += 1
                 let isFolder = files.contains { "/\($0)".contains("/\(word)/") }
                 let isFile = files.contains { $0.hasSuffix("/\(word)") || $0.hasSuffix("+\(word)") }
-                #expect(words.contains(word) || isFolder || isFile || word == "swift", "docs/ARCHITECTURE.md: \(span)")
+                #expect(
+                    words.contains(word) || isFolder || isFile || word == "swift",
+                    "docs/ARCHITECTURE.md mentions the unknown name \(span)")
             }
         }
         #expect(count > 60)

@@ -48,7 +48,7 @@ import Testing
         }
     }
 
-    /// Returns the keys that the loader accepts in one section. They are taken from its error for an unknown key.
+    /// Returns the keys that the loader accepts in one section. The list is taken from the loader's unknown-key error.
     private func knownKeys(_ section: String, _ text: String) throws -> [String] {
         var message: String?
         do throws(SettingsProblems) { _ = try Configuration.load(text: text, file: "test") } catch {
@@ -58,7 +58,7 @@ import Testing
         return Set(keyList.split(separator: "\n")[0].split(separator: ", ").map { String($0) }).sorted()
     }
 
-    @Test func everyKeyOfTheConfigurationIsDocumented() throws {
+    @Test func everyConfigurationKeyIsDocumented() throws {
         var rows: [(key: String, text: String)] = []
         for line in try Repository.text("docs/configuration.md").split(separator: "\n") {
             if let key = line.prefixMatch(of: /\| `([a-z_.\[\]]+)` \|/)?.1 { rows.append((String(key), String(line))) }
@@ -134,7 +134,7 @@ import Testing
         }
     }
 
-    /// Checks that the last column of each fault names the tests that inject it, and that those tests exist.
+    /// Checks that the last column of each row names the tests that inject the fault, and that those tests exist.
     @Test func everyFaultNamesExistingTests() throws {
         let tests = try testNames()
         var rows = 0
@@ -163,7 +163,7 @@ import Testing
         #expect(pictures == Set(try Repository.files("docs", suffixes: [".png"])), "a picture is not used")
     }
 
-    /// Checks that each path under docs/ that a document or comment refers to exists.
+    /// Checks that documents and comments refer only to docs/ paths that exist.
     @Test func everyReferencedDocumentExists() throws {
         let files =
             try Repository.files("docs", suffixes: [".md"]) + Repository.files("Sources", suffixes: [".swift"])

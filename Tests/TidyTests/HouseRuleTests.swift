@@ -1,4 +1,4 @@
-// Checks the project conventions that the compiler cannot enforce, by searching the source text.
+// Searches the source text to check project conventions that the compiler cannot enforce.
 import TestSupport
 import Testing
 
@@ -21,9 +21,9 @@ import Testing
 
     /// Each C object has one owner, in the target that wraps its library.
     @Test func opaquePointersStayWithTheirOwners() throws {
-        // Besides librdkafka's handles, these files hold a raw record for the decoder (in the simulation, the record's
-        // number), simdjson's handles, the demo's mock broker, the plain clients of a benchmark, and the stack of a
-        // simulated thread.
+        // These files hold librdkafka and simdjson handles, the demo's mock broker, a benchmark's plain Kafka clients,
+        // a simulated thread's stack, and the raw record that is passed to the decoder. In the simulation, the raw
+        // record's pointer is just the record's number.
         let allowed = [
             "Sources/Runtime/KafkaTransport/", "Sources/Runtime/Worker/Ports/Ports.swift",
             "Sources/Core/Codec/Records/RecordDecoder.swift",

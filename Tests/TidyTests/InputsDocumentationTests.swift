@@ -54,8 +54,8 @@ import Testing
         }
     }
 
-    /// Checks the table of the four events against the decoder. A record that lacks a field must be rejected if, and
-    /// only if, the table marks that field as required.
+    /// Checks the table of the four event types against the decoder. A record that lacks a field must be rejected if,
+    /// and only if, the table marks that field as required.
     @Test func requiredFieldsMatchTheDecoder() throws {
         let section = try InputsDocumentationTests.section(
             "## The four events", of: try Repository.text("docs/inputs.md"))

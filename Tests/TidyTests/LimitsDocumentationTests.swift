@@ -89,7 +89,7 @@ import Testing
         ("minAddressSpaceBytes", Int64(Limits.minAddressSpaceBytes)),
     ]
 
-    /// Parses the value at the start of a cell, which is a number with its unit or a timestamp.
+    /// Parses the value at the start of a cell. The value is either a timestamp or a number with its unit.
     private static func value(of cell: Substring) -> Int64? {
         if let timestamp = cell.prefixMatch(of: /\d{4}-\d\d-\d\dT[0-9:.]+Z/) {
             return CivilTime.parse(String(timestamp.0))

@@ -1,5 +1,5 @@
 // Checks that docs/log-codes.md documents every log code, and explains each warning and error. It also checks the
-// messages that docs/tasks/fix-a-failed-start.md quotes.
+// messages quoted in docs/tasks/fix-a-failed-start.md.
 import Foundation
 import TestSupport
 import Testing
@@ -29,14 +29,14 @@ import Testing
             .replacing(/"\s*\+\s*"/, with: "")
     }
 
-    /// Returns the priority at which the daemon logs each code, as journalctl spells it.
+    /// Returns the priority at which the daemon logs each code, using journalctl's priority names.
     private func loggedPriorities() throws -> [String: String] {
         let daemon = try Repository.sources(of: "Daemon").map { try Repository.text($0) }.joined()
         var calls: [(level: String, name: String)] = []
         for match in daemon.matches(of: /logger\.(error|warning|notice|info|debug)\(\s*\.(\w+),/) {
             calls.append((level: String(match.1), name: String(match.2)))
         }
-        // If a condition chooses the level, its first branch is the more urgent one.
+        // If the level is chosen by a conditional expression, the first branch is the more urgent level.
         for match in daemon.matches(of: /logger\.log\([^,.]*\.(error|warning|notice|info|debug)[^,]*,\s*\.(\w+),/) {
             calls.append((level: String(match.1), name: String(match.2)))
         }

@@ -1,4 +1,4 @@
-// Checks the commands in README.md and the docs. BrokerTests/TutorialTests runs those that need a broker.
+// Checks the commands in README.md and the docs. BrokerTests/TutorialTests runs the commands that need a broker.
 import Foundation
 import TestSupport
 import Testing
@@ -14,8 +14,8 @@ import Testing
             .replacing("--state state.ndjson", with: "--state \(folder.url("state.ndjson").path)")
         let result = try Command.run("bash", ["-c", "cd \(Repository.root.path) && \(command)"])
         #expect(result.status == 0, "\(result.errorText)")
-        // The page describes this run: twelve input events of three customers cause nineteen output events, and time
-        // alone causes eleven of them.
+        // The page describes this run: twelve input events for three customers produce nineteen output events. Eleven
+        // of those are caused by time alone.
         #expect(
             result.errorText.contains("{\"consumed\":12,\"accepted\":9,\"duplicates\":1,\"rejected\":1,\"skipped\":1,"))
         #expect(result.errorText.contains("\"reason\":\"unknown_currency\""))
@@ -31,7 +31,7 @@ import Testing
         #expect(state.split(separator: "\n").count == 2, "eve must be absent, because none of her events is accepted")
     }
 
-    /// TutorialTests runs the tutorial's commands, so this keeps the README's commands working too.
+    /// TutorialTests runs the tutorial's commands, so matching them keeps the README's commands working too.
     @Test(arguments: ["README.md", "README.zh-CN.md"])
     func readmeCommandsMatchTheTutorial(_ readme: String) throws {
         let commands = try Repository.text(readme).matches(of: #/(?m)^\.build/debug/(rfmd [^#\n]*[^#\s])/#)

@@ -1,4 +1,4 @@
-// Tests that a lagging worker lets its batch grow, and commits it once it has caught up or the batch reaches its
+// Tests that a lagging worker lets its batch grow, and commits when the worker has caught up or the batch reaches its
 // maximum age.
 import Model
 import Testing
@@ -8,7 +8,7 @@ import Worker
 
 @Suite struct BatchGrowthTests {
     /// Runs a worker over 40,000 records with a frozen clock, and returns the number of batches. Every loop iteration
-    /// but the last is full, which means that it applies so many records that the worker counts as lagging.
+    /// but the last is full: it applies enough records for the worker to count as lagging.
     private func batches(_ change: (inout BatchBounds) -> Void = { _ in }) throws -> Int {
         let workload = Workload(customers: 500, mixed: 38_000)
         #expect(workload.count % 4_096 < Limits.recordsPerFullIteration)
@@ -23,7 +23,7 @@ import Worker
         try run.wait(for: "the records") { run.committedOffset == workload.count }
         try run.stop()
         let journal = cluster.records(TopicPartition(topic: MemoryCluster.outputs.journal, partition: 0))
-        // The journal has one record per batch, after a first record (the genesis) that must not be counted.
+        // The journal has one record per batch, plus an initial genesis record that must not be counted.
         return journal.count - 1
     }
 

@@ -55,8 +55,8 @@ private final class NoMembership: Membership {}
                 && sink.recorded[2].headers.count == 12)
     }
 
-    /// The broker also rejects the messages that are sent together with an oversized one. So only the largest dead
-    /// letters are truncated on each attempt, starting here with the one that has a huge key.
+    /// The broker also rejects any messages that are sent together with an oversized one, so each attempt truncates
+    /// only the largest dead letters. Here the one with a huge key is truncated first.
     @Test func largestRejectedDeadLettersAreTruncatedFirst() throws {
         let (sink, writer) = BatchWriterTests.writer([
             .refused(tooLarge: [1, 2, 3, 4, 5]), .refused(tooLarge: [2, 4]), .committed(offsets: [1, 2]),
@@ -85,7 +85,7 @@ private final class NoMembership: Membership {}
         #expect(throws: TransportFailure.self) { try writer.commit(BatchWriterTests.batch()) }
     }
 
-    /// A record's headers alone can make it too large, and its dead letter must still be delivered.
+    /// A record's headers alone can make it too large, but its dead letter must still be delivered.
     @Test func deadLetterWithOversizedHeadersIsTruncated() throws {
         var oversized = BatchWriterTests.deadLetter(10, bytes: 0, key: [1])
         oversized.value = nil
@@ -120,7 +120,7 @@ private final class NoMembership: Membership {}
     }
 
     /// The client adds partitions to a transaction in sequential requests, each triggered by the first message for a
-    /// new partition. So every partition should get a message early.
+    /// new partition. Every partition should therefore get a message early in the batch.
     @Test func everyPartitionGetsAnEarlyMessageAndKeepsMessageOrder() throws {
         let rules = try Ruleset(
             ladders: [], warnings: [WarningSource(name: "quiet", severity: .low, rule: "idle > 1d")], zone: .utc,

@@ -49,8 +49,8 @@ import Testing
         #expect(committer.isIdle)
     }
 
-    /// A call into the Kafka client can block forever. Time during which the process was paused does not count towards
-    /// the timeout.
+    /// A call into the Kafka client can block forever. Time that the process spends paused does not count towards the
+    /// timeout.
     @Test func commitThatNeverReturnsTimesOut() throws {
         let now = ManualTime()
         let sink = RecordingSink()

@@ -33,7 +33,7 @@ import Testing
         func close() {}
     }
 
-    /// A sink whose brokers are unavailable at start-up, until the reader has been served three times.
+    /// A sink whose brokers stay unavailable at start-up until the reader's callbacks have been served three times.
     private final class Sink: TransactionSink {
         private let wrapped: MemorySink
         private let readerPolls: CallCounter

@@ -1,5 +1,5 @@
-// Tests how a transaction's messages pass through a bounded buffer. None may be lost or reordered, message indexes
-// continue across flushes, and memory is reused.
+// Tests how a transaction's messages pass through a bounded buffer. No message may be lost or reordered. Message
+// indexes must continue across flushes, and memory must be reused.
 import Model
 import Testing
 import Worker

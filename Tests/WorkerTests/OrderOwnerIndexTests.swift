@@ -1,5 +1,5 @@
-// Tests the index from orders to their customers. Each source has its own entries, which are kept for as long as the
-// order is.
+// Tests the index that maps orders to their customers. Each source has its own entries, and an entry is retained for as
+// long as its order.
 import Testing
 
 @testable import Worker
@@ -31,7 +31,7 @@ import Testing
         #expect(index.takePendingRecords().isEmpty)
     }
 
-    /// An anonymous sale at a till is attributed to the customer who claims it later.
+    /// An anonymous point-of-sale order is attributed to the customer who claims it later.
     @Test func namedCustomerReplacesAnAnonymousOwner() {
         let index = OrderOwnerIndex()
         for customer in ["-", "-", "ann", "-", "bob"] { remember(index, customer, "1001", "north") }

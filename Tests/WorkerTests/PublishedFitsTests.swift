@@ -1,6 +1,6 @@
-// Tests the records of published fits, and which of them is in force for given rules. A fit holds the churn model and
-// the statistics that rfmd has learned from a shop's customers. A fit that is held back is published but not used,
-// because it would move too many customers to other segments.
+// Tests published fit records, and which fit is in force for a given set of rules. A fit holds the churn model and the
+// statistics that rfmd has learned from a shop's customers. A held-back fit is published but not used, because it would
+// move too many customers to other segments.
 import Codec
 import Model
 import Rules
@@ -86,7 +86,7 @@ import Testing
         #expect(published(record(1), held, record(2)).heldBack == nil)
     }
 
-    @Test func newRulesNeedAFitThatIsNotOlder() throws {
+    @Test func newRulesNeedAFitAtLeastAsNewAsTheCurrentOne() throws {
         let (next, old, current) = (try rules("orders_total > \(Self.orders)"), record(1, [Self.orders]), record(2))
         for fits in [
             published(current), published(old, current), published(current, record(3, [Self.orders], heldBack: true)),

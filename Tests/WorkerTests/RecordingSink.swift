@@ -8,7 +8,7 @@ final class RecordingSink: TransactionSink {
         var topic: String
         var partition: Int32
         var key: [UInt8]?
-        /// The digest of the value, which is short enough to print when a test fails.
+        /// The value's digest. Unlike the value, the digest is short enough to print when a test fails.
         var value: Digest?
         var headers: [RecordHeader]
         var isTracked: Bool

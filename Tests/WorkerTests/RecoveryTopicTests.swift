@@ -10,7 +10,7 @@ import Testing
 @testable import Worker
 
 @Suite struct RecoveryTopicTests {
-    /// A reader for a cluster whose only topic is `events`, with one event for each of these timestamps.
+    /// A reader for a cluster whose only topic is `events`, which has one event for each entry in `timestamps`.
     private final class Reader: LogReader {
         static let timestamps = ["2026-02-04T00:00:00.000Z", "2026-02-05T00:00:00.000Z", "2026-02-03T00:00:00.000Z"]
 
@@ -50,8 +50,8 @@ import Testing
         let milliseconds = Atomic<Int64>(0)
     }
 
-    /// An input that was removed from the configuration may have been deleted. That is a loss, which the operator may
-    /// accept, so recovery must not retry forever.
+    /// An input that was removed from the configuration may have been deleted. Recovery must report that as a loss that
+    /// the operator can accept, instead of retrying forever.
     @Test func deletedFormerInputIsALoss() throws {
         let now = ManualTime()
         let context = RecoveryContext(
@@ -66,18 +66,18 @@ import Testing
             Issue.record("the request should have failed, because the topic does not exist")
         } catch {
             guard case .lost(let text) = error else {
-                Issue.record("\(error)")
+                Issue.record("expected a loss, got \(error)")
                 return
             }
             #expect(text.contains("'gone'"))
         }
-        // A missing input that is still configured is not a loss. The worker waits for it after it restarts.
+        // A missing input that is still configured is not a loss. The worker restarts and then waits for the input.
         do throws(RecoveryError) {
             _ = try context.range(of: TopicPartition(topic: MemoryCluster.input, partition: 0))
-        } catch { if case .lost = error { Issue.record("\(error)") } }
+        } catch { if case .lost = error { Issue.record("a configured input must not count as lost: \(error)") } }
     }
 
-    /// The result is the latest `decided_at` of all events, which need not be that of the last event.
+    /// The result is the latest `decided_at` of all events, which is not necessarily in the last event.
     @Test func latestDecisionTimeIsReadFromEvents() throws {
         let latest = try SentEvents.latest(
             in: [TopicPartition(topic: "events", partition: 0)], Reader(), progress: {})

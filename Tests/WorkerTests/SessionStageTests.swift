@@ -1,4 +1,4 @@
-// Tests that a worker session allows only the transitions in the diagram in SessionStage.swift.
+// Tests that a worker session allows only the transitions shown in the diagram in SessionStage.swift.
 import Testing
 
 @testable import Worker

@@ -1,5 +1,5 @@
-// Tests a shard's counters for portrait data (customer attributes and tags), and which topic the events of a removed
-// tag go to.
+// Tests a shard's portrait counters, and which topic a removed tag's events go to. A portrait consists of a customer's
+// attributes and tags.
 import Codec
 import Engine
 import Model

@@ -1,5 +1,5 @@
-// Tests how a shard cuts a slice: how many records it takes, at which offsets it ends, and which inputs it waits for. A
-// slice is a part of a batch whose boundaries are fixed before its first record is applied.
+// Tests how a shard cuts a slice: how many records it takes, which offsets the slice ends at, and which inputs it waits
+// for. A slice is a part of a batch. Its boundaries are fixed before its first record is applied.
 import Codec
 import Engine
 import Model
@@ -47,8 +47,8 @@ import Testing
         shard.cutSlice(wallTime: wallTime, endOffsets: endOffsets)?.ranges
     }
 
-    /// If the committed offset stopped before a transaction marker and that marker was later deleted, it would look
-    /// like a lost record.
+    /// If the committed offset stopped before a transaction marker and that marker was later deleted, the gap would
+    /// look like a lost record.
     @Test func sliceIncludesTrailingMarkers() throws {
         let shard = try SliceCuttingTests.shard(["a"])
         SliceCuttingTests.read(shard, 0, 3, end: 5)
@@ -92,7 +92,7 @@ import Testing
         #expect(SliceCuttingTests.ranges(shard, [nil, SliceCuttingTests.endOffset(0)]) == [0..<2, 0..<0])
         #expect(
             SliceCuttingTests.ranges(shard, [nil, SliceCuttingTests.endOffset(1)]) == nil,
-            "input b has a record that was not read yet")
+            "input b has an unread record")
         #expect(
             SliceCuttingTests.ranges(
                 shard, [nil, SliceCuttingTests.endOffset(0, age: Limits.endOffsetMaxAgeMilliseconds + 1)]) == nil)

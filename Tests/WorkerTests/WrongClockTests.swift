@@ -1,5 +1,5 @@
-// Tests how event times are validated when the system clock or a producer's clock is wrong, and when the system clock
-// counts as steady after start-up or a jump.
+// Tests how event times are validated when the system clock or a producer's clock is wrong. Also tests how soon the
+// system clock counts as steady after start-up or a jump.
 import Codec
 import Engine
 import Model
@@ -50,7 +50,7 @@ import Testing
         )
     }
 
-    /// An `updated_at` in the future would override every update of that order until then.
+    /// An `updated_at` in the future would override every other update to that order until that time.
     @Test func orderUpdatedInTheFutureIsRejected() throws {
         func order(updatedAt: Int64) throws -> Disposition {
             try Self.apply(
@@ -60,7 +60,7 @@ import Testing
         }
         #expect(try order(updatedAt: Self.now + Self.day + 600_000) == .accepted)
         guard case .rejected(let rejection) = try order(updatedAt: Self.now + Self.day + 600_001) else {
-            Issue.record("the order update was not rejected")
+            Issue.record("expected the order update to be rejected")
             return
         }
         #expect(rejection.reason == .tooFarInFuture && rejection.field == "updated_at")

@@ -10,8 +10,8 @@ private func fail(_ message: String) -> Never {
     exit(64)
 }
 
-// libFuzzer re-executes this program to merge and minimise inputs, and passes only its own arguments. So the target's
-// name is also kept in the environment.
+// libFuzzer re-executes this program to merge and minimise inputs, and passes only its own arguments. The target's name
+// is therefore also stored in the environment.
 private let variable = "RFMD_FUZZ_TARGET"
 private var count = CommandLine.argc
 private var arguments: UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>? = CommandLine.unsafeArgv
