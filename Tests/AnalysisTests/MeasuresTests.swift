@@ -28,8 +28,8 @@ private func isClose(_ value: Double?, _ expected: Double) -> Bool { value.map {
             return try #require(AUC(scores: Array(repeatElement(scores, count: copies).joined()), churned: churned))
         }
         let (perfect, other) = (try auc([4, 3, 2, 1]), try auc([4, 2, 3, 1]))
-        #expect(perfect.isClearlyAbove(other) == isClear)
-        #expect(!other.isClearlyAbove(perfect) && !perfect.isClearlyAbove(perfect))
+        #expect(perfect.isSignificantlyAbove(other) == isClear)
+        #expect(!other.isSignificantlyAbove(perfect) && !perfect.isSignificantlyAbove(perfect))
     }
 
     @Test func calibrationUsesTenBins() {

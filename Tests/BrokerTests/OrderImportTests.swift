@@ -295,7 +295,7 @@ extension BrokerTests {
             let byEmail = try send("order no,date,email,total\n1,2025-03-14,a@x.de,30.00\n", config)
             #expect(
                 byEmail.status == 1
-                    && byEmail.errorText.contains("nothing was sent: customers are named by e-mail address")
+                    && byEmail.errorText.contains("nothing was sent: customers are identified by e-mail address")
             )
             let otherOrderID = try send("order no,date,customer,total\nX-1,\(now.prefix(10)),17,10.00\n", config)
             #expect(

@@ -84,7 +84,7 @@ import Testing
         let html = try smallShop().text("/v1/report")
         #expect(html.contains("<title>Monthly report 2026-01</title>") && !html.contains("class=\"caution\""))
         #expect(html.contains("Revenue was 1,500.00 USD, 25.0% less than in December 2025."))
-        #expect(html.contains("New customers brought 250.00 USD, which is 16.7% of"))
+        #expect(html.contains("New customers brought in 250.00 USD, which is 16.7% of"))
         #expect(html.contains("grew from 1 to 2 customers."))
         #expect(
             rows(html) == [
@@ -115,7 +115,7 @@ import Testing
 
     @Test func anUnfinishedMonthIsComparedWithTheSameNumberOfDays() throws {
         let html = try smallShop().text("/v1/report", ["month": "2026-02"])
-        #expect(html.contains("This month is unfinished. It is counted up to 24 Feb 2026"))
+        #expect(html.contains("This month is not over yet. Its figures run through 24 Feb 2026"))
         #expect(rows(html).first == "Revenue|70.00|500.00 (−86.0%)")
     }
 
@@ -262,7 +262,7 @@ import Testing
         let html = try shop.text("/v1/report")
         #expect(html.contains("3 points about the rules need review."))
         #expect(html.contains("“Lost” (Tier) has no customers") && html.contains("“Other” (Tier) holds 95.0% of"))
-        #expect(html.contains("customers left it 16 times, and were back within 7 days 12 times"))
+        #expect(html.contains("customers left it 16 times, and in 12 of those cases returned within 7 days"))
         #expect(try smallShop().text("/v1/report").contains("The checks found no rule that needs review."))
     }
 

@@ -79,7 +79,7 @@ import Testing
     }
 
     @Test(arguments: [
-        ("2022-01-01", "the files end on 2021-09-01, before the sending on 2022-01-01"),
+        ("2022-01-01", "the files end on 2021-09-01, before the campaign was sent on 2022-01-01"),
         ("2019-01-01", "the orders begin on 2020-02-01, after the last window ended on 2019-01-30"),
     ])
     func filesFromAnotherTimeAreRefused(sent: String, message: String) throws {
@@ -107,7 +107,7 @@ import Testing
         #expect(text.contains("can never be measured here") && text.contains("are being measured now"), "\(text)")
         let list = try runs.write("id,group\nc1,mail\n")
         let added = try runs.rfmd(["campaigns", "add", "old", list, "--sent", "2020-01-01"] + config)
-        #expect(added.errorText.contains("keeps single orders since 2021-05-05"))
+        #expect(added.errorText.contains("has individual orders only since 2021-05-05"))
     }
 
     @Test func aListOfOtherIDsIsAnError() throws {
@@ -163,7 +163,7 @@ import Testing
             ["campaigns", "add", "spring", list, "--sent", "2020-01-01", "--margin", "40%"] + config)
         #expect(added.outputText == "Added 2 customers to 'spring'.\n")
         #expect(added.errorText.contains("rfmd knows 1 of the 2 recipients"))
-        #expect(added.errorText.contains("orders begin on 2021-05-05, after the sending"))
+        #expect(added.errorText.contains("orders begin on 2021-05-05, after the send date"))
         let post = try #require(requests.all.withLock { $0.last })
         #expect(post.path == "/v1/campaigns/spring/recipients" && post.parameters == ["margin": "0.40"])
         #expect(

@@ -43,7 +43,7 @@ import Testing
         let cases: [(arguments: [String], status: Int32, message: String)] = [
             (["--month", "2025-13"], 64, "expected a month such as"), (["--lang", "de"], 64, "expected en or zh"),
             (["--zone", "UTC"], 64, "no FILE was given"),
-            (source + ["--month", "2026-01"], 64, "the data reaches from 2025-09 to 2025-12"),
+            (source + ["--month", "2026-01"], 64, "the data runs from 2025-09 to 2025-12"),
             (source + ["-o", orders], 1, "is also an input file"), (source + ["--deliver"], 78, "cockpit.report.mail"),
         ]
         for (arguments, status, message) in cases {

@@ -116,7 +116,7 @@ import Worker
 
     @Test func statusCountsDiscardedMessages() throws {
         let queue = try preparedQueue()
-        #expect(try deliver("discard", "erp", "--all").outputText == "Discarded 2 messages of erp.\n")
+        #expect(try deliver("discard", "erp", "--all").outputText == "Discarded 2 messages for erp.\n")
         #expect(try messages(queue).map(\.id) == ["e3"])
         let all = try object(try deliver("status", "--json").outputText)["destinations"] as? [[String: Any]]
         #expect(all?.map { $0["state"] as? String } == ["stopped", "stopped"])
@@ -132,9 +132,10 @@ import Worker
     }
 
     @Test(arguments: [
-        ("lsit", "unknown subcommand"), ("show erp", "expected show NAME NUMBER"), ("show erp x", "not a message's"),
+        ("lsit", "unknown subcommand"), ("show erp", "expected show NAME NUMBER"),
+        ("show erp x", "not a message number"),
         ("list crm", "the destinations are erp, sales"), ("discard erp", "or --all"), ("--all", "needs a subcommand"),
-        ("retry erp 1 --all", "either numbers or --all"), ("retry erp --state waiting", "refused, in_doubt"),
+        ("retry erp 1 --all", "either message numbers or --all"), ("retry erp --state waiting", "refused, in_doubt"),
         ("list --since soon", "neither a date"), ("test erp --json", "does not apply"), ("sync sales", "is a chat"),
     ])
     func usageErrorsSayWhatIsWrong(line: String, message: String) throws {

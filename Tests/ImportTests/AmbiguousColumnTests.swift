@@ -175,7 +175,7 @@ import Testing
         let refusal = #expect(throws: Refusal.self) {
             try ImportResults.events("Date,Customer,Total\n2025-01-14,ann,5.00\n") { $0.columns[.time] = "Customer" }
         }
-        #expect(refusal?.message.contains("--time: 'Customer' has no dates that can be read") == true)
+        #expect(refusal?.message.contains("--time: 'Customer' has no readable dates") == true)
     }
 
     @Test func salesOptionDoesNotOverrideAnotherStatusColumn() throws {
@@ -233,7 +233,8 @@ import Testing
             try Importer.read([MemoryFile(invoices), MemoryFile(payments)], currency: "EUR")
         }
         #expect(
-            refusal?.message.contains("the second has payments of the same customers. If so, import only one") == true)
+            refusal?.message.contains("the second lists payments from the same customers. If so, import only one")
+                == true)
     }
 
     @Test func suggestedOptionsAreShellQuoted() {

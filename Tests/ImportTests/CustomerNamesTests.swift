@@ -14,7 +14,9 @@ import Testing
 
     @Test func emailAddressesDoNotMatchCustomerNumbers() throws {
         let message = try #require(CustomerNames.mismatch(["17", "18", "19"], ["a@x.de", "b@x.de"]))
-        #expect(message.hasPrefix("customers are named by e-mail address in the files, as 'a@x.de', and by number"))
+        #expect(
+            message.hasPrefix(
+                "customers are identified by e-mail address in the files, such as 'a@x.de', and by number"))
         #expect(message.contains("--customers FILE") && message.contains("--buyer COLUMN"))
     }
 
@@ -32,9 +34,10 @@ import Testing
     ])
     func phoneNumbersDoNotMatchCustomerNumbers(phoneNumbers: [String]) throws {
         let message = try #require(CustomerNames.mismatch(Self.numbers, Set(phoneNumbers)))
-        #expect(message.contains("by telephone number in the files, as '\(phoneNumbers[0])'"), "\(message)")
+        #expect(message.contains("by telephone number in the files, such as '\(phoneNumbers[0])'"), "\(message)")
         #expect(
-            message.contains("by number in the live records, as '482211'. None of the 40 customers in the files is"))
+            message.contains(
+                "by number in the live records, such as '482211'. None of the 40 customers in the files is"))
         let reversedMessage = try #require(CustomerNames.mismatch(Set(phoneNumbers), Self.numbers))
         #expect(
             reversedMessage.contains("by number in the files")

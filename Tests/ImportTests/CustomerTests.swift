@@ -47,7 +47,7 @@ struct CustomerTests {
         #expect(
             importer.reconciliation.suffix(3) == [
                 "1 90.00 left out, no customer: row 3", "2 150.00 left out, no order number: rows 4, 5",
-                "1 left out, no amount that can be read: row 6",
+                "1 left out, no readable amount: row 6",
             ])
     }
 

@@ -217,7 +217,7 @@ import Testing
         let report = try Importer.read(files, currency: "EUR").report
         #expect(
             report.contains(
-                "1 of them with different amounts: '2' counts with 30.00 in a.csv, and not with 35.00 in b.csv"),
+                "1 of them with different amounts: '2' counts as 30.00 in a.csv rather than 35.00 in b.csv"),
             "\(report)")
     }
 

@@ -91,7 +91,8 @@ struct LiveRecordsTests {
         let importer = try importer("Order Number,Order Date,Email,Order Total\n" + rows.joined())
         let refusal = #expect(throws: Refusal.self) { try records(importer, live).reconcile() }
         let message = try #require(refusal?.message)
-        #expect(message.contains("in the files, as 'user28@x.de', and by number in the live records, as '528'"))
+        #expect(
+            message.contains("in the files, such as 'user28@x.de', and by number in the live records, such as '528'"))
         #expect(
             message.contains("Of the 40 customers in the files, 20 are in the live records")
                 && message.contains("--customers"))

@@ -261,7 +261,7 @@ import Testing
         let files = [MemoryFile("Returns.csv", Array(returns.utf8)), MemoryFile(Self.table("Status", "paid", "paid"))]
         let importer = try Importer.read(files, currency: "EUR")
         #expect(ImportResults.orders(importer.events) == ["c0 5.00", "c1 5.00 -5.00"])
-        #expect(importer.report.contains("1 order that it lists was returned in full"))
+        #expect(importer.report.contains("1 listed order was returned in full"))
     }
 
     @Test func twoPriceColumnsRequireTheAmountOption() throws {
@@ -286,7 +286,7 @@ import Testing
         let report = try Importer.read([MemoryFile(table)], currency: "EUR").report
         #expect(
             report.contains("2025-01-14; differs from the order date")
-                && report.contains("Ann Lee; it tells more customers apart"),
+                && report.contains("Ann Lee; it distinguishes more customers"),
             "\(report)")
     }
 }

@@ -82,8 +82,8 @@ struct ReconciliationTests {
         #expect(
             importer.reconciliation == [
                 "rows EUR JPY", "4 -10.00 2700 in the files", "2 30.00 2000 imported as orders",
-                "-30.00 imported as refunds", "1 700 left out, not in the currency of its order: row 3",
-                "1 -10.00 left out, refund of more than was bought: row 5",
+                "-30.00 imported as refunds", "1 700 left out, currency differs from its order: row 3",
+                "1 -10.00 left out, refund exceeds the amount purchased: row 5",
             ])
     }
 
@@ -111,7 +111,7 @@ struct ReconciliationTests {
             ])
         let importer = try read(orders + "3,2025-09-16,ann,-58.00\n")
         #expect(ImportResults.orders(importer.events) == ["ann 30.00 -30.00", "ann 20.00 -20.00", "ann 90.00"])
-        #expect(importer.reconciliation.last == "1 -8.00 left out, refund of more than was bought: row 5")
+        #expect(importer.reconciliation.last == "1 -8.00 left out, refund exceeds the amount purchased: row 5")
     }
 
     @Test func returnThatNamesItsOrderIsDeductedOnlyFromThatOrder() throws {

@@ -108,7 +108,7 @@ struct TablePitfallTests {
         "customer_id,last_purchase,total,orders\n17,2025-09-14,300.00,4\n18,2025-09-15,20.00,1\n",
     ])
     func tableOfCustomerTotalsIsRefused(text: String) {
-        #expect(refusal(text).contains("it has one row for each customer and none for each order"))
+        #expect(refusal(text).contains("it has one row per customer rather than per order"))
     }
 
     @Test func invoiceWithoutAPaymentDateIsUnpaid() throws {
@@ -138,7 +138,7 @@ struct TablePitfallTests {
         var choices = ImportChoices()
         choices.currency = "EUR"
         let report = try Importer.read([MemoryFile(text)], choices).report
-        #expect(report.contains("left out, no amount that can be read: row 2\n"), "\(report)")
+        #expect(report.contains("left out, no readable amount: row 2\n"), "\(report)")
     }
 
     @Test func strayQuotesAreReadLiterally() throws {

@@ -159,13 +159,13 @@ import Testing
     }
 
     @Test(arguments: [
-        ("{", "the schema is not valid JSON"), ("{}", "a type of the schema has no 'type'"),
-        ("3", "a type of the schema is neither a name, an object nor a list"),
-        (#"["null",["int"]]"#, "the schema has a union in a union"),
-        (#"{"type":"record"}"#, "a type of the schema has no 'name'"),
+        ("{", "the schema is not valid JSON"), ("{}", "a type in the schema has no 'type'"),
+        ("3", "a type in the schema is not a name, an object or a list"),
+        (#"["null",["int"]]"#, "the schema has a union directly inside another union"),
+        (#"{"type":"record"}"#, "a type in the schema has no 'name'"),
         (#"{"type":"array"}"#, "an array or map in the schema has no 'items' or 'values'"),
-        (#"{"type":"fixed","name":"f","size":-1}"#, "a fixed type of the schema has no 'size'"),
-        (#"{"type":"record","name":"r","fields":[{}]}"#, "a field of the schema lacks 'name' or 'type'"),
+        (#"{"type":"fixed","name":"f","size":-1}"#, "a fixed type in the schema has no 'size'"),
+        (#"{"type":"record","name":"r","fields":[{}]}"#, "a field in the schema lacks 'name' or 'type'"),
     ])
     func invalidSchemasAreRejected(schema: String, expected: String) {
         #expect(failure(schema, []) == expected)

@@ -60,7 +60,7 @@ import Worker
 
     @Test func nativeEventsUseTheIntakeOnlyWhereTheyNeedIt() throws {
         let values = [purchase("a", "GBP"), purchase("b", "GBP")]
-        #expect(try draft(sample(values)).1.settings.inputs[0].intake?.isImplied == true)
+        #expect(try draft(sample(values)).1.settings.inputs[0].intake?.wouldBeReadDirectly == true)
         var compacted = sample(values)
         compacted.isCompacted = true
         let cases = [
@@ -111,7 +111,8 @@ import Worker
     @Test func anEmptyTopicExpectsNativeEvents() throws {
         let (empty, configuration) = try draft(TopicSample(records: [.init(key: [1], value: nil)]))
         #expect(
-            configuration.settings.inputs[0].intake?.isImplied == true && empty.findings[0].contains("no records yet"))
+            configuration.settings.inputs[0].intake?.wouldBeReadDirectly == true
+                && empty.findings[0].contains("no records yet"))
         #expect(empty.currency == nil && empty.text.contains("\n# money:"))
         #expect(try draft(TopicSample(isCompacted: true)).1.directInputs == [])
     }

@@ -90,7 +90,7 @@ import Testing
         )
         #expect(
             read(mapper, [0, 0, 0, 0, 2, 2])
-                == "not_of_schema: schema 2: expected a valid Avro schema: a type of the schema has no 'type'")
+                == "not_of_schema: schema 2: expected a valid Avro schema: a type in the schema has no 'type'")
         #expect(
             read(mapper, [0, 0, 0, 0, 3, 2])
                 == "unknown_schema: schema 3: the schema registry does not know the schema of the record")

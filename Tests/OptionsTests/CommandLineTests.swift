@@ -56,7 +56,7 @@ private func usageError(_ arguments: String...) -> String {
         let spellings: [[String]] = [["-c", "a.yaml"], ["-ca.yaml"], ["--config", "a.yaml"], ["--config=a.yaml"]]
         for command in OptionTable.commands {
             guard CommandLineTests.configuredCommands.contains(command.name) else {
-                #expect(usageError(command.name, "-c", "a.yaml") == "rfmd \(command.name): '-c' is not understood")
+                #expect(usageError(command.name, "-c", "a.yaml") == "rfmd \(command.name): '-c' is not a valid option")
                 #expect(usageError(command.name, "--config", "a.yaml").contains("there is no option '--config'"))
                 continue
             }
@@ -127,8 +127,8 @@ private func usageError(_ arguments: String...) -> String {
             "abbreviations are not accepted")
         #expect(usageError("run", "--rebuil") == "rfmd run: there is no option '--rebuil'; did you mean '--rebuild'?")
         #expect(usageError("run", "--config") == "rfmd run: '--config' needs a value")
-        #expect(usageError("run", "--rebuild=yes") == "rfmd run: '--rebuild=yes' is not understood")
-        #expect(usageError("run", "-x") == "rfmd run: '-x' is not understood")
+        #expect(usageError("run", "--rebuild=yes") == "rfmd run: '--rebuild=yes' is not a valid option")
+        #expect(usageError("run", "-x") == "rfmd run: '-x' is not a valid option")
         #expect(usageError("run", "extra") == "rfmd run: takes no operands, found 'extra'")
         #expect(usageError("formats", "a", "b") == "rfmd formats: expected [NAME]")
         #expect(usageError("completion") == "rfmd completion: expected bash|zsh|fish")

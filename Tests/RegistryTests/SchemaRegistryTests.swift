@@ -156,7 +156,8 @@ extension SchemaRegistry {
         #expect(registry(RegistryOptions(url: server.url() + "/registry")).schema(99) == .unknown)
         let wrongURLResult = registry(RegistryOptions(url: server.url())).schema(7)
         guard case .unreachable(let message) = wrongURLResult else { return #expect(Bool(false), "\(wrongURLResult)") }
-        #expect(message.hasSuffix("there is no registry at this URL (Apicurio's ends with /apis/ccompat/v7)"))
+        #expect(
+            message.hasSuffix("there is no registry at this URL (for Apicurio, the URL ends with /apis/ccompat/v7)"))
     }
 
     @Test func oversizedResponseIsRejected() throws {
@@ -206,7 +207,7 @@ extension SchemaRegistry {
                 "https://shop:secret@registry.example",
                 "must not contain credentials: set username and password separately"
             ),
-            ("https://registry.example?a=b", "must end with its path: no '?' and no '#'"),
+            ("https://registry.example?a=b", "must not contain a query ('?') or a fragment ('#')"),
         ] as [(String, String?)])
     func urlsAreValidated(url: String, problem: String?) { #expect(RegistryOptions.problem(url) == problem) }
 

@@ -110,7 +110,7 @@ private let minimalConfiguration = "kafka: { bootstrap: \"localhost:9092\" }\nin
     }
 
     /// The warning applies to the version of librdkafka that Debian ships. Newer versions need no warning.
-    @Test(.enabled(if: rd_kafka_version() < 0x0206_01FF)) func warnsOfSCRAMThatKafkaRefuses() throws {
+    @Test(.enabled(if: rd_kafka_version() < 0x0206_01FF)) func warnsThatKafkaRejectsSCRAM() throws {
         for (mechanism, count) in [("SCRAM-SHA-256", 1), ("SCRAM-SHA-512", 1), ("PLAIN", 0)] {
             let text =
                 "kafka:\n  bootstrap: b\n  properties: { security.protocol: sasl_ssl, sasl.mechanism: \(mechanism), "

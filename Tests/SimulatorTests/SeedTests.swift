@@ -53,7 +53,7 @@ import Testing
         for situation in IdentitySituation.allCases { #expect(all[situation] > 0, "\(situation) never occurred") }
     }
 
-    @Test func aSeedIsTheSameRunEveryTime() {
+    @Test func aSeedProducesTheSameRunEveryTime() {
         for seed: UInt64 in 1...5 {
             var traces: [[String]] = [[], []]
             let outcomes = (0...1).map { run in Simulation.run(seed) { traces[run].append($0) } }
@@ -63,7 +63,7 @@ import Testing
     }
 
     /// Swift seeds its hashing differently in each process, so this detects any dependence on hash order.
-    @Test func aSeedIsTheSameRunInEveryProcess() throws {
+    @Test func aSeedProducesTheSameRunInEveryProcess() throws {
         for seed in 1...5 {
             let runs = try (0...1).map { _ in try Command.run(Self.program(), ["--seed", "\(seed)"]) }
             #expect(runs[0].status == 0 && runs[0].output == runs[1].output, "seed \(seed)")
@@ -95,7 +95,7 @@ import Testing
         .eventsHeldBack: "instead of the event",
         .eventsDropped: "ends with the orders",
         .sendersRateIndex: "from the state",
-        .suspendDropped: "was decided while suspended",
+        .suspendDropped: "was evaluated while suspended",
         .joinDropped: "ends with a suspended customer",
         .suspensionTimedOut: "wrote the last join",
         .removalNotPreserved: "customers are missing",

@@ -112,7 +112,7 @@ import Worker
         #expect(folder.names == [])
     }
 
-    @Test func syncOfTheFileFails() throws {
+    @Test func fileSyncFails() throws {
         var calls = FileCalls.system
         calls.sync = { _ in
             errno = EIO
@@ -122,7 +122,7 @@ import Worker
         #expect(folder.names == [])
     }
 
-    @Test func syncOfTheFolderFails() throws {
+    @Test func folderSyncFails() throws {
         let counter = Counter()
         var calls = FileCalls.system
         calls.sync = { descriptor in

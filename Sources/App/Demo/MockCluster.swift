@@ -26,7 +26,7 @@ package final class MockCluster {
         guard let cluster = rd_kafka_mock_cluster_new(host.pointer, 1),
             let text = rd_kafka_mock_cluster_bootstraps(cluster)
         else {
-            throw DemoFailure("the embedded broker cannot start: it needs to listen on a port of 127.0.0.1")
+            throw DemoFailure("the embedded broker cannot start: it needs to listen on a port on 127.0.0.1")
         }
         self.cluster = cluster
         bootstrap = String(cString: text)

@@ -106,7 +106,8 @@ package enum CommandLineParser {
             case 58:
                 return usage(command, "'\(String(cString: strings[Int(rfmd_getopt_index()) - 1]!))' needs a value")
             default:
-                return usage(command, "'\(String(cString: strings[Int(rfmd_getopt_index()) - 1]!))' is not understood")
+                return usage(
+                    command, "'\(String(cString: strings[Int(rfmd_getopt_index()) - 1]!))' is not a valid option")
             }
         }
         invocation.operands = (Int(rfmd_getopt_index())..<strings.count - 1).map { String(cString: strings[$0]!) }

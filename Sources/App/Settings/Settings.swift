@@ -86,7 +86,7 @@ package struct InputSettings: Sendable {
     /// when `identity` or `erasure` is configured.
     package var intake: IntakeSettings?
     /// The source of the value that identifies a record's kind.
-    package var kindAt: FieldSource?
+    package var kindSelector: FieldSource?
     /// The record values that identify each kind of event (purchase, refund, click, order or profile).
     package var kinds: [String: [Located<String>]] = [:]
     /// The source of each field, keyed by the field names in docs/inputs.md.

@@ -174,7 +174,7 @@ extension Importer {
             }
             let hasMoreCustomers = profile.valueCounts.count > table.profiles[columns.customers[0]].valueCounts.count
             return name.has(.customer) && name.hasAny([.number, .name]) && hasMoreCustomers
-                ? (column, "it tells more customers apart: choose it with --buyer") : nil
+                ? (column, "it distinguishes more customers: choose it with --buyer") : nil
         }
     }
 
@@ -200,7 +200,7 @@ extension Importer {
         for skipped in skippedTables {
             if case .returns = skipped.kind {
                 text +=
-                    "\(skipped.table.name): no amounts. \(skipped.matchCount.counted("order that it lists was", "orders that it lists were")) returned in full\n"
+                    "\(skipped.table.name): no amounts. \(skipped.matchCount.counted("listed order was", "listed orders were")) returned in full\n"
                 continue
             }
             let contents = skipped.kind == .customers ? "one per customer, and no orders" : "no orders"
@@ -274,7 +274,7 @@ extension Importer {
                 "\(money(order.amount.sum, exponent)) in \(tables[Int(order.table)].table.name)"
             }
             text +=
-                "    \(ledger.conflicts.count) of them with different amounts: '\(kept.id)' counts with \(sum(kept)), and not with \(sum(replaced))\n"
+                "    \(ledger.conflicts.count) of them with different amounts: '\(kept.id)' counts as \(sum(kept)) rather than \(sum(replaced))\n"
         }
         return text
     }

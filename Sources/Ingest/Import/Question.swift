@@ -74,7 +74,7 @@ package struct Question: Equatable, Sendable {
 }
 
 extension Question {
-    static let zone = Question(option: "zone", text: "In which time zone are the times?")
+    static let zone = Question(option: "zone", text: "What time zone are the times in?")
 
     static func currency(suggestion: String? = nil) -> Question {
         Question(option: "currency", text: "In which currency are the amounts?", suggestion: suggestion)

@@ -40,7 +40,7 @@ package struct RegistryOptions: Sendable {
         if found[1] != nil || found[2] != nil {
             return "must not contain credentials: set username and password separately"
         }
-        if found[3] != nil || found[4] != nil { return "must end with its path: no '?' and no '#'" }
+        if found[3] != nil || found[4] != nil { return "must not contain a query ('?') or a fragment ('#')" }
         return nil
     }
 

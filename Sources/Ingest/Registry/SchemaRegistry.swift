@@ -124,7 +124,8 @@ package final class SchemaRegistry: SchemaSource {
             // A wrong URL also returns 404, and would cause every record to be rejected. A real registry's error body
             // says what is missing.
             if !hasReturnedSchema, !RegistryResponse.isNotFoundError(response.body.bytes), try !isRegistry() {
-                throw recordFailure("there is no registry at this URL (Apicurio's ends with /apis/ccompat/v7)")
+                throw recordFailure(
+                    "there is no registry at this URL (for Apicurio, the URL ends with /apis/ccompat/v7)")
             }
             return nil
         case 401, 403: throw recordFailure("the username and password were rejected (HTTP status \(response.status))")

@@ -251,7 +251,7 @@ package struct Configuration {
             }
         }
         mapping.setKinds(kinds)
-        if let at = input.kindAt {
+        if let at = input.kindSelector {
             mapping.kindSource = source(at, mapping.normalisedKind)
             // The kind now comes from another path, so Segment's `type` must no longer cause records to be skipped.
             // Debezium's `op` still indicates whether a row was deleted.

@@ -72,7 +72,7 @@ struct ConfigurationValidator {
                 kinds[normalised] = kinds[normalised] ?? name
             }
         }
-        if case .constant(let kind)? = input.kindAt, mapping.kinds[mapping.normalisedKind(kind.value)] == nil {
+        if case .constant(let kind)? = input.kindSelector, mapping.kinds[mapping.normalisedKind(kind.value)] == nil {
             add(
                 kind.location, "\(key).kind.at",
                 "'\(kind.value)' is set as the kind of all records but is not a known kind, so every record would be skipped; known kinds: "
@@ -92,7 +92,7 @@ struct ConfigurationValidator {
         {
             add(
                 input.topic.location, "\(key).fields.currency",
-                "is required with money.rates: a JSON pointer such as /currency, or { value: \(money.currency) } if all amounts are in it"
+                "is required with money.rates: a JSON pointer such as /currency, or { value: \(money.currency) } if all amounts are in that currency"
             )
         }
         if case .constant(let currency)? = input.fields["currency"], currency.value != money.currency,

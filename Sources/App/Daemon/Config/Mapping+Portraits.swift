@@ -16,7 +16,7 @@ extension Mapping {
         case .debezium: mapping.portrait = PortraitMapping(schema, under: ["/payload/after", "/after"])
         case .segment, .rudderstack:
             mapping.portrait = .segment(schema)
-            profileName = input.kindAt == nil ? "identify" : nil
+            profileName = input.kindSelector == nil ? "identify" : nil
         case .mapped: profileName = nil
         }
         mapping.portrait.override(schema, with: input.fields)

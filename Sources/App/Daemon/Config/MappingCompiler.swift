@@ -82,12 +82,14 @@ final class MappingCompiler {
 
     private func events() -> [SourceMapping.Event] {
         var events = own.events.map { event($0, [$0.fields, own.fields, format?.fields ?? [:]]) }
-        events += shortFormEvents(own, at: own.kindAt.isEmpty ? format?.kindAt ?? [] : own.kindAt, isOwn: true)
+        events += shortFormEvents(
+            own, at: own.kindSelector.isEmpty ? format?.kindSelector ?? [] : own.kindSelector, isOwn: true)
         guard let format else { return events }
         events += format.events.map {
             $0.kind == "profile" ? profile($0, of: format) : event($0, [own.fields, $0.fields, format.fields])
         }
-        events += shortFormEvents(format, at: own.kindAt.isEmpty ? format.kindAt : own.kindAt, isOwn: false)
+        events += shortFormEvents(
+            format, at: own.kindSelector.isEmpty ? format.kindSelector : own.kindSelector, isOwn: false)
         return events
     }
 
@@ -368,7 +370,7 @@ final class MappingCompiler {
         if lacksCurrency && !mapping.money.rates.isEmpty {
             add(
                 own.location, "\(key).fields.currency",
-                "is required with money.rates: a path such as /currency, or { value: \(mapping.money.currency) } if all amounts are in it"
+                "is required with money.rates: a path such as /currency, or { value: \(mapping.money.currency) } if all amounts are in that currency"
             )
         }
     }

@@ -33,7 +33,7 @@ final class DestinationLog: Sendable {
                 [destination, ("partition", "\(partition)")], id: "replaced \(name)")
         case .unreadable(let topic, let offset):
             logger.log(
-                .warning, .deliveryRecordSkipped, "skipping a record that is not an event of rfmd",
+                .warning, .deliveryRecordSkipped, "skipping a record that is not an rfmd event",
                 [destination, ("topic", topic), ("offset", String(offset))], id: "unreadable \(name)")
         case .paused(let pause):
             logger.log(
@@ -51,7 +51,7 @@ final class DestinationLog: Sendable {
                 [destination, ("messages", String(count)), ("reason", reason)], id: "in doubt \(name)")
         case .setAside(let reason):
             logger.log(
-                .warning, .deliverySetAside, "a message was set aside after the lookup of its customer",
+                .warning, .deliverySetAside, "a message was set aside after its customer was looked up",
                 [destination, ("reason", reason)], id: "set aside \(name)")
         case .contactsUnavailable(let reason):
             logger.log(

@@ -25,12 +25,12 @@ struct QueueReview {
         var numbers: Set<Int64> = []
         for operand in invocation.operands.dropFirst(2) {
             guard let number = Int64(operand), number > 0 else {
-                throw .usage(invocation, "'\(operand)' is not a message's number, which 'rfmd deliver list' shows")
+                throw .usage(invocation, "'\(operand)' is not a message number; 'rfmd deliver list' shows the numbers")
             }
             numbers.insert(number)
         }
         if !numbers.isEmpty, let option = invocation.givenOptions.intersection(["all", "state", "since"]).min() {
-            throw .usage(invocation, "give either numbers or --\(option)")
+            throw .usage(invocation, "pass either message numbers or --\(option)")
         }
         if subcommand == "discard" && numbers.isEmpty && !invocation.flags.contains("all") {
             throw .usage(invocation, "discard needs message numbers or --all")
@@ -150,7 +150,7 @@ struct QueueReview {
         }
         let messages = count.counted("message")
         if subcommand == "discard" {
-            printOut("\(isDryRun ? "Would discard" : "Discarded") \(messages) of \(name).\n")
+            printOut("\(isDryRun ? "Would discard" : "Discarded") \(messages) for \(name).\n")
         } else {
             if selects { printOut("\(isDryRun ? "Would queue" : "Queued") \(messages) again.\n") }
             printOut("\(isDryRun ? "Would resume" : "Resumed") \(name).\n")

@@ -36,7 +36,7 @@ struct FitStatus {
                 "the fit \($0.fit.id) has no model: \($0.fit.customers.counted("customer")) and \($0.fit.historyDays.counted("day")) of history were not enough"
             }
             logger.warning(
-                .fitMissing, "the rules read values that are absent until there is a fit",
+                .fitMissing, "the rules use values that are unavailable until there is a fit",
                 [
                     ("reason", reason ?? "no fit for these rules has been published"),
                     (

@@ -47,7 +47,7 @@ struct WorkerLog: WorkerObserver {
         case .replayDiffered(let shard, let batches, let first):
             logger.log(
                 .warning, .upgradeResultsDiffer,
-                "an older engine's batches have different results here: events that were already sent are not corrected",
+                "replaying an older engine's batches gave different results: events that were already sent are not corrected",
                 [workerField, ("shard", String(shard)), ("batches", String(batches)), ("first_batch", String(first))],
                 id: "differed \(shard)")
         case .versionInstalled(let shard, let version):
@@ -57,7 +57,7 @@ struct WorkerLog: WorkerObserver {
         case .windowIncomplete(let shard, let until):
             logger.log(
                 .warning, .windowIncomplete,
-                "a window of the rules lacks orders that a limit has already rolled up: some customers' counts and sums are too low",
+                "a rule's window is missing orders that were already rolled up because of a limit: some customers' counts and sums are too low",
                 [workerField, ("shard", String(shard)), ("until", CivilTime.text(until))], id: "window \(shard)")
         case .snapshotUnusable(let shard, let reason):
             logger.log(

@@ -18,12 +18,12 @@ extension IntakeSettings {
         }
         guard var edited = format else { return }
         edited.events.removeAll { own.kinds[$0.kind] != nil }
-        let kindPaths = edited.kindAt.map(\.value)
-        for index in edited.events.indices where !own.kindAt.isEmpty {
+        let kindPaths = edited.kindSelector.map(\.value)
+        for index in edited.events.indices where !own.kindSelector.isEmpty {
             edited.events[index].when = edited.events[index].when.map { conditions in
                 conditions.map { condition -> MappingSettings.Condition in
                     var condition = condition
-                    if condition.paths.map(\.value) == kindPaths { condition.paths = own.kindAt }
+                    if condition.paths.map(\.value) == kindPaths { condition.paths = own.kindSelector }
                     return condition
                 }
             }
@@ -72,7 +72,7 @@ extension IntakeSettings {
                     }
             }
         }
-        inlineMapping.kindAt = paths(inlineMapping.kindAt)
+        inlineMapping.kindSelector = paths(inlineMapping.kindSelector)
         inlineMapping.fields = inlineMapping.fields.mapValues { sources in
             sources.map { source -> MappingSettings.Source in
                 var source = source

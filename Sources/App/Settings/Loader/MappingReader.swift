@@ -52,13 +52,13 @@ struct MappingReader {
             if case .mapping = node.content {
                 var inner = Section(node, path: path, problems: problems)
                 mapping.constantKind = inner.nonEmpty("value")
-                if let at = inner.node("at") { mapping.kindAt = recordPaths(at, inner.fullKey("at"), inner) }
+                if let at = inner.node("at") { mapping.kindSelector = recordPaths(at, inner.fullKey("at"), inner) }
                 inner.finish()
-                if mapping.constantKind == nil && mapping.kindAt.isEmpty {
+                if mapping.constantKind == nil && mapping.kindSelector.isEmpty {
                     problems.add(node.location, path, "expected a path, {at: path} or {value: constant}")
                 }
             } else {
-                mapping.kindAt = recordPaths(node, path, kind)
+                mapping.kindSelector = recordPaths(node, path, kind)
             }
         }
         for name in MappingSettings.eventKinds where kind.node(name) != nil {

@@ -48,12 +48,12 @@ extension SettingsLoader {
         let formatName = format ?? Located(InputSettings.Format.native.rawValue, location: section.location)
         var formatMapping = loadFormat(formatName, section, settings.schema)
         if settings.identity == nil && BuiltInFormats.names.contains(formatName.value) {
-            formatMapping?.events.removeAll(where: \.isOnlyLink)
+            formatMapping?.events.removeAll(where: \.isLinkOnly)
         }
         var intake = IntakeSettings(
             inlineMapping: inlineMapping, format: formatMapping, formatName: formatName.value,
-            isValid: section.problems.list.count == problemsBefore, isImplied: intakeKey == nil)
-        if intake.isImplied { intake.matchDirectInputBehaviour() }
+            isValid: section.problems.list.count == problemsBefore, wouldBeReadDirectly: intakeKey == nil)
+        if intake.wouldBeReadDirectly { intake.matchDirectInputBehaviour() }
         return intake
     }
 

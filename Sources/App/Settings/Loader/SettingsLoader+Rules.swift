@@ -61,14 +61,14 @@ extension SettingsLoader {
         }
         input.format = directFormat(&section)
         if var kind = section.section("kind") {
-            input.kindAt = fieldSource(&kind, "at")
+            input.kindSelector = fieldSource(&kind, "at")
             for name in ["purchase", "refund", "click", "order", "profile", "feedback", "erase", "merge"] {
                 if kind.node(name) == nil { continue }
                 input.kinds[name] = kind.items(name).compactMap { kind.text(of: $0, key: kind.fullKey(name)) }
             }
             // A constant kind must be one of the input's kind names. No format defines names for these three kinds, so
             // add the name here.
-            if case .constant(let name)? = input.kindAt, ["profile", "feedback", "erase"].contains(name.value),
+            if case .constant(let name)? = input.kindSelector, ["profile", "feedback", "erase"].contains(name.value),
                 input.kinds[name.value] == nil
             {
                 input.kinds[name.value] = [name]
@@ -131,7 +131,7 @@ extension SettingsLoader {
     private static func checkMapped(_ input: InputSettings, _ node: YAMLNode, _ path: String, _ problems: Problems) {
         guard input.format == .mapped else { return }
         func hasKind(_ kind: String) -> Bool { input.kinds[kind]?.isEmpty == false }
-        if input.kinds.values.allSatisfy(\.isEmpty) || input.kindAt == nil {
+        if input.kinds.values.allSatisfy(\.isEmpty) || input.kindSelector == nil {
             problems.add(
                 node.location, "\(path).kind",
                 "is required for format mapped: { at: /event, purchase: [sale], refund: [return], click: [view] }")

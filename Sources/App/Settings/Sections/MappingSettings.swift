@@ -84,7 +84,7 @@ package struct MappingSettings: Sendable {
 
         /// Whether this is a profile event whose only field is `also`, which links further ids to the customer.
         /// Built-in formats keep such events only if `identity` is configured.
-        var isOnlyLink: Bool {
+        var isLinkOnly: Bool {
             kind == "profile"
                 && fields.filter { !$0.value.isEmpty }.map(\.key) == [MappingSettings.identityPrefix + "also"]
         }
@@ -107,7 +107,7 @@ package struct MappingSettings: Sendable {
     package var events: [Event] = []
     /// The paths of the value that identifies a record's kind. Together with `kinds`, this is the short form of
     /// `events`.
-    package var kindAt: [Located<String>] = []
+    package var kindSelector: [Located<String>] = []
     /// If set, all records are of this kind.
     package var constantKind: Located<String>?
     package var kinds: [String: [Value]] = [:]
@@ -153,5 +153,5 @@ package struct IntakeSettings: Sendable {
     /// Whether the input was read without problems. If not, a key that seems to be missing may only be misspelt.
     package var isValid: Bool
     /// Whether the input goes through the intake only because `identity` or `erasure` is configured.
-    package var isImplied = false
+    package var wouldBeReadDirectly = false
 }

@@ -86,7 +86,7 @@ struct YAMLReader {
         let isStreamEnd = event.type == YAML_STREAM_END_EVENT
         yaml_event_delete(&event)
         if !isStreamEnd {
-            throw Failure(location: location, message: "the file holds more than one document: keep the first")
+            throw Failure(location: location, message: "the file holds more than one document: keep only the first")
         }
         return root
     }

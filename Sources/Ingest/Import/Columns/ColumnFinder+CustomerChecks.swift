@@ -70,7 +70,7 @@ extension ColumnFinder {
                 profiles[rival].filledRows >= profiles[selected].filledRows,
                 profiles[rival].valueCounts.count > profiles[selected].valueCounts.count
             {
-                return (rival, "'\(names[rival].text)' tells more customers apart than '\(selectedName)'")
+                return (rival, "'\(names[rival].text)' distinguishes more customers than '\(selectedName)'")
             }
             // An account may have several contacts who place orders.
             if isVague(selected), names[selected].has(.customer),

@@ -6,7 +6,7 @@ extension ColumnFinder {
         if let chosen = userColumn(for: .time) {
             guard profiles[chosen].times + profiles[chosen].serialTimes > 0 else {
                 throw Refusal(
-                    "\(table.name): --time: '\(names[chosen].text)' has no dates that can be read, such as '\(profiles[chosen].example)'",
+                    "\(table.name): --time: '\(names[chosen].text)' has no readable dates, only values such as '\(profiles[chosen].example)'",
                     asking: [.column(.time, in: table)])
             }
             return [chosen]

@@ -181,7 +181,9 @@ struct ColumnFinder {
         let column = names.indices.first {
             names[$0].has(.time) && profiles[$0].filledRows > 0 && !profiles[$0].isAmount
         }
-        return column.map { " ('\(names[$0].text)' has no dates that can be read, such as '\(profiles[$0].example)')" }
+        return column.map {
+            " ('\(names[$0].text)' has no readable dates, only values such as '\(profiles[$0].example)')"
+        }
             ?? ""
     }
 
@@ -197,7 +199,7 @@ struct ColumnFinder {
         if key.map({ names[$0].hasAny([.order, .invoice, .transaction]) }) == true { return nil }
         if let time = times.first, names[time].has(.signUp) {
             return
-                "it has one row for each customer and none for each order: '\(names[time].text)' is the sign-up date. Use the orders "
+                "it has one row per customer rather than per order: '\(names[time].text)' is the sign-up date. Use the orders "
                 + "export of the same shop"
         }
         let lifetimeColumns = zip(names, profiles).filter {
@@ -212,7 +214,7 @@ struct ColumnFinder {
             return nil
         }
         return
-            "it has one row for each customer and none for each order: the values in \(lifetimeColumns.joined(separator: " and ")) are lifetime totals "
+            "it has one row per customer rather than per order: the values in \(lifetimeColumns.joined(separator: " and ")) are lifetime totals "
             + "without dates. Use the orders export of the same shop"
     }
 

@@ -23,7 +23,7 @@ package enum CustomerNames {
         }
         guard let (inFiles, inLive) = kindMismatch(live, imported, matched) else { return nil }
         return
-            "customers are named by \(inFiles.kind) in the files, as '\(inFiles.example)', and by \(inLive.kind) in the live records, as '\(inLive.example)'. "
+            "customers are identified by \(inFiles.kind) in the files, such as '\(inFiles.example)', and by \(inLive.kind) in the live records, such as '\(inLive.example)'. "
             + "\(overlap). Pass a customer export that has both (--customers FILE), choose another column (--buyer COLUMN), \(mappingAdvice)"
     }
 

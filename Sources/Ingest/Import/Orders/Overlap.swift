@@ -89,7 +89,7 @@ extension Importer {
                 let payers = customers[payments] ?? []
                 let both = payers.intersection(customers[sales] ?? []).count
                 if both >= 3 && both * 10 >= payers.count * 8 {
-                    return (Pair(one: sales, other: payments), "the second has payments of the same customers")
+                    return (Pair(one: sales, other: payments), "the second lists payments from the same customers")
                 }
             }
         }

@@ -80,8 +80,8 @@ struct AvroSchema {
     private mutating func type(_ node: Node, _ namespace: String) throws(AvroFailure) -> Int {
         if let name = node.text { return try resolveTypeName(name, node, namespace) }
         if node.isArray { return try union(node, namespace) }
-        guard node.isObject else { throw AvroFailure("a type of the schema is neither a name, an object nor a list") }
-        guard let typeNode = node.member("type") else { throw AvroFailure("a type of the schema has no 'type'") }
+        guard node.isObject else { throw AvroFailure("a type in the schema is not a name, an object or a list") }
+        guard let typeNode = node.member("type") else { throw AvroFailure("a type in the schema has no 'type'") }
         switch typeNode.text {
         case nil: return try type(typeNode, namespace)
         case "record"?, "error"?: return try record(node, namespace)
@@ -97,7 +97,9 @@ struct AvroSchema {
         var branches: [Part] = []
         for branch in node.children {
             let typeIndex = try type(branch, namespace)
-            if types[typeIndex].form == .union { throw AvroFailure("the schema has a union in a union") }
+            if types[typeIndex].form == .union {
+                throw AvroFailure("the schema has a union directly inside another union")
+            }
             branches.append(Part(type: typeIndex))
         }
         return add(AvroType(form: .union, parts: store(branches)))
@@ -145,7 +147,7 @@ struct AvroSchema {
     private mutating func define(
         _ type: AvroType, _ node: Node, _ namespace: String
     ) throws(AvroFailure) -> (typeIndex: Int, namespace: String) {
-        guard let name = node.member("name")?.text else { throw AvroFailure("a type of the schema has no 'name'") }
+        guard let name = node.member("name")?.text else { throw AvroFailure("a type in the schema has no 'name'") }
         let full = AvroSchema.fullName(name, node.member("namespace")?.text ?? namespace)
         let typeIndex = add(type)
         namedTypes[full] = typeIndex
@@ -157,7 +159,7 @@ struct AvroSchema {
         var fields: [Part] = []
         for field in node.elements("fields") {
             guard let name = field.member("name")?.text, let type = field.member("type") else {
-                throw AvroFailure("a field of the schema lacks 'name' or 'type'")
+                throw AvroFailure("a field in the schema lacks 'name' or 'type'")
             }
             fields.append(Part(type: try self.type(type, innerNamespace), name: store(name)))
         }
@@ -182,7 +184,7 @@ struct AvroSchema {
 
     private mutating func fixed(_ node: Node, _ namespace: String) throws(AvroFailure) -> Int {
         guard let size = node.member("size")?.integer, size >= 0 else {
-            throw AvroFailure("a fixed type of the schema has no 'size'")
+            throw AvroFailure("a fixed type in the schema has no 'size'")
         }
         return try define(applyingLogicalType(to: AvroType(form: .fixed, size: size), node), node, namespace)
             .typeIndex

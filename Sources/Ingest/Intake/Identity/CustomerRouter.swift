@@ -89,7 +89,7 @@ package final class CustomerRouter {
             counts.droppedEvents += 1
             return
         }
-        if aliases.isEmpty && event.also.isEmpty && event.formerOwner == nil && !event.isOnlyLink {
+        if aliases.isEmpty && event.also.isEmpty && event.formerOwner == nil && !event.isLinkOnly {
             return emit(.event(event, survivor: nil))
         }
         let namedID = Array(event.customer)
@@ -103,7 +103,7 @@ package final class CustomerRouter {
             }
         }
         // If no attribute is declared, a profile update is read only to link its ids, and is not passed on.
-        if event.isOnlyLink { return }
+        if event.isLinkOnly { return }
         emit(.event(event, survivor: survivor == namedID ? nil : survivor))
     }
 

@@ -36,7 +36,7 @@ final class MappingRule: Sendable {
 
     /// The rule to use instead when the row is marked as deleted. That rule removes the row's order. The value is nil
     /// if the row is not a whole order.
-    var removingOrder: MappingRule? {
+    var deletionRule: MappingRule? {
         guard kind == .order || kind == .purchase && !addsToOrder else { return nil }
         var event = SourceMapping.Event(kind: .order)
         for field in Field.allCases { event.fields[field] = sources(field) }

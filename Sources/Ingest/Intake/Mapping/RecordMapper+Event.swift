@@ -29,7 +29,7 @@ extension RecordMapper {
         package var also: [[UInt8]] = []
         /// True for a profile update if the configuration declares no attributes. The event then serves only to merge
         /// the ids in `also` into the customer.
-        package var isOnlyLink = false
+        package var isLinkOnly = false
         /// For a merge, the id that survives.
         package var into: [UInt8] = []
         /// True if an erase request applies to the whole person, even when the id that it names was merged into another

@@ -236,8 +236,8 @@ package final class RecordMapper {
         var rule = matched
         let isDeleted = deletionMark != nil
         if isDeleted {
-            guard let removingOrder = rule.removingOrder, try !wasNeverPaid(rule) else { return .deleted }
-            rule = removingOrder
+            guard let deletionRule = rule.deletionRule, try !wasNeverPaid(rule) else { return .deleted }
+            rule = deletionRule
         }
         if rule.kind == .feedback { return try writeFeedback(rule, index, of: count) }
         let status = rule.kind == .order ? try fields.status(rule) : nil
@@ -327,7 +327,7 @@ package final class RecordMapper {
         (event.time, event.isOrder) = (occurredAt, isOrder)
         // A replayed dead letter may carry an `updated_at` that the mapper supplied on an earlier attempt.
         event.isUndated = updatedAt != statedUpdateTime || updatedAt != nil && hasHeader("rfm-undated")
-        event.isOnlyLink = rule.kind == .profile && mapping.schema.attributes.isEmpty
+        event.isLinkOnly = rule.kind == .profile && mapping.schema.attributes.isEmpty
         event.addsToOrder = rule.addsToOrder || rule.kind == .purchase && hasHeader("rfm-adds-to-order")
         // If the order's stored owner is used instead of the customer in the record, the record's additional ids and
         // attributes are ignored, because they may be someone else's.

@@ -67,7 +67,7 @@ package struct PublishedFits: Sendable, Equatable {
     /// or nil if the fit is usable.
     package func ignored(by configured: VersionCompatibility.CompiledVersion) -> (key: String, reason: String)? {
         guard let newest = entries.first(where: { $0.record?.heldBackShare == nil }) else { return nil }
-        guard let record = newest.record else { return (newest.key, "is damaged, or a later release wrote it") }
+        guard let record = newest.record else { return (newest.key, "is damaged, or was written by a later release") }
         return record.fit.shortfall(for: configured).map { (newest.key, $0) }
     }
 

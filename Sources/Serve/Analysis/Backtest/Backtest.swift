@@ -64,7 +64,7 @@ package struct Backtest: Sendable, Equatable {
         let recency = AUC(scores: predictions.map { Double($0.recency) }, churned: labels)
         (riskAUC, recencyAUC) = (risk?.value, recency?.value)
         frequencyAUC = AUC(scores: predictions.map { -Double($0.purchaseDays) }, churned: labels)?.value
-        isBetterThanRecency = recency.flatMap { risk?.isClearlyAbove($0) }
+        isBetterThanRecency = recency.flatMap { risk?.isSignificantlyAbove($0) }
         calibration = risks.isEmpty ? nil : Calibration(risks: risks, churned: labels)
         gaps = history.gaps(on: split.cut)
 

@@ -24,7 +24,7 @@ struct AUC {
     ///
     /// Source: DeLong, DeLong and Clarke-Pearson, "Comparing the areas under two or more correlated receiver operating
     /// characteristic curves", 1988.
-    func isClearlyAbove(_ other: AUC) -> Bool {
+    func isSignificantlyAbove(_ other: AUC) -> Bool {
         let differences = [
             zip(churnedShares, other.churnedShares).map(-), zip(retainedShares, other.retainedShares).map(-),
         ]

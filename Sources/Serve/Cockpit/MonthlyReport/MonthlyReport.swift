@@ -124,7 +124,7 @@ extension Period {
             }
             guard (first...last).contains(parsed.number) else {
                 throw .invalidParameter(
-                    "month", text, "the data reaches from \(unit.name(of: first)) to \(unit.name(of: last))")
+                    "month", text, "the data runs from \(unit.name(of: first)) to \(unit.name(of: last))")
             }
             number = parsed.number
         }

@@ -80,7 +80,7 @@ extension MonthlyReportPage {
         case .flappingRung(let ladder, let rung, let departures, let returns):
             let (left, back, limit) = (words.count(departures), words.count(returns), RuleFinding.flappingDays)
             return words.pick(
-                "\(subject(ladder, rung)) is unstable: customers left it \(left) times, and were back within \(limit) days \(back) times. A grace period or a margin would steady it.",
+                "\(subject(ladder, rung)) is unstable: customers left it \(left) times, and in \(back) of those cases returned within \(limit) days. A grace period or a margin would steady it.",
                 "\(subject(ladder, rung))不稳定：客户离开 \(left) 次，其中 \(back) 次在 \(limit) 天内又回来了。可以设置宽限期或缓冲幅度。")
         case .weakWarning(let name, let precision, let chance):
             let (name, precision, chance) = (words.warning(name), words.percent(precision), words.percent(chance))
@@ -120,7 +120,8 @@ extension MonthlyReportPage {
         switch metric {
         case .revenue:
             words.pick(
-                "What the month’s orders brought after refunds. A later refund lowers it.", "本月订单扣除退款后的金额。之后发生的退款也会扣除。")
+                "What the month’s orders brought in after refunds. A later refund lowers it.",
+                "本月订单扣除退款后的金额。之后发生的退款也会扣除。")
         case .orders: words.pick("The month’s orders, excluding fully refunded ones.", "本月的订单，不含全额退款的订单。")
         case .buyers: words.pick("The customers who ordered in the month.", "本月下过单的客户。")
         case .newCustomers: words.pick("The customers whose first known order was in the month.", "已知的第一单在本月的客户。")

@@ -93,7 +93,7 @@ struct MonthlyReportPage {
             let last = words.date(days.upperBound)
             texts.append(
                 words.pick(
-                    "This month is unfinished. It is counted up to \(last), and the other months are limited to the same number of days.",
+                    "This month is not over yet. Its figures run through \(last), and the other months are limited to the same number of days.",
                     "本月尚未结束，统计到 \(last)；其他月份也只取相同的天数。"))
         }
         let opening = report.aggregates.days.opening
@@ -115,7 +115,7 @@ struct MonthlyReportPage {
         if let total = report.value(.revenue, in: days), total > 0, let new = report.newRevenue.map({ Double($0) }) {
             let (amount, share) = (words.money(new), words.percent(new / total))
             let text = words.pick(
-                "New customers brought \(amount), which is \(share) of the month’s revenue.",
+                "New customers brought in \(amount), which is \(share) of the month’s revenue.",
                 "新客户带来 \(amount)，占本月收入的 \(share)。")
             content.append("<p>\(text)</p>\n")
         }

@@ -51,7 +51,7 @@ struct Period: Sendable {
             let (first, last) = (unit.number(of: min(firstDay, lastWholeDay)), unit.number(of: lastWholeDay))
             guard (first...last).contains(number) else {
                 throw .invalidParameter(
-                    "period", text, "the data reaches from \(unit.name(of: first)) to \(unit.name(of: last))")
+                    "period", text, "the data runs from \(unit.name(of: first)) to \(unit.name(of: last))")
             }
             self.init(unit, number: number, lastWholeDay: lastWholeDay)
         } else {

@@ -47,7 +47,7 @@ struct SuspensionAudit {
             // suspension, because no rule is evaluated.
             let isRemoval = effect.cause == .version && (effect.kind == .warningResolved || effect.kind == .tagLeft)
             if suspended.contains(customer) && !isRemoval {
-                fail("\(customer) was decided while suspended: \(effect.kind), with the cause \(effect.cause)")
+                fail("\(customer) was evaluated while suspended: \(effect.kind), with the cause \(effect.cause)")
             }
             guard effect.kind == .rungChanged, effect.cause == .merge else { continue }
             world.statistics[.decisionAfterMerge] += 1

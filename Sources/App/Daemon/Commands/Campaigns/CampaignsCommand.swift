@@ -146,13 +146,13 @@ struct CampaignsCommand {
         let zone = configuration.version.zone
         if let keptFrom, recipients.contains(where: { $0.sentAt < keptFrom }) {
             printError(
-                "rfmd keeps single orders since \(CivilTime.text(day: zone.day(of: keptFrom))), so it can never measure an earlier "
+                "rfmd has individual orders only since \(CivilTime.text(day: zone.day(of: keptFrom))), so it can never measure an earlier "
                     + "campaign. Measure it on an order export with 'rfmd campaigns measure'\n")
         } else if let first = firstOrder.map(zone.day(of:)),
             recipients.contains(where: { zone.day(of: $0.sentAt) < first })
         {
             printError(
-                "rfmd's orders begin on \(CivilTime.text(day: first)), after the sending. Import the earlier orders, and add "
+                "rfmd's orders begin on \(CivilTime.text(day: first)), after the send date. Import the earlier orders, and add "
                     + "the campaign again\n")
         }
         NextStep("see its results", invocation.suggestedCommand(["campaigns", "show"], operands: [name])).show()
@@ -175,7 +175,8 @@ struct CampaignsCommand {
         func date(_ time: Int64) -> String { CivilTime.text(day: version.zone.day(of: time)) }
         let advice = "check the send date, or export the orders from that period"
         if let sent = campaign.firstEntryAt, files.end < sent {
-            throw failure("the files end on \(date(files.end)), before the sending on \(date(sent)): \(advice)")
+            throw failure(
+                "the files end on \(date(files.end)), before the campaign was sent on \(date(sent)): \(advice)")
         }
         if let first = events.firstOrderTime, let last = campaign.lastEntryAt, first >= last + campaign.window {
             let end = date(last + campaign.window - 1)

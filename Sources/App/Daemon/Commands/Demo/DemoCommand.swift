@@ -121,7 +121,7 @@ final class DemoCommand {
         let client = ClientOptions(bootstrap: shop.bootstrap, group: DemoCommand.group, instance: "demo")
         let receiver: DemoReceiver?
         do throws(HTTPFailure) { receiver = page == nil ? nil : try DemoReceiver() } catch {
-            throw Failure(text: "the webhook receiver cannot listen on a port of 127.0.0.1: \(error.text)")
+            throw Failure(text: "the webhook receiver cannot listen on a port on 127.0.0.1: \(error.text)")
         }
         let configuration = try configuration(client, folder.path, receiver)
         let service = try makeService(configuration, client, outputs, shop, folder.path)

@@ -14,7 +14,7 @@ struct DefaultCurrencyCheck {
     init?(_ configuration: Configuration, path: String?) {
         let money = configuration.settings.money
         guard configuration.settings.kafka.bootstrap.isEmpty,
-            configuration.settings.inputs.allSatisfy({ $0.intake?.isImplied ?? true }), money.rates.isEmpty,
+            configuration.settings.inputs.allSatisfy({ $0.intake?.wouldBeReadDirectly ?? true }), money.rates.isEmpty,
             money.currency.location == FileLocation(line: 1, column: 1)
         else { return nil }
         (currency, self.path) = (money.currency.value, path)

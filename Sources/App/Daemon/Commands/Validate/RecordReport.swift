@@ -124,7 +124,7 @@ final class RecordInspector {
             let (findings, probes) = (mapper.mapper.explanations, mapper.mapper.probes)
             return mapper.mapper.events.map { event -> RecordReport in
                 let finding = findings[event.index]
-                if event.kind == .erase || event.kind == .merge || event.isOnlyLink {
+                if event.kind == .erase || event.kind == .merge || event.isLinkOnly {
                     return identityReport(event, finding)
                 }
                 return examiningPatterns(mappedReport(event, finding, record), probes[event.index])
@@ -175,10 +175,10 @@ final class RecordInspector {
 
     /// Reports an erase request, a merge request or a link. None of them becomes a native event.
     private func identityReport(_ event: RecordMapper.Event, _ finding: RecordMapper.Explanation) -> RecordReport {
-        if event.isOnlyLink && event.also.isEmpty {
+        if event.isLinkOnly && event.also.isEmpty {
             return RecordReport(outcome: .skipped("a customer record with no additional id"))
         }
-        let kind = event.isOnlyLink ? "link" : event.kind.rawValue
+        let kind = event.isLinkOnly ? "link" : event.kind.rawValue
         let evidence = finding.decidingValues.map(RecordInspector.text).joined(separator: ", ")
         var report = RecordReport(outcome: .event(kind))
         report.lines.append(.init(name: "event", value: kind, path: evidence))
