@@ -45,8 +45,8 @@ private struct AddressWord: Equatable {
         notiene sememail naotem pasdemail geenemail
         """)
 
-    /// Words that mark a placeholder only if both the mailbox and the host are such words, as in `na@na.com` or
-    /// `no@email.com`. Either part alone could be real.
+    /// Words that mark a mailbox as a placeholder only if the host is also one of them or is in `nobody`, as in
+    /// `na@na.com` or `no@email.com`. Either part alone could be real.
     static let fillers = words("na no nil xx xxx test fake email mail customer")
 
     private var letters: UInt128 = 0

@@ -127,7 +127,7 @@ extension Engine {
     private func refusal(
         _ input: EngineInput, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at now: Int64
     ) -> Outcome.Refusal? {
-        // A profile event is always accepted, because it adds no entry and may withdraw the customer's consent.
+        // A known customer's profile event is never refused, because it adds no entry and may withdraw their consent.
         if input.kind == .profile { return nil }
         if Int(row.pointee.entryCount) + Engine.maxEntriesPerEvent > Limits.entriesPerCustomer
             && requiredEntryCount(row, at: now) + 2 > Limits.entriesPerCustomer

@@ -27,8 +27,8 @@ extension Engine {
         playbookStates[ordinal] = state
     }
 
-    /// Combines the first-seen and last-event times of the two ids. Profile updates and unmatched refunds do not show
-    /// that a customer is active, so their times count only if the other id has nothing better.
+    /// Keeps the earlier first-seen time of the two ids, and chooses the last-event time. Profile updates and unmatched
+    /// refunds do not show that a customer is active, so they supply that time only if the other id has nothing better.
     private func uniteEventTimes(
         _ moved: MovedCustomer.Body, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, isNew: Bool
     ) {

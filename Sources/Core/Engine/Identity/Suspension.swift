@@ -6,7 +6,7 @@ import Model
 struct Suspension: Equatable {
     /// The shard's clock at the latest merge, in ms, or `.min` if the shard had no clock yet.
     var since: Int64
-    /// False if the merges and all events since then were backfill. The final evaluation then emits no events.
+    /// False if the merges and all events since then were backfill. The final evaluation is then muted as backfill.
     var isLive: Bool
     /// The cause that the final evaluation reports, which is the highest-precedence cause seen so far.
     private(set) var cause = Cause.deadline

@@ -198,8 +198,8 @@ extension Engine {
 
     // MARK: Profile events, which do not count as customer activity
 
-    /// Returns true if the customer is known only from profile events, which carry nothing but attributes. The row is
-    /// checked first, because reading the portrait would cost most events a cache miss.
+    /// Returns true if the customer is known only from profile events, which carry attributes or campaign feedback. The
+    /// row is checked first, because reading the portrait would cost most events a cache miss.
     @inline(__always)
     func hasOnlyProfiles(_ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>) -> Bool {
         row.pointee.contents.isDisjoint(with: [.orders, .activity])

@@ -76,7 +76,8 @@ final class Committer<Writer: TransactionWriter>: @unchecked Sendable {
         submit(.commit(batch))
     }
 
-    /// Submits a job that adds these partitions and offsets to a transaction, and then aborts the transaction.
+    /// Submits a job that writes one message to each of `partitions`, adds the offsets, and then aborts the
+    /// transaction.
     func abort(in partitions: [TopicPartition], _ inputs: InputOffsets) { submit(.abort(partitions, inputs)) }
 
     private func submit(_ job: Job) {

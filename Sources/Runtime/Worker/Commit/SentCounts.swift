@@ -8,8 +8,8 @@ package struct SentCounts: Sendable, Equatable {
         package var kind: EffectKind
         /// The CloudEvents `type` attribute.
         package var type: String
-        /// The name of the warning, ladder or playbook. Empty for campaign feedback. A ladder is a customer
-        /// segmentation, such as tiers, and a playbook is an automated campaign.
+        /// The name of the warning, ladder, tag or playbook. Empty for campaign feedback, merges and erasures. A ladder
+        /// is a customer segmentation, such as tiers, and a playbook is an automated campaign.
         package var name: String
         /// For a ladder, this is the old rung (segment), or empty for a new customer. For a playbook, it is the reason.
         /// For campaign feedback, it is the kind of feedback.

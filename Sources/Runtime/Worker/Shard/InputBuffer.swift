@@ -36,8 +36,8 @@ struct InputBuffer {
     /// The total size of the buffered keys and values.
     var bufferedBytes: Int { records[head...].reduce(0) { $0 + $1.bytes } }
 
-    /// Returns how many of the next records fit into one slice. Counting stops at `maxRecords`, or as soon as the total
-    /// size reaches `maxBytes`.
+    /// Returns how many of the next records fit into one slice. Counting stops at `maxRecords`, or after the record
+    /// that brings the total size to `maxBytes` or more.
     func count(maxRecords: Int, maxBytes: Int) -> Int {
         var (count, bytesLeft) = (0, maxBytes)
         while count < min(maxRecords, bufferedCount) && bytesLeft > 0 {
