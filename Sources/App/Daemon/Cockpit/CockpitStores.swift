@@ -35,7 +35,8 @@ struct CockpitStores {
             (followUps, history, campaigns) = (nil, nil, nil)
         } else {
             guard flock(lock, LOCK_EX | LOCK_NB) == 0 else {
-                throw Failure(text: "another cockpit writes to \(folder): each cockpit needs its own cockpit.folder")
+                throw Failure(
+                    text: "another cockpit is writing to \(folder): each cockpit needs its own cockpit.folder")
             }
             do throws(DatabaseFailure) {
                 let limits = HistoryStore.Limits(
@@ -79,7 +80,7 @@ struct CockpitStores {
             }
         } catch {
             let advice =
-                ". It holds the results of campaigns: restore it from a backup, or move it aside to keep only "
+                ". It holds the campaign results: restore it from a backup, or move it aside to keep only "
                 + "what Kafka still has (docs/tasks/back-up.md)"
             throw Failure(text: "\(path): \(error.text)\(error.isCorrupt ? advice : "")")
         }

@@ -27,7 +27,7 @@ struct BacktestCommand {
                 invocation: invocation, report: report, cutoffDay: cutoffDay, horizonDays: try invocation.horizon())
             let readsFiles = !invocation.operands.isEmpty || invocation.value("input") != nil
             if readsFiles && invocation.value("state") != nil {
-                throw .usage(invocation, "give either event files or --state")
+                throw .usage(invocation, "pass either event files or --state, not both")
             }
             let text = String(decoding: try readsFiles ? command.runOnFiles() : command.runOnState(), as: UTF8.self)
             printOut(command.isJSON ? text + "\n" : layOut(text))
@@ -41,9 +41,11 @@ struct BacktestCommand {
             return invocation.stepOnSameOrders("get suggested ladders for these orders", "suggest")
         }
         if invocation.lacksConfiguration {
-            return NextStep("write a configuration to paste a ladder into", invocation.suggestedCommand(["init"]))
+            return NextStep(
+                "create a configuration that you can paste a ladder into", invocation.suggestedCommand(["init"]))
         }
-        var step = invocation.stepOnSameOrders("paste a ladder into \(invocation.configPath), and check it", "backtest")
+        var step = invocation.stepOnSameOrders(
+            "paste a ladder into \(invocation.configPath), and then backtest it", "backtest")
         // Without --config, a state file is checked against the rules stored in it.
         if invocation.value("config") == nil, invocation.value("state") != nil {
             step.command += " --config \(invocation.configPath)"
@@ -94,7 +96,7 @@ struct BacktestCommand {
             if response.status == 200 { return response.body }
             throw CommandFailure(
                 message: response.status == 404
-                    ? "the cockpit runs another version of rfmd: restart it"
+                    ? "the cockpit is running a different version of rfmd: restart it"
                     : response.text.split(separator: "\n").joined(separator: "\n"))
         }
     }

@@ -28,7 +28,7 @@ struct CampaignOptions {
         days = try parsed("for", "1 to 365 days, such as 14d") { text in
             Int64(text.hasSuffix("d") ? text.dropLast() : text[...]).flatMap { (1...365).contains($0) ? $0 : nil }
         }
-        margin = try parsed("margin", "a share above 0% and up to 100%, such as 40% or 0.4") { text -> Decimal? in
+        margin = try parsed("margin", "a value above 0% and at most 100%, such as 40% or 0.4") { text -> Decimal? in
             guard var share = Self.number(text.filter { $0 != "%" && $0 != " " }) else { return nil }
             if text.hasSuffix("%") { share.scale += 2 }
             return share.coefficient > 0 && Self.value(share) <= 1 ? share : nil

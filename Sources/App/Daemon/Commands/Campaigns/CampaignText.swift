@@ -46,7 +46,7 @@ struct CampaignText {
         for arm in arms {
             let rows = details(arm, hasHoldout: hasHoldout)
             if rows.isEmpty { continue }
-            let baseline = hasHoldout ? "the holdout" : "the same customers before"
+            let baseline = hasHoldout ? "the holdout" : "the same customers before the campaign"
             lines += ["", "  \(arm["name"] ?? "") compared with \(baseline)\(verdict(arm).map { ": \($0)" } ?? "")"]
             lines += TextTable.lines(rows).map { "    " + $0 }
         }
@@ -63,7 +63,7 @@ struct CampaignText {
         return lines + [
             "", "  By tier. This is exploratory: test a difference in a new campaign before you rely on it.",
         ]
-            + TextTable.lines([["tier", "arm", "measured", "holdout", "profit per customer"]] + rungs).map {
+            + TextTable.lines([["tier", "variant", "measured", "holdout", "profit per customer"]] + rungs).map {
                 "    " + $0
             }
     }
@@ -79,23 +79,26 @@ struct CampaignText {
         case (_, "sample_ratio"):
             return
                 "The group sizes differ from the planned split by more than chance can explain, so the groups are not comparable."
-        case (_, "not_delivered"): return "Almost none of an arm's actions were delivered. Check 'rfmd deliver status'."
-        case (_, "unknown_costs"): return "Its costs are unknown. Add the playbook to the cockpit's configuration file."
-        case ("pays", _): return "At least one arm earned more than the holdout, after its costs."
-        case ("costs", _): return "Every arm earned less than the holdout, after its costs."
+        case (_, "not_delivered"):
+            return "For at least one variant, almost no actions were delivered. Check 'rfmd deliver status'."
+        case (_, "unknown_costs"):
+            return "The campaign's costs are unknown. Add the playbook to the cockpit's configuration file."
+        case ("pays", _): return "At least one variant earned more than the holdout, after costs."
+        case ("costs", _): return "Every variant earned less than the holdout, after costs."
         case (nil, _):
             return
-                "There is no control group, so the differences are not the campaign's effect: they include seasonal changes and orders that would have been placed anyway."
+                "There is no control group, so the differences cannot be attributed to the campaign: they include seasonal changes and orders that would have been placed anyway."
         default:
             if campaign["measured"] == "0" { return "No customer has been measured yet." }
             let needed = campaign["customers_needed"].map {
                 "If the current difference holds, a verdict needs about \($0) more measured customers."
             }
             let lift = percent(campaign["detectable_lift"]).map {
-                " So far, the test could reveal a lift in conversion of \($0)."
+                " So far, the test is large enough to detect a relative conversion lift of \($0)."
             }
             return
-                (needed ?? "There are too few buyers, or the groups differ too little, to say when a verdict will come.")
+                (needed
+                ?? "There are too few buyers, or the groups differ too little, to estimate when there will be a verdict.")
                 + (lift ?? "")
         }
     }
@@ -110,7 +113,9 @@ struct CampaignText {
                 first == last ? "Customers entered on \(first)." : "Customers entered from \(first) to \(last).")
         }
         let days = campaign["window_days"].map { $0 == "1" ? "1 day" : "\($0) days" } ?? "-"
-        facts.append("Orders count for \(days), in \(currency), at a margin of \(percent(campaign["margin"]) ?? "-").")
+        facts.append(
+            "Orders are counted for \(days) after entry. Amounts are in \(currency), and profit assumes a margin of \(percent(campaign["margin"]) ?? "-")."
+        )
         if let limit = campaign["spend_limit"] {
             let hidden = ([campaign.member("baseline")].compactMap(\.self) + campaign.elements("arms")).map {
                 "\($0["hidden_revenue"] ?? "-") in \($0["name"] ?? "")"
@@ -120,7 +125,8 @@ struct CampaignText {
         if let now, let due = campaign["next_result_at"].flatMap({ CivilTime.parse($0) }) {
             let day = CivilTime.text(day: zone.day(of: due))
             facts.append(
-                due <= now ? "The next customers are being measured now." : "The next customers are measured on \(day)."
+                due <= now
+                    ? "The next customers are being measured now." : "The next customers will be measured on \(day)."
             )
         }
         if let count = campaign["unmeasurable"].flatMap({ Int($0) }), count > 0 {

@@ -44,13 +44,13 @@ struct CampaignsCommand {
             }
             _ = try send(
                 HTTPRequest("/v1/campaigns/\(words[1])/recipients", options.parameters, post: []), try configuration())
-            printOut("Changed the settings of '\(words[1])'.\n")
+            printOut("Updated the settings for '\(words[1])'.\n")
         case "remove":
             try require("remove NAME", 2...2, options: [])
             var request = HTTPRequest("/v1/campaigns/\(words[1])")
             request.method = "DELETE"
             _ = try send(request, try configuration())
-            printOut("Removed the records of '\(words[1])'.\n")
+            printOut("Removed the records for '\(words[1])'.\n")
         case "measure":
             try require("measure LIST FILE...", 3...Int.max, options: nil)
             try measure(list: words[1], files: Array(words[2...]))
@@ -85,7 +85,7 @@ struct CampaignsCommand {
                 [root["title"], root["detail"]].compactMap(\.self).joined(separator: ": ")
             }
             if request.path == "/v1/campaigns", problem?.hasPrefix("unknown path") == true {
-                throw CommandFailure(message: "the cockpit runs another version of rfmd: restart it")
+                throw CommandFailure(message: "the cockpit is running a different version of rfmd: restart it")
             }
             throw CommandFailure(message: DeadLetterText.escaped(problem ?? response.text))
         }
@@ -135,24 +135,25 @@ struct CampaignsCommand {
                 throw error
             }
         }
-        let repeated = added == recipients.count ? "" : " It already had the other \(recipients.count - added)."
+        let repeated =
+            added == recipients.count ? "" : " The campaign already included the other \(recipients.count - added)."
         printOut("Added \(added.counted("customer")) to '\(name)'.\(repeated)\n")
         if known < recipients.count {
             printError(
-                "rfmd knows \(known) of the \(recipients.count.counted("recipient")), and the others count as zero. If it should know "
-                    + "more, the list's ids differ from the orders': remove the campaign, and choose another column with --recipient\n"
+                "rfmd knows \(known) of the \(recipients.count.counted("recipient")), and counts the others as non-buyers. If you expected "
+                    + "more, the ids in the list differ from those in the orders: remove the campaign, and choose another column with --recipient\n"
             )
         }
         let zone = configuration.version.zone
         if let keptFrom, recipients.contains(where: { $0.sentAt < keptFrom }) {
             printError(
-                "rfmd has individual orders only since \(CivilTime.text(day: zone.day(of: keptFrom))), so it can never measure an earlier "
-                    + "campaign. Measure it on an order export with 'rfmd campaigns measure'\n")
+                "rfmd has individual orders only since \(CivilTime.text(day: zone.day(of: keptFrom))), so it cannot measure an earlier "
+                    + "campaign. Measure it from an order export with 'rfmd campaigns measure'\n")
         } else if let first = firstOrder.map(zone.day(of:)),
             recipients.contains(where: { zone.day(of: $0.sentAt) < first })
         {
             printError(
-                "rfmd's orders begin on \(CivilTime.text(day: first)), after the send date. Import the earlier orders, and add "
+                "The stored orders begin on \(CivilTime.text(day: first)), after the send date. Import the earlier orders, and add "
                     + "the campaign again\n")
         }
         NextStep("see its results", invocation.suggestedCommand(["campaigns", "show"], operands: [name])).show()
@@ -184,14 +185,15 @@ struct CampaignsCommand {
         }
         if known == 0 {
             throw failure(
-                "none of the \(recipients.count.counted("recipient")) is in the orders. Both files must identify customers in the same way: choose the list's column with --recipient, or the export's with --buyer"
+                "none of the \(recipients.count.counted("recipient")) appears in the orders. Both files must identify customers in the same way: choose the list's column with --recipient, or the export's with --buyer"
             )
         }
         printError(
-            "The files have \(known) of the \(recipients.count.counted("recipient")). Any others count as zero\n")
+            "The files contain \(known) of the \(recipients.count.counted("recipient")). Any others count as non-buyers\n"
+        )
         if known * 2 < recipients.count {
             printError(
-                "That is fewer than half. The list's ids may differ from the orders', for example by leading zeros that a spreadsheet removed\n"
+                "That is fewer than half. The ids in the list may differ from those in the orders, for example if a spreadsheet removed leading zeros\n"
             )
         }
 

@@ -55,7 +55,7 @@ struct DLQCommand {
         default:
             if ids.isEmpty && !hasFilter { return usage("replay needs dead letter ids, --reason, --input or --all") }
             if !ids.isEmpty && hasFilter {
-                return usage("replay takes either dead letter ids or --reason, --input, --all, not both")
+                return usage("replay takes either dead letter ids or a filter (--reason, --input, --all), not both")
             }
         }
         if let reason = invocation.value("reason"), !RejectionReason.allCases.contains(where: { $0.name == reason }) {
@@ -220,7 +220,7 @@ struct DLQCommand {
             }
         }
         return NextStep(
-            "fix the cause of the rejection, and then replay",
+            "fix the cause of the rejection, and then replay the record",
             invocation.suggestedCommand(["dlq", "replay"] + ids.map { "\($0)" }))
     }
 

@@ -14,7 +14,7 @@ final class DeadLetterReplay {
         case replayedBefore = "already replayed"
         case recounted = "superseded: a recount has read its record again"
         case rebuilt = "superseded: a rebuild has read its record again; use --force if the rebuild rejected it too"
-        case otherDeadLetter = "superseded: its record has another dead letter that was replayed or is newer"
+        case otherDeadLetter = "superseded: another dead letter for the same record is newer or has been replayed"
         case notAnInput = "its topic is no longer a configured input"
         case noSuchPartition = "its partition no longer exists in the input"
         case gone = "it was truncated, and the original record is no longer in the input"
@@ -41,7 +41,9 @@ final class DeadLetterReplay {
     private let isForced: Bool
     private var pending: [(deadLetter: StoredDeadLetter, record: CopiedRecord)] = []
     private var pendingBytes = 0
+    /// The number of dead letters that have been resent, or that a dry run would resend.
     private(set) var replayed = 0
+    /// The number of dead letters skipped for each reason.
     private(set) var skipped: [Skipped: Int] = [:]
     private let onSkip: (StoredDeadLetter, Skipped) -> Void
 

@@ -13,7 +13,7 @@ import Telemetry
 import Worker
 
 final class DemoCommand {
-    private let json: Bool
+    private let isJSON: Bool
     private let signals: StopSignals
     /// The cockpit's server. It is nil if the demo exits when the simulation ends.
     private let page: PageServer?
@@ -57,7 +57,7 @@ final class DemoCommand {
         let signals = StopSignals()
         var page: PageServer?
         do throws(CommandExit) { if staysOpen { page = try PageServer(invocation) } } catch { return error.code }
-        let demo = DemoCommand(json: isJSON, signals, page)
+        let demo = DemoCommand(isJSON: isJSON, signals, page)
         do throws(Failure) { try demo.run(duration) } catch { return fail(error.text) }
         return ExitCode.success
     }
@@ -67,12 +67,12 @@ final class DemoCommand {
         return ExitCode.failure
     }
 
-    private init(json: Bool, _ signals: StopSignals, _ page: PageServer?) {
-        (self.json, self.signals, self.page) = (json, signals, page)
+    private init(isJSON: Bool, _ signals: StopSignals, _ page: PageServer?) {
+        (self.isJSON, self.signals, self.page) = (isJSON, signals, page)
     }
 
     private func show(_ line: String) {
-        if !json { printOut(line + "\n") }
+        if !isJSON { printOut(line + "\n") }
     }
 
     /// Returns true once a stop signal has arrived or the reader of standard output has gone away.
@@ -133,11 +133,12 @@ final class DemoCommand {
         let (lag, isSummarized) = try simulate(shop, service, configuration, client, receiver)
         service.requestStop()
         guard try watch(shop, for: DemoCommand.stopMilliseconds, until: { service.endings != nil }) else {
-            throw Failure(text: "rfmd did not stop in \(DemoCommand.stopMilliseconds / 1_000) s: \(phases(service))")
+            throw Failure(
+                text: "rfmd did not stop within \(DemoCommand.stopMilliseconds / 1_000) s: \(phases(service))")
         }
         if isSummarized { return }
         try summarize(shop, service, lag)
-        if !json { NextStep.print(DemoCommand.nextStep) }
+        if !isJSON { NextStep.print(DemoCommand.nextStep) }
     }
 
     /// Runs the simulation. If the demo has a cockpit, it then prints the summary and serves the shop until a stop is
@@ -161,7 +162,9 @@ final class DemoCommand {
             try cockpit.run(
                 shop, shouldStop: { isCancelled() || service.hasFailed }, show: show,
                 onReady: {
-                    show("\nThe shop has reached today. Open it again to see its history: \(page.link)")
+                    show(
+                        "\nThe simulation has reached today. Reopen the cockpit to see the shop's history: \(page.link)"
+                    )
                     show("Press Ctrl-C to stop.")
                     NextStep.print(DemoCommand.nextStep)
                 })
@@ -239,7 +242,7 @@ final class DemoCommand {
         }
         guard isStarted else {
             throw Failure(
-                text: "rfmd did not become ready in \(DemoCommand.startMilliseconds / 1_000) s: \(phases(service))")
+                text: "rfmd did not become ready within \(DemoCommand.startMilliseconds / 1_000) s: \(phases(service))")
         }
         let fitter = DemoFitter(configuration)
         var fitFailure: CommandFailure?
@@ -314,7 +317,7 @@ final class DemoCommand {
                 throw Failure(text: text)
             }
         }
-        if json {
+        if isJSON {
             printOut(
                 "{\"events\":\(shop.sent.events),\"customers\":\(shop.sent.customers),\"tier_changes\":\(changes.tierChanges),"
                     + "\"warnings\":\(warnings),\"lag\":\(lag)}\n")
@@ -323,7 +326,7 @@ final class DemoCommand {
             printOut(
                 """
 
-                events        \(shop.sent.events), of \(shop.sent.customers) customers\(rejected)
+                events        \(shop.sent.events) from \(shop.sent.customers) customers\(rejected)
                 tier changes  \(changes.tierChanges)
                 lifecycle     \(changes.lifecycleChanges)
                 warnings      \(warnings) raised, \(changes.warningsResolved) resolved
@@ -333,7 +336,7 @@ final class DemoCommand {
                 """)
         }
         if lag > 0 && !stopRequested {
-            throw Failure(text: "\(lag) events were not processed in \(DemoCommand.catchUpMilliseconds / 1_000) s")
+            throw Failure(text: "\(lag) events were not processed within \(DemoCommand.catchUpMilliseconds / 1_000) s")
         }
     }
 

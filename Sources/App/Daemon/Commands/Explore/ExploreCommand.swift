@@ -64,7 +64,7 @@ enum ExploreCommand {
             commands.append("\(NextStep.program) import \(arguments) \(config) --send --fit")
         }
         commands.append("\(NextStep.program) cockpit \(config)")
-        return "to keep these customers up to date and get their events, put rfmd on Kafka:\n"
+        return "to keep these customers up to date and receive their events, run rfmd with Kafka:\n"
             + commands.map { "  \($0)" }.joined(separator: "\n")
     }
 }

@@ -28,7 +28,7 @@ struct ExploredFiles {
 
     init(_ invocation: Invocation, asking terminal: Prompt?) throws(CommandExit) {
         try ImportedFiles.requireFiles(invocation)
-        let given = try ExploredFiles.configuration(invocation)
+        let baseConfiguration = try ExploredFiles.configuration(invocation)
         let (exports, eventFiles, unread) = try CommandExit.reporting(invocation) { () throws(CommandFailure) in
             try ExploredFiles.open(invocation.operands)
         }
@@ -37,14 +37,14 @@ struct ExploredFiles {
         hasEventFiles = !eventFiles.isEmpty
         let imported =
             exports.isEmpty && customers.isEmpty
-            ? nil : try ImportedFiles.read(exports, unread: unread, invocation, given, asking: terminal)
-        locale = try ShopLocale(invocation, given.settings, imported, eventFiles, asking: terminal)
+            ? nil : try ImportedFiles.read(exports, unread: unread, invocation, baseConfiguration, asking: terminal)
+        locale = try ShopLocale(invocation, baseConfiguration.settings, imported, eventFiles, asking: terminal)
         // Enable `identity` only if the files link customer ids. With `identity`, every event goes through the intake's
         // mapper, which is slower. The intake is the mapping and repartition stage.
-        let links =
+        let linksIDs =
             invocation.value("config") == nil
             && (imported?.importer.aliases.isEmpty == false || eventFiles.contains(where: \.mentionsLinks))
-        configuration = try ExploredFiles.configuration(invocation, links: links) { [locale] settings in
+        configuration = try ExploredFiles.configuration(invocation, linksIDs: linksIDs) { [locale] settings in
             var settings = locale.applied(to: settings)
             if invocation.value("config") == nil {
                 let exported = imported?.importer.schema ?? PortraitSchema()
@@ -65,13 +65,13 @@ struct ExploredFiles {
             var log = takeEvents()
             imported.importer.forEachLink { log.merge(Array($0.utf8), into: Array($1.utf8)) }
             events = log
-            add(areProfiles: false) { imported.importer.forEachOrderEvent($0) }
+            add(asProfiles: false) { imported.importer.forEachOrderEvent($0) }
         }
         if !eventFiles.isEmpty || invocation.all("input").contains(where: { $0.contains("=") }) {
             try add(eventFiles, invocation, aliases: imported?.importer.aliases ?? AliasTable())
         }
         events.applyDepartures()
-        if links {
+        if linksIDs {
             report +=
                 "Ids that belong to the same person count as one customer, as with 'identity' in a configuration\n"
         }
@@ -89,13 +89,13 @@ struct ExploredFiles {
     /// Loads the file that --config names, or else the preset `adaptive`. The default configuration is not used, so
     /// that the same command shows the same result on every machine.
     private static func configuration(
-        _ invocation: Invocation, links: Bool = false, adjusting adjust: (Settings) -> Settings = { $0 }
+        _ invocation: Invocation, linksIDs: Bool = false, adjusting adjust: (Settings) -> Settings = { $0 }
     ) throws(CommandExit) -> Configuration {
         do throws(SettingsProblems) {
             if let path = invocation.value("config") {
                 return try Configuration.load(path, isForKafka: false, adjusting: adjust)
             }
-            let text = "preset: adaptive\n" + (links ? "identity: {}\n" : "")
+            let text = "preset: adaptive\n" + (linksIDs ? "identity: {}\n" : "")
             return try Configuration.load(
                 text: Array(text.utf8), file: "the built-in configuration", isForKafka: false,
                 adjusting: adjust)
@@ -122,14 +122,14 @@ struct ExploredFiles {
 
     // MARK: Reading
 
-    private mutating func add(areProfiles: Bool, _ forEachEvent: ((ImportedEvent) -> Void) -> Void) {
+    private mutating func add(asProfiles: Bool, _ forEachEvent: ((ImportedEvent) -> Void) -> Void) {
         var version = configuration.version
         version.mappings = [Mapping.native(topic: "import").readingNativePortraits(version.schema)]
         let applier = RecordApplier(
             engine: Engine(rules: configuration.rules, hashKey: Genesis.fixedHashKey), version: version)
         var context = RecordContext(input: 0, key: nil, timestamp: nil, wallTime: TrustedClock().now())
         // As in the daemon, an imported profile must not override a customer's opt-out.
-        context.isBackfill = areProfiles
+        context.isBackfill = asProfiles
         var (log, counts) = (takeEvents(), RecordCounts())
         let collector = EventCollector(backdatesImportedOrders: false) { log.add($0) }
         forEachEvent {
@@ -172,8 +172,9 @@ struct ExploredFiles {
             let advice =
                 switch reason {
                 case .unknownCurrency:
-                    "Their currency is not \(configuration.version.money.currency): give its rate in money.rates of a --config file"
-                case .erasureOff: "They ask to erase customers, who are still shown: add 'erasure' to a --config file"
+                    "Their currency is not \(configuration.version.money.currency): add its exchange rate to money.rates in a configuration file, and pass --config"
+                case .erasureOff:
+                    "They are erase requests, and those customers are still shown: add 'erasure' to a configuration file, and pass --config"
                 case .tooFarInFuture: "They are dated in the future: check --zone and --dates"
                 default: "To list them, pass the events to 'rfmd replay'"
                 }
@@ -185,11 +186,11 @@ struct ExploredFiles {
     private mutating func determineEnd(_ invocation: Invocation, _ importer: Importer?, sources: Int)
         throws(CommandExit)
     {
-        let given = try ImportedFiles.choices(invocation).exportTime
-        let strays = given == nil ? events.removeStrayEvents() : []
+        let givenExportTime = try ImportedFiles.choices(invocation).exportTime
+        let strays = givenExportTime == nil ? events.removeStrayEvents() : []
         if let first = strays.first {
             report +=
-                "Left out: \(strays.count.counted("event")) dated long after all others, from \(CivilTime.text(first)) on. "
+                "Left out: \(strays.count.counted("event")) dated long after all others, starting at \(CivilTime.text(first)). "
                 + "If these dates are correct, add --exported with the time of the export\n"
         }
         // Multiple files are concatenated in the log, so they must be sorted together even if they are small.
@@ -200,7 +201,7 @@ struct ExploredFiles {
         // event. That way they cannot change the end time.
         if let importer, importer.profileCount > 0 {
             let limit = events.lastTime ?? .max
-            add(areProfiles: true) { importer.forEachProfile(notAfter: limit, $0) }
+            add(asProfiles: true) { importer.forEachProfile(notAfter: limit, $0) }
         }
         guard let last = events.lastTime else {
             printError("\(report)rfmd explore: the files contain no usable events\n")
@@ -210,10 +211,11 @@ struct ExploredFiles {
         // Ignore the export date in a file name if it is a week or more after the last event. Such an export covers an
         // earlier period.
         var stated =
-            given ?? importer?.statedExportTime.flatMap { $0 - last < 7 * CivilTime.millisecondsPerDay ? $0 : nil }
+            givenExportTime
+            ?? importer?.statedExportTime.flatMap { $0 - last < 7 * CivilTime.millisecondsPerDay ? $0 : nil }
         if stated == nil && events.endsMidDay(in: zone) {
             stated = last
-            report += "The last day ends unusually early, so periods and comparisons end with the day before\n"
+            report += "The last day's events stop unusually early, so periods and comparisons end on the previous day\n"
         }
         end = max(last, min(stated ?? zone.end(of: zone.day(of: last)), TrustedClock().now()))
     }

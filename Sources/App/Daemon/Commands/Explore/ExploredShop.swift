@@ -29,7 +29,8 @@ struct ExploredShop {
     private final class Part: @unchecked Sendable {
         let engine: Engine
         var recorder: PastRecorder?
-        var refused = 0
+        /// The number of events that were left out because they exceeded a state limit.
+        var refusedCount = 0
         var failure: DatabaseFailure?
 
         init(_ version: Version) {
@@ -68,7 +69,7 @@ struct ExploredShop {
                     }
                     do throws(DatabaseFailure) { try recorder.flush(to: history) } catch { part.failure = error }
                 }
-                part.refused = events.play(
+                part.refusedCount = events.play(
                     part.engine, until: time, part: index, of: parts.count, onEffect: part.recorder?.record
                 ) { percent in
                     progress?.show("\(title): \(percent) %")
@@ -103,7 +104,7 @@ struct ExploredShop {
         let today = version.zone.day(of: time)
         let firstDay = today - ExploredShop.historyDays
         let newRecorder = { PastRecorder($0, days: firstDay...today - 1, firstDayWithChanges: firstDay) }
-        let parts = play(events, version, "Reconstructing the past") { part in
+        let parts = play(events, version, "Reconstructing history") { part in
             (part.engine.archive, part.recorder) = (OrderArchive(), newRecorder(part.engine.rules))
         }
         if let failure = parts.compactMap(\.failure).first { throw failure }
@@ -113,27 +114,27 @@ struct ExploredShop {
         // reconstructed range anyway.
         try recorder.finish(history, end: time + 1) { $0.lastDay = today }
         engines = parts.map(\.engine)
-        describe(refused: parts.reduce(0) { $0 + $1.refused })
+        describe(refusedCount: parts.reduce(0) { $0 + $1.refusedCount })
     }
 
-    private mutating func describe(refused: Int) {
+    private mutating func describe(refusedCount: Int) {
         let date = CivilTime.text(version.zone.day(of: time) * CivilTime.millisecondsPerDay).prefix(10)
         let customers = engines.reduce(0) { $0 + $1.customerCount }
         report +=
             "Showing \(customers.counted("customer")) as of \(date), in \(version.money.currency) and the time zone \(version.zone.name)\n"
-        var waiting = 0
+        var pendingDowngrades = 0
         for reader in engines.map(CustomerReader.init) {
-            waiting += (0..<reader.customerCount).count { ordinal in
+            pendingDowngrades += (0..<reader.customerCount).count { ordinal in
                 version.ladders.indices.contains { reader.pendingDowngrade(of: ordinal, on: $0) != nil }
             }
         }
-        if waiting > 0 {
+        if pendingDowngrades > 0 {
             report +=
-                "\(waiting.counted("customer is", "customers are")) in the grace period before a downgrade. A daemon that imports "
+                "\(pendingDowngrades.counted("customer is", "customers are")) in the grace period before a downgrade. A daemon that imports "
                 + "these orders grants no grace period, so it starts with fewer customers in the higher tiers (docs/past.md)\n"
         }
-        if refused > 0 {
-            report += "Left out: \(refused.counted("event")) that exceeded a state limit (docs/limits.md)\n"
+        if refusedCount > 0 {
+            report += "Left out: \(refusedCount.counted("event")) that exceeded a state limit (docs/limits.md)\n"
         }
     }
 

@@ -35,15 +35,15 @@ struct ShopLocale {
         }
         var counts = importer?.orderCountsByCurrency ?? [:]
         for file in eventFiles { counts.merge(EventFileStart(file).currencyCounts, uniquingKeysWith: +) }
-        let found = counts.sorted { ($1.value, $0.key) < ($0.value, $1.key) }.map(\.key)
+        let currencies = counts.sorted { ($1.value, $0.key) < ($0.value, $1.key) }.map(\.key)
         if !settings.money.currency.isExplicit {
             // --currency applies to amounts that state no currency, so ignore it if there cannot be any such amounts.
-            let named = choices.currency.flatMap { found.isEmpty || found.contains($0) ? $0 : nil }
-            currency = named ?? found.first ?? terminal.flatMap(ShopLocale.askCurrency)
+            let named = choices.currency.flatMap { currencies.isEmpty || currencies.contains($0) ? $0 : nil }
+            currency = named ?? currencies.first ?? terminal.flatMap(ShopLocale.askCurrency)
         }
         let base = currency ?? settings.money.currency.value
-        for other in found where other != base && !settings.money.rates.contains(where: { $0.currency.value == other })
-        {
+        for other in currencies
+        where other != base && !settings.money.rates.contains(where: { $0.currency.value == other }) {
             if let rate = terminal.flatMap({ ShopLocale.askRate($0, of: other, in: base) }) {
                 rates.append((other, rate))
             }
@@ -68,7 +68,7 @@ struct ShopLocale {
     }
 
     private static func askCurrency(_ terminal: Prompt) -> String? {
-        terminal.ask("In which currency are the amounts?", suggestion: "USD") {
+        terminal.ask("What currency are the amounts in?", suggestion: "USD") {
             Currencies.exponent($0.uppercased()) == nil ? "Use the currency's code, such as EUR." : nil
         }?.uppercased()
     }

@@ -37,14 +37,16 @@ enum FitCommand {
 
     private static func nextStep(_ invocation: Invocation) -> NextStep {
         let isLive = invocation.operands.isEmpty && invocation.givenOptions.isDisjoint(with: ["input", "state"])
-        guard isLive else { return invocation.stepOnSameOrders("check the model on the shop's own past", "backtest") }
+        guard isLive else {
+            return invocation.stepOnSameOrders("test the model against the shop's order history", "backtest")
+        }
         let command =
             if let file = invocation.value("output"), file != "-" {
                 invocation.suggestedCommand(["fit", "--apply", "--from", file])
             } else {
                 invocation.suggestedCommand(["fit", "--apply"], keeping: ["config", "horizon"])
             }
-        return NextStep("put the fit into force", command)
+        return NextStep("apply the fit", command)
     }
 
     /// Computes a fit from the data given on the command line. Opens the output file first, so that a bad path is
@@ -61,11 +63,11 @@ enum FitCommand {
         }
         let horizon = try invocation.horizon()
         if !inputs.isEmpty {
-            if state != nil { throw .usage(invocation, "give either event files or --state") }
+            if state != nil { throw .usage(invocation, "pass either event files or --state, not both") }
             return (try fitFiles(invocation, horizon: horizon), file)
         }
         if invocation.value("until") != nil {
-            throw .usage(invocation, "--until needs event files: a fit from state always uses the latest data")
+            throw .usage(invocation, "--until needs event files: without them, the fit always uses the latest state")
         }
         return (try fitState(invocation, horizon: horizon), file)
     }
@@ -121,7 +123,7 @@ extension CustomerQueryRunner {
         let isOtherVersion = [200, 404].contains(response.status)
         throw CommandFailure(
             message: isOtherVersion
-                ? "the cockpit runs another version of rfmd: restart it"
+                ? "the cockpit is running a different version of rfmd: restart it"
                 : response.text.split(separator: "\n").joined(separator: "\n"))
     }
 }

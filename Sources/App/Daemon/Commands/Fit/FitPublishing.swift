@@ -32,7 +32,7 @@ struct FitPublishing {
         let path = invocation.configPath
         if action == "scheduled", access(path, F_OK) != 0, errno == ENOENT {
             printNothingToDo("there is no configuration at \(path)")
-            return NextStep("write a configuration", invocation.suggestedCommand(["init", path], keeping: []))
+            return NextStep("create a configuration", invocation.suggestedCommand(["init", path], keeping: []))
         }
         try invocation.requireConfigurationFile()
         // Load the configuration without secrets for this check, so that the systemd timer needs secrets only if the
@@ -52,7 +52,7 @@ struct FitPublishing {
         }
         return try CommandExit.reporting(invocation) { () throws(CommandFailure) -> NextStep in
             guard let topic = try FitTopic(configuration) else {
-                let reason = "there is no topic '\(configuration.outputs.versions)' yet: start rfmd, which creates it"
+                let reason = "there is no topic '\(configuration.outputs.versions)' yet: start rfmd to create it"
                 guard action == "scheduled" else { throw CommandFailure(message: reason) }
                 printNothingToDo(reason)
                 return NextStep("start the daemon", invocation.startCommand)
@@ -85,7 +85,8 @@ struct FitPublishing {
         if !invocation.operands.isEmpty {
             throw .usage(
                 invocation,
-                "--\(action) takes no event files: fit on them with '--output FILE', then use '--apply --from FILE'")
+                "--\(action) takes no event files: first save a fit from them with '--output FILE', then use '--apply --from FILE'"
+            )
         }
         if let other = given.subtracting(options + [action, "config"]).min() {
             throw .usage(invocation, "--\(action) and --\(other) cannot be combined")
@@ -111,7 +112,7 @@ struct FitPublishing {
     private func restore(_ id: String) throws(CommandFailure) {
         guard let record = try topic.read().records.first(where: { $0.fit.id == id }) else {
             throw CommandFailure(
-                message: "there is no fit '\(DeadLetterText.escaped(id))': 'rfmd fit --list' shows the published ones")
+                message: "there is no fit '\(DeadLetterText.escaped(id))': 'rfmd fit --list' shows the published fits")
         }
         try activate(record.fit)
     }
@@ -122,7 +123,7 @@ struct FitPublishing {
             throw CommandFailure(message: "the fit \(fit.id) was not applied: \(reason)")
         }
         try topic.publish(fit)
-        printOut("Published the fit \(fit.id). Every running daemon in the group loads it within seconds.\n")
+        printOut("Published the fit \(fit.id). Every running daemon in the group will load it within seconds.\n")
     }
 
     // MARK: Scheduled refits
@@ -152,7 +153,7 @@ struct FitPublishing {
             printOut(
                 report.text
                     + "\nThis refit is held back, because it would move more than \(configuration.settings.fit.maxMovedPercent) % "
-                    + "of the buyers on a ladder, or change their warnings (fit.max_moved).\nTo put it into force, run 'rfmd fit --restore \(report.fit.id)'.\n"
+                    + "of the buyers on a ladder, or change their warnings (fit.max_moved).\nTo apply it, run 'rfmd fit --restore \(report.fit.id)'.\n"
             )
         }
     }

@@ -61,7 +61,7 @@ extension FitReport {
         }
         if moves.warningsRaisedWithoutEvent > 0 {
             lines.append(
-                "As a first fit, it would raise \(moves.warningsRaisedWithoutEvent.counted("warning")) without sending events."
+                "Because this is the first fit, it would raise \(moves.warningsRaisedWithoutEvent.counted("warning")) without sending events."
             )
         }
         return lines

@@ -37,7 +37,7 @@ struct RefitPolicy {
     /// Why no new fit is needed yet, or nil if one is due.
     var reasonToWait: String? {
         if let held = fits.heldBack, now - held.publishedAt < RefitPolicy.holdBackCooldownMilliseconds {
-            return "the refit \(held.fit.id) was held back a short while ago"
+            return "the refit \(held.fit.id) was held back recently"
         }
         guard let inForce, isFresh, missingValues(in: inForce.fit).isEmpty else { return nil }
         let dueAt = inForce.publishedAt + configuration.settings.fit.interval
@@ -57,7 +57,10 @@ struct RefitPolicy {
         // many customers.
         if !missingValues(in: previous.fit).isSubset(of: missingValues(in: fit)) { return .publish }
         if isFresh {
-            return .discard(reason: "a new fit would add no values to \(previous.fit.id), and a refit is not due yet")
+            return .discard(
+                reason:
+                    "a new fit would supply no values that are missing from \(previous.fit.id), and a refit is not due yet"
+            )
         }
         return movedShare > Double(configuration.settings.fit.maxMovedPercent) / 100 ? .holdBack : .publish
     }

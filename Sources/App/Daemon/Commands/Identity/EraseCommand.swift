@@ -55,13 +55,14 @@ struct EraseCommand {
             printError(noteAboutUnknownID)
         }
         try invocation.confirm(
-            "Erase the person with \(ids.count == 1 ? "the id" : "the ids") \(IDText.list(ids)) for good?")
+            "Erase the person with \(ids.count == 1 ? "the id" : "the ids") \(IDText.list(ids)) permanently?")
         let erasedAt = try CommandExit.reporting(invocation) { () throws(CommandFailure) -> Int64 in
             for id in spellings { try topics.request("erase", about: id, members: "\"person\":true") }
             guard let erasure = try topics.erased()[Array(id.utf8)], erasure.returnedAt == nil else {
                 throw CommandFailure(
-                    message: "the daemon read the request, but the id is not in '\(topics.outputs.erased)' as erased. "
-                        + "Check that the daemon runs with this configuration"
+                    message:
+                        "the daemon read the request, but '\(topics.outputs.erased)' does not list the id as erased. "
+                        + "Check that the daemon is running with this configuration"
                 )
             }
             return erasure.erasedAt
@@ -76,7 +77,7 @@ struct EraseCommand {
         case .absent(let similar):
             let hint = similar.map { " Did you mean \(IDText.word($0.utf8))?" } ?? ""
             return
-                "No customer has the id \(IDText.word(id.utf8)).\(hint) Erasing it still makes rfmd drop its past records.\n"
+                "No customer has the id \(IDText.word(id.utf8)).\(hint) If you erase it anyway, rfmd will drop any past records with this id.\n"
         }
     }
 
@@ -89,7 +90,7 @@ struct EraseCommand {
         } else {
             printOut(
                 "erased: \(IDText.list(ids))\n"
-                    + "Copies in rfmd's snapshots, topics and databases remain until \(CivilTime.text(deadline)) at the latest.\n"
+                    + "Copies in rfmd's snapshots, topics and databases will be removed by \(CivilTime.text(deadline)) at the latest.\n"
             )
         }
         NextStep(

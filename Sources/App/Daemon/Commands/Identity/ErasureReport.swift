@@ -26,9 +26,9 @@ struct ErasureReport {
     var places: [Place] = []
     var notSearched: [String] = []
 
-    private var remains: Bool { places.contains { $0.hits > 0 } }
+    private var hasCopies: Bool { places.contains { $0.hits > 0 } }
     /// True if nothing was found, and no search failed.
-    var isClean: Bool { !remains && places.allSatisfy { $0.failure == nil } }
+    var isClean: Bool { !hasCopies && places.allSatisfy { $0.failure == nil } }
 
     func text(now: Int64) -> String {
         let until =
@@ -45,12 +45,13 @@ struct ErasureReport {
         ]
         if let returnedAt {
             lines.append(
-                "An order at \(CivilTime.text(returnedAt)) started a new customer with this id, whose data is kept.")
+                "An order at \(CivilTime.text(returnedAt)) created a new customer with this id. That customer's data is kept."
+            )
         }
         lines += [""] + TextTable.lines(rows)
         lines += ["", "Not searched:"] + notSearched.map { "- \($0)" }
         let verdict = isClean ? "Nothing remains in the places that were searched." : "The search is incomplete."
-        lines += ["", remains ? "The id remains in \(places.count { $0.hits > 0 }.counted("place"))." : verdict]
+        lines += ["", hasCopies ? "The id remains in \(places.count { $0.hits > 0 }.counted("place"))." : verdict]
         return lines.map { "\($0)\n" }.joined()
     }
 

@@ -42,7 +42,7 @@ struct ErasureSearch {
         }
         if !matcher.isDistinctive {
             report.notSearched.append(
-                "the raw bytes of databases, where an id of under \(IDMatcher.distinctiveBytes) bytes can occur by chance"
+                "the raw bytes of databases, where an id shorter than \(IDMatcher.distinctiveBytes) bytes can occur by chance"
             )
         }
         report.notSearched += [
@@ -66,7 +66,7 @@ struct ErasureSearch {
     }
 
     private mutating func searchState() {
-        let name = "the customers, through the cockpit"
+        let name = "customer state (via the cockpit)"
         let cockpit = CockpitClient(configuration)
         switch LiveCustomer.find(report.id, cockpit) {
         case .found: report.places.append(Place(kind: .state, name: name, hits: 1))

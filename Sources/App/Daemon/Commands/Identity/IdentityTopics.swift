@@ -132,7 +132,7 @@ final class IdentityTopics {
         guard partitions[outputs.requests] != nil else {
             throw CommandFailure(
                 message:
-                    "there is no topic '\(outputs.requests)': restart the daemon with this configuration, which creates it"
+                    "there is no topic '\(outputs.requests)': restart the daemon with this configuration to create it"
             )
         }
         let token = "rfmd-\(type)-\(String(UInt64.random(in: 0 ... .max), radix: 16))"
@@ -163,7 +163,7 @@ final class IdentityTopics {
 
     private func awaitIntake(until end: Int64) throws(CommandFailure) {
         let queued =
-            "The request stays queued in '\(outputs.requests)', and the daemon carries it out when it reads it."
+            "The request stays queued in '\(outputs.requests)', and will be carried out when the daemon reads it."
         // If this user lacks the ACL to describe the group, the check is skipped and the wait below times out instead.
         if (try? GroupActivity.hasMembers(client)) == false {
             throw CommandFailure(message: "the daemon is not running. \(queued)")

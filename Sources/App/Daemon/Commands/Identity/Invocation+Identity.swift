@@ -8,7 +8,7 @@ extension Invocation {
     func checkCustomerIDs() throws(CommandExit) {
         if operands.contains(where: { Array($0.utf8).withUnsafeBytes(\.isPlaceholderCustomer) && !$0.isEmpty }) {
             throw CommandExit.usage(
-                self, "a placeholder such as 0, undefined or deleted@site.invalid is never a customer")
+                self, "a placeholder such as 0, undefined or deleted@site.invalid is not a valid customer id")
         }
         if operands.allSatisfy({ (1...Limits.customerIDBytes).contains($0.utf8.count) }) { return }
         throw CommandExit.usage(self, "a customer id must be 1 to \(Limits.customerIDBytes) bytes long")
@@ -17,7 +17,8 @@ extension Invocation {
     /// Ends the command because the configuration does not enable the feature that it needs.
     func missingFeature(_ example: String) -> CommandExit {
         printError(
-            "rfmd \(command): this is turned off. Add '\(example)' to \(configPath), and restart all instances.\n")
+            "rfmd \(command): this feature is turned off. Add '\(example)' to \(configPath), and restart all instances.\n"
+        )
         return CommandExit(code: ExitCode.configuration)
     }
 

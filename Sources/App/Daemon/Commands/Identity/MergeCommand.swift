@@ -58,7 +58,7 @@ struct MergeCommand {
         let total = idCounts[0] + idCounts[1]
         guard total <= policy.maxIDs else {
             throw CommandFailure(
-                message: "the customer would have \(total) ids, and identity.max_ids is \(policy.maxIDs)")
+                message: "the customer would have \(total) ids, but identity.max_ids is \(policy.maxIDs)")
         }
         for (id, survivor) in zip([old, new], survivors) where id != survivor {
             printOut("\(IDText.word(id)) is a former id of \(IDText.word(survivor)).\n")
@@ -81,7 +81,7 @@ struct MergeCommand {
             guard aliases.survivor(of: old) == survivor else {
                 throw CommandFailure(
                     message: "the daemon read the request, but did not merge the ids. Check that neither is erased, "
-                        + "and that the daemon runs with this configuration")
+                        + "and that the daemon is running with this configuration")
             }
             if !aliases.aliases(of: survivor).contains(where: { aliases.openMerges[$0] != nil }) {
                 printOut("merged: \(IDText.word(old)) into \(IDText.word(survivor))\n")

@@ -54,7 +54,7 @@ struct RecountLosses {
             throw CommandFailure(
                 message:
                     "an erase request was refused because it names a merged id (rfmd dlq list --reason erases_alias). The recount "
-                    + "may forget that merge, and then erase the id's orders for good. Use --accept-loss to continue anyway"
+                    + "may forget that merge, and then erase the id's orders permanently. Use --accept-loss to continue anyway"
             )
         }
         if erasures.isEmpty { return }
@@ -62,7 +62,7 @@ struct RecountLosses {
         throw CommandFailure(
             message:
                 "an erase request has not been carried out, and would be lost (requests topic, offset \(offsets)). "
-                + "Start the daemon with 'erasure', and replay the request if it is a dead letter (rfmd dlq list), or use --accept-loss"
+                + "Start the daemon with 'erasure' configured, and replay the request if it is a dead letter (rfmd dlq list), or use --accept-loss"
         )
     }
 

@@ -36,7 +36,7 @@ final class DiskFile: ImportFile {
             }
         }
         if names.isEmpty {
-            throw CommandFailure(message: "'\(path)' is a folder without CSV, TSV or XLSX files")
+            throw CommandFailure(message: "'\(path)' is a folder that contains no CSV, TSV or XLSX files")
         }
         let prefix = path.hasSuffix("/") ? path : path + "/"
         return (names.sorted().map { prefix + $0 }, unread.sorted().map { prefix + $0 })

@@ -36,8 +36,8 @@ struct FitAdoption {
         if isAdopted { return }
         throw CommandFailure(
             message:
-                "nothing was sent: the running rfmd has not put the fit into force within \(FitAdoption.timeoutMilliseconds / 1_000) s. "
-                + "Check with `rfmd status` that it runs this configuration and has no lag, and run the same command again"
+                "nothing was sent: the running rfmd did not apply the fit within \(FitAdoption.timeoutMilliseconds / 1_000) s. "
+                + "Use `rfmd status` to check that it is running this configuration and has no lag, then run the same command again"
         )
     }
 
@@ -58,7 +58,7 @@ struct FitAdoption {
             }
             if isLate { return false }
             if waited > FitAdoption.noticeMilliseconds && !hasPrintedNotice {
-                printError("Waiting for the running rfmd to put the fit into force\n")
+                printError("Waiting for the running rfmd to apply the fit\n")
                 hasPrintedNotice = true
             }
             usleep(500_000)
@@ -69,7 +69,7 @@ struct FitAdoption {
         // A read waits for open transactions, so it needs a time limit of its own.
         let progress: () throws(TransportFailure) -> Void = { () throws(TransportFailure) in
             if TrustedClock.monotonic() > deadline + FitAdoption.noticeMilliseconds {
-                throw .retriable("a transaction of the daemon is still open")
+                throw .retriable("the daemon still has an open transaction")
             }
         }
         var fitted: Set<Digest> = []

@@ -69,7 +69,8 @@ enum ImportCommand {
         let printReport = invocation.printImportReport
         printReport(importer.report)
         for currency in importer.currencies where configuration?.supportsCurrency(currency) == false {
-            printReport("\(currency) has no rate in money.rates of the configuration: rfmd will reject these orders\n")
+            printReport(
+                "\(currency) has no exchange rate in the configuration's money.rates: rfmd will reject these orders\n")
         }
         if invocation.value("shop") == nil, let shops = configuration?.shopsThatMustBeNamed, !shops.isEmpty {
             printReport(
@@ -80,7 +81,7 @@ enum ImportCommand {
             throw CommandFailure(
                 message:
                     "--customers: the file does not say when it was exported, so its values could override newer ones. "
-                    + "Give that time, such as --exported 2026-11-23T09:00:00Z")
+                    + "Pass the export time, for example --exported 2026-11-23T09:00:00Z")
         }
         if target == "-" {
             let output = Output.standard()

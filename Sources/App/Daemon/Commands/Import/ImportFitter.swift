@@ -27,11 +27,11 @@ struct ImportFitter {
     func activateFitIfMissing(
         _ importer: Importer, input: String, configOption: String, report: (String) -> Void
     ) throws(CommandFailure) {
-        guard configuration.rules.needsFit else { return report("The rules need no fit\n") }
+        guard configuration.rules.needsFit else { return report("The rules do not need a fit\n") }
         guard let topic = try FitTopic(configuration) else {
             throw CommandFailure(
                 message:
-                    "nothing was sent: there is no topic '\(configuration.outputs.versions)' for the fit yet. Start `rfmd run\(configOption)` first, which creates it"
+                    "nothing was sent: there is no topic '\(configuration.outputs.versions)' for the fit yet. Start `rfmd run\(configOption)` first to create it"
             )
         }
         if let existing = try topic.read().inForce(for: configuration.compiled) {
@@ -39,7 +39,7 @@ struct ImportFitter {
         } else {
             let fit = fit(on: importer, input: input)
             if let reason = fit.reasonNotToApply(for: configuration.rules) {
-                return report("The orders are sent without a fit: \(reason)\n")
+                return report("The orders will be sent without a fit: \(reason)\n")
             }
             try topic.publish(fit)
             report("Published the fit \(fit.id), from \(Int(fit.customers).counted("customer"))\n")

@@ -44,7 +44,7 @@ struct ImportNextStep {
         let config = invocation.configOption
         if isFitMissing {
             NextStep.print(
-                "the rules need a fit and have none. When rfmd has read enough orders, publish one, which emits the resulting tier changes: "
+                "the rules need a fit and have none. Once rfmd has read enough orders, publish a fit (this emits the resulting tier changes): "
                     + "rfmd fit --apply\(config)")
         }
         NextStep.print("with `rfmd run\(config)` running, see these customers in the cockpit: rfmd cockpit\(config)")

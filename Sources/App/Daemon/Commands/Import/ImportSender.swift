@@ -42,7 +42,7 @@ struct ImportSender {
         if let (source, count) = try IntakeLag(configuration).unreadRecords(in: live) {
             throw CommandFailure(
                 message:
-                    "nothing was sent: the intake has not yet read \(count.counted("record", "records, some of them")) in '\(source)', so the live customer ids are not known. "
+                    "nothing was sent: the intake has not yet read \(count.counted("record", "records, including some")) in '\(source)', so the live customer ids are not known. "
                     + "Start rfmd, and send again when `rfmd status` shows no lag")
         }
         if configuration.settings.routesCustomers {
@@ -61,7 +61,7 @@ struct ImportSender {
         guard let partitioner = found else {
             throw CommandFailure(
                 message:
-                    "nothing was sent: the producers of the inputs use a partitioner that rfmd does not know. Write the "
+                    "nothing was sent: the producers of the inputs use a partitioner that rfmd does not recognise. Write the "
                     + "events to a file (--output), and produce them with the same partitioner and the header rfm-backfill"
             )
         }
@@ -86,8 +86,8 @@ struct ImportSender {
             let hint =
                 isRegistered
                 ? ""
-                : "The customers of these orders could not be registered with the intake: this user needs Write on '\(configuration.outputs.intake)' and on the transactional ids "
-                    + "'\(client.group)/'. Until then, a refund that carries only the id of one of these orders becomes a dead letter\n"
+                : "The customers of these orders could not be registered with the intake: this user needs Write permission on '\(configuration.outputs.intake)' and on the transactional ids "
+                    + "'\(client.group)/'. Until they are registered, a refund that carries only the id of one of these orders becomes a dead letter\n"
             let (orders, refunds, cancellations) = importer.eventCounts
             let profiles = importer.profileCount - erased.profiles
             var links = 0
@@ -109,7 +109,7 @@ struct ImportSender {
     /// Returns advice on how to create a missing topic. The daemon creates the intake's topics, but never an input that
     /// it reads directly.
     private func advice(onMissing topic: String, _ live: LiveTopics) -> String {
-        if hasIntake { return "Start `rfmd run\(invocation.configOption)` first, which creates it" }
+        if hasIntake { return "Start `rfmd run\(invocation.configOption)` first to create it" }
         // All inputs must have the same number of partitions.
         let partitions = configuration.version.mappings.compactMap { live.partitions(of: $0.topic) }.first
         return
