@@ -21,17 +21,19 @@ extension Invocation {
     func requireConfigurationFile() throws(CommandExit) {
         guard lacksConfiguration else { return }
         let subject =
-            command == "whatif" ? "the running configuration, to compare the new one with" : "your configuration"
-        let isHere = access("rfmd.yaml", F_OK) == 0
-        var choices = [["--config \(isHere ? "./rfmd.yaml" : "FILE")", "names \(subject)"]]
+            command == "whatif" ? "the running configuration to compare against" : "your configuration"
+        let hasLocalFile = access("rfmd.yaml", F_OK) == 0
+        var choices = [["--config \(hasLocalFile ? "./rfmd.yaml" : "FILE")", "names \(subject)"]]
         let options = OptionTable.commands.first { $0.name == command }?.options.map(\.name) ?? []
         // Suggest --state only where it can replace a configuration. Saved lists and published fits (churn models) need
         // a configuration, and for `rfmd replay` --state names an output file.
         let needsConfiguration = !givenOptions.isDisjoint(with: ["list", "deliver", "apply", "restore"])
         if options.contains("state"), !["replay", "deliver"].contains(command), !needsConfiguration {
-            choices.append(["--state FILE", "reads a file of events, or one from 'rfmd replay --state NAME.snapshot'"])
+            choices.append([
+                "--state FILE", "reads an event file, or a snapshot from 'rfmd replay --state NAME.snapshot'",
+            ])
         }
-        if !isHere { choices.append(["rfmd init", "writes a configuration"]) }
+        if !hasLocalFile { choices.append(["rfmd init", "creates a configuration"]) }
         choices.append(["rfmd explore FILE", "shows an order export in the cockpit, and needs no configuration"])
         printError(
             "rfmd \(command): no --config was given, and \(OptionTable.defaultConfig) does not exist\n"

@@ -60,13 +60,13 @@ struct RecountCommand {
                 "rfmd recount: cannot mark the existing dead letters as superseded, so do not replay them: \(text)\n")
         }
         printOut(
-            "The next start of rfmd rebuilds the state from the inputs, and emits no events for past records.\n"
+            "On its next start, rfmd rebuilds the state from the inputs without emitting events for past records.\n"
                 + (configuration.version.playbooks.isEmpty
                     ? ""
-                    : "Playbooks lose their record of contacts, so caps and 'again' are reset (docs/playbooks.md).\n")
+                    : "Playbooks lose their contact history, so caps and 'again' are reset (docs/playbooks.md).\n")
                 + (configuration.sources.isEmpty
                     ? ""
-                    : "Orders sent by 'rfmd import --send' were deleted too: send them again after that start. Refunds of those orders become dead letters; replay them after the import (rfmd dlq).\n")
+                    : "Orders sent by 'rfmd import --send' were deleted too: send them again once rfmd has started. Refunds of those orders become dead letters; replay them after the import (rfmd dlq).\n")
         )
     }
 
@@ -110,7 +110,7 @@ struct RecountCommand {
             while try admin.delete(group: group) == .isInUse {
                 if TrustedClock.monotonic() > until {
                     throw .fatal(
-                        "the group '\(client.group)' still has members: stop all rfmd instances first. If they are stopped, their sessions have not timed out yet: try again in a minute"
+                        "the group '\(client.group)' still has members: stop all rfmd instances first. If they are already stopped, their sessions have not timed out yet: try again in a minute"
                     )
                 }
                 if !hasReportedWait {
@@ -178,7 +178,8 @@ struct RecountCommand {
             }
             switch try writer.commit(.none) {
             case .committed: return printOut("superseded: the dead letters whose records will be read again\n")
-            case .refused: throw .fatal("'\(outputs.deadLetters)' rejected the marker: raise its max.message.bytes")
+            case .refused:
+                throw .fatal("'\(outputs.deadLetters)' rejected the recount marker: raise its max.message.bytes")
             case .retry: continue
             }
         }

@@ -55,7 +55,8 @@ enum ReloadCommand {
         let path = invocation.configPath
         if let operand = invocation.operands.first {
             guard let process = pid_t(operand), process > 1 else {
-                throw .usage(invocation, "'\(operand)' is not a process id; name a configuration file with --config")
+                throw .usage(
+                    invocation, "'\(operand)' is not a process id; to specify a configuration file, use --config")
             }
             if invocation.value("config") != nil, RunningService(process)?.reads(path) != true {
                 throw CommandExit(code: fail("process \(process) is not a daemon that runs with \(path)"))
@@ -71,8 +72,8 @@ enum ReloadCommand {
         let all = processes + RunningService.all(.sender, reading: path).map(\.process)
         guard !all.isEmpty else {
             let code = fail(
-                "found no daemon on this machine that runs with \(path). If another user runs it, reload it as that user "
-                    + "or as root. For the service, run 'systemctl reload rfmd'")
+                "found no daemon on this machine running with \(path). If another user runs it, reload it as that user "
+                    + "or as root. For the systemd service, run 'systemctl reload rfmd'")
             NextStep("if no daemon is running, start one", invocation.startCommand).show()
             throw CommandExit(code: code)
         }

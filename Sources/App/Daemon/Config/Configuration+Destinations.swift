@@ -105,7 +105,7 @@ extension Configuration {
         destination.secrets = written.secrets.compactMap { deferred in
             read(deferred) { secret in
                 written.kind == .webhook && Webhook.key(of: secret) == nil
-                    ? "expected whsec_ followed by at least 16 bytes in base64, such as 'openssl rand -base64 32' prints"
+                    ? "expected whsec_ followed by at least 16 bytes in base64, such as the output of 'openssl rand -base64 32'"
                     : nil
             }
         }

@@ -14,11 +14,11 @@ extension Configuration {
             warnings.append(
                 (
                     first.name.location, "playbooks",
-                    "no consent is declared, so playbooks also act on customers who have opted out: declare one, as in attributes: { marketing: consent }"
+                    "no consent attribute is declared, so playbooks also act on customers who have opted out: declare one, as in attributes: { marketing: consent }"
                 ))
         }
         let day = CivilTime.millisecondsPerDay
-        let tooShort = "orders count for less than a day: 'm' means minutes, so write 30d for a month"
+        let tooShort = "the measurement window is shorter than a day: 'm' means minutes, so write 30d for a month"
         if let location = settings.campaigns.windowLocation, let window = settings.campaigns.window, window < day {
             warnings.append((location, "campaigns.for", tooShort))
         }
@@ -31,20 +31,21 @@ extension Configuration {
             if source.again < source.window {
                 warn(
                     "again",
-                    "it is shorter than measure.for, so a customer can enter '\(source.name)' again while their orders are still being measured"
+                    "is shorter than measure.for, so a customer can enter '\(source.name)' again while their orders are still being measured"
                 )
             }
             guard source.holdout > 0 else {
                 warn(
                     "holdout",
-                    "'\(source.name)' has no control group, so rfmd cannot judge whether it pays off: set holdout: 20%")
+                    "'\(source.name)' has no control group, so rfmd cannot measure whether it is profitable: set holdout: 20%"
+                )
                 continue
             }
             for destination in settings.destinations
             where destination.kind.isMarketing && sendsTrigger(of: playbook, to: destination) {
                 warn(
                     "trigger",
-                    "the destination '\(destination.name.value)' also receives the events that trigger '\(source.name)', including those of held-out customers: leave them out of its 'events', or make sure that no campaign there reacts to them"
+                    "the destination '\(destination.name.value)' also receives the events that trigger '\(source.name)', including those for customers in the control group: leave these events out of its 'events', or make sure that no campaign there reacts to them"
                 )
             }
         }

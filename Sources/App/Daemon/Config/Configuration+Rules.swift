@@ -48,9 +48,9 @@ extension ScoreSettings {
         window = scores.window ?? window
         recency = dimension(
             scores.recency, places: 0, below: ChurnModel.maxRecency,
-            "ascending numbers of days below \(ChurnModel.maxRecency), such as [14, 30, 90, 180]")
+            "ascending day counts below \(ChurnModel.maxRecency), such as [14, 30, 90, 180]")
         frequency = dimension(
-            scores.frequency, places: 0, below: .max, "ascending numbers of orders, such as [1, 2, 4, 8]")
+            scores.frequency, places: 0, below: .max, "ascending order counts, such as [1, 2, 4, 8]")
         monetary = dimension(
             scores.monetary, places: exponent, below: .max, "ascending amounts, such as [50, 100, 250, 1000]")
         if dimensions.allSatisfy({ $0.weight == 0 }) {

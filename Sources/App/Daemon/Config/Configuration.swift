@@ -173,7 +173,7 @@ package struct Configuration {
             noRulesWarnings = [
                 (
                     preset.location, "preset",
-                    "there is no ladder and no warning: rfmd will emit no events about customers"
+                    "no ladders or warnings are defined, so rfmd will emit no events about customers"
                 )
             ]
         }
@@ -215,7 +215,7 @@ package struct Configuration {
                 let (rung, above) = (written.rungs[hidden.rung], written.rungs[hidden.by])
                 return (
                     rung.when?.location ?? rung.location, "ladders.\(written.name.value).\(rung.name)",
-                    "this rung is unreachable: the first rung whose rule holds wins, and the rule of '\(above.name)' holds whenever this one does"
+                    "this rung is unreachable: the first matching rung wins, and '\(above.name)' matches every customer that this rung does"
                 )
             }
         }

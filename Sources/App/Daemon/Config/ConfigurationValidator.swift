@@ -158,7 +158,7 @@ struct ConfigurationValidator {
         var owners: [String: String] = [:]
         if rules.scorer != nil || rules.needsFit { owners["scores"] = "the scores in a customer's state" }
         if rules.ladders.contains(where: { $0.source.grace > 0 }) {
-            owners["downgrades"] = "the topic of pending downgrades, because a ladder has a grace period"
+            owners["downgrades"] = "the topic for pending downgrades, because a ladder has a grace period"
             owners["pending_downgrades"] = "the pending downgrades in a customer's state"
         }
         if !rules.tags.isEmpty { owners["tags"] = "the topic of tags" }

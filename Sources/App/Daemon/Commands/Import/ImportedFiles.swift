@@ -121,7 +121,8 @@ struct ImportedFiles {
         for text in invocation.all("column") {
             let parts = text.split(separator: "=", maxSplits: 1).map(String.init)
             guard parts.count == 2 else {
-                throw Refusal("--column: '\(text)' is not NAME=COLUMN, such as --column 'region=Billing Province'")
+                throw Refusal(
+                    "--column: '\(text)' is not of the form NAME=COLUMN, as in --column 'region=Billing Province'")
             }
             choices.portraitColumns[parts[0]] = parts[1]
         }
@@ -151,7 +152,7 @@ struct ImportedFiles {
         }
         if let text = invocation.value("decimal") {
             guard text == "," || text == "." else {
-                throw Refusal("--decimal: '\(text)' is neither , nor . (the decimal separator)")
+                throw Refusal("--decimal: '\(text)' is not a decimal separator: expected ',' or '.'")
             }
             choices.decimalSeparator = text.utf8.first
         }

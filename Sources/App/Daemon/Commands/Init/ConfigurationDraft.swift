@@ -54,20 +54,23 @@ struct ConfigurationDraft {
         }
         lines += ["", "inputs:", "  - topic: \(YAMLText.quoted(topic))"] + inputLines.map { "    \($0)" }
         lines += [
-            "", "# A guest who registers stays one customer, and an order follows its owner (docs/identity.md).",
+            "", "# Keeps a guest's history when they register, and moves reassigned orders (docs/identity.md).",
             #"# List placeholder addresses before the first start, as in identity: { ignore: ["noemail@*"] }."#,
             "identity: {}",
         ]
         if match?.input.format == "shopify" {
             lines += [
-                "", "# Turn this on to carry out Shopify's customers/redact, but import first (docs/erasure.md).",
+                "", "# Uncomment to honour Shopify's customers/redact, but import orders first (docs/erasure.md).",
                 "# erasure: { within: 30d }",
             ]
         }
-        lines += ["", "# The time zone defines calendar days.", "time: { zone: \(YAMLText.quoted(zone)) }", ""]
+        lines += [
+            "", "# The time zone determines when a calendar day starts.", "time: { zone: \(YAMLText.quoted(zone)) }",
+            "",
+        ]
         lines += moneyLines
         if !schema.isEmpty {
-            lines += ["", "# rfmd collects only these names (docs/portraits.md). A contact is personal data."]
+            lines += ["", "# rfmd collects only these fields (docs/portraits.md). Contact fields hold personal data."]
             lines += schema.configurationLines
         }
         lines += [
@@ -95,8 +98,8 @@ struct ConfigurationDraft {
         let intakeNote =
             input.usesIntake
             ? "# The intake maps the records and repartitions them by customer."
-            : "# With identity, the records go through the intake, so they can have any Kafka key."
-        let scaleNote = "# The scale is the number of decimal places of the column. Check it against your database."
+            : "# With 'identity' set, the records go through the intake, so they can have any Kafka key."
+        let scaleNote = "# The scale is the column's number of decimal places. Check it against your database."
         return ["# 'rfmd formats' lists the built-in formats.", intakeNote] + input.lines
             + (input.binaryAmountPath == nil ? [] : [scaleNote])
     }
@@ -127,18 +130,18 @@ struct ConfigurationDraft {
             findings.append("The currency is \(currency), and the time zone is \(zone).")
         } else {
             findings.append(
-                "The time zone is \(zone). The currency is not known, so rfmd will use USD. If your shop uses another "
+                "The time zone is \(zone). The currency is unknown, so rfmd will use USD. If your shop uses a different "
                     + "one, set money.currency before the first start.")
         }
         if !foreignCurrencies.isEmpty {
             findings.append(
-                "There are amounts in \(foreignCurrencies.joined(separator: ", ")). rfmd will reject them until you "
+                "Some amounts are in \(foreignCurrencies.joined(separator: ", ")). rfmd will reject them until you "
                     + "fill in money.rates.")
         }
         let names = schema.attributes.map(\.name) + schema.dimensions + schema.actions
         if !names.isEmpty {
             findings.append(
-                "The file declares \(names.joined(separator: ", ")). Remove those that rfmd should not collect.")
+                "The file declares \(names.joined(separator: ", ")). Remove any that rfmd should not collect.")
         } else if exportedNames != nil {
             findings.append("The exports have none of the usual attributes and dimensions (docs/import.md).")
         }
@@ -150,17 +153,17 @@ struct ConfigurationDraft {
         switch detection {
         case nil: return ["No broker was contacted, because --brokers was not given. \(assumption)"]
         case .empty?:
-            let intake = isCompacted ? " They go through the intake, because the topic is compacted." : ""
+            let intake = isCompacted ? " The events go through the intake, because the topic is compacted." : ""
             return ["The topic '\(topic)' has no records yet. \(assumption)\(intake)"]
         case .needsRegistry?:
             return [
-                "The records in '\(topic)' need a schema registry, as Avro does, so their format is not known. Set "
+                "The records in '\(topic)' need a schema registry (as Avro records do), so their format is unknown. Set "
                     + "schema_registry.url in the file. Then set the input's format, such as debezium or jdbc, or fill "
-                    + "in the commented mapping."
+                    + "in the commented-out mapping."
             ]
         case .unknown?:
             return [
-                "No built-in format can read the records in '\(topic)'. The file has a commented mapping. Fill it in "
+                "No built-in format can read the records in '\(topic)'. The file has a commented-out mapping. Fill it in "
                     + "before you start rfmd (docs/mapping.md)."
             ]
         case .found(let match)?: return findings(of: match)
@@ -173,18 +176,18 @@ struct ConfigurationDraft {
             trial.uncounted == 0
             ? "" : ", and \(trial.uncounted) more that rfmd does not count, such as unpaid orders or test orders"
         return [
-            "The records in '\(topic)' have the format \(input.format). The sample has \(trial.events.counted("event"))\(uncounted).",
+            "The records in '\(topic)' are in the '\(input.format)' format. The sample has \(trial.events.counted("event"))\(uncounted).",
             match.intakeReason.map { "They go through the intake, because \($0)." },
-            input.zone.map { "Their times have no zone, so they are read as times in \($0)." },
+            input.zone.map { "Their timestamps have no time zone, so they are read as local times in \($0)." },
             input.binaryAmountPath.map {
-                "The amounts at \($0) are base64 decimals. The file assumes two decimal places: check that."
+                "The amounts at \($0) are base64 decimals. The configuration assumes two decimal places; check that this is correct."
             },
             trial.rejections.first.map {
-                "rfmd would reject \(trial.rejections.count.counted("record")) in the sample. The first rejection is: \($0.message)"
+                "rfmd would reject \(trial.rejections.count.counted("record")) in the sample. The first error is: \($0.message)"
             },
             match.alternatives.isEmpty
                 ? nil
-                : "They can also be read as \(match.alternatives.joined(separator: " or ")); 'rfmd formats' describes each format.",
+                : "The records can also be read as \(match.alternatives.joined(separator: " or ")); 'rfmd formats' describes each format.",
         ].compactMap(\.self)
     }
 }

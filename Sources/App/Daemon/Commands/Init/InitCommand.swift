@@ -92,7 +92,7 @@ enum InitCommand {
         let check = "rfmd validate \(config) --topic \(ShellText.word(draft.topic))"
         if draft.needsMapping { return "edit \(path), and check how the records are read with:\n  \(check)" }
         var steps = ["rfmd run \(config)", "rfmd import orders.csv \(config) --send --fit", "rfmd cockpit \(config)"]
-        var actions = "start the daemon. Then, in another terminal, import your earlier orders and start the cockpit:"
+        var actions = "start the daemon. Then, in another terminal, import your order history and start the cockpit:"
         if case .found? = draft.detection {
             steps.insert(check, at: 0)
             actions = "check how the records are read, and \(actions)"

@@ -47,7 +47,7 @@ struct TopicSample {
         if let reason = BrokerProbe.failure(brokers) {
             throw CommandFailure(
                 message: "cannot connect to \(brokers): \(reason). Check the address, or omit --brokers to write the "
-                    + "file without a broker.")
+                    + "file without contacting a broker.")
         }
         let client = ClientOptions(configuration, instance: "init")
         let hint: String
@@ -74,7 +74,7 @@ struct TopicSample {
                     + "then add kafka.properties to the file (docs/tasks/secure.md).")
         }
         throw CommandFailure(
-            message: "there is no topic '\(topic)' at \(brokers)\(hint) Name another one with --topic, or add "
+            message: "there is no topic '\(topic)' at \(brokers)\(hint) Choose another topic with --topic, or add "
                 + "--create-topic to create it.")
     }
 

@@ -35,14 +35,15 @@ struct CockpitClient {
 
     /// Explains why the cockpit cannot be reached.
     var unreachableReason: String {
-        LocalSocket.isForbidden(socket) ? "this user may not open \(socket)" : "no cockpit is running on this machine"
+        LocalSocket.isForbidden(socket)
+            ? "this user does not have permission to open \(socket)" : "no cockpit is running on this machine"
     }
 
     func send(_ request: HTTPRequest) throws(CockpitFailure) -> Response {
         guard isReachable else {
             throw CockpitFailure(
                 text:
-                    "cannot reach the cockpit at \(socket): start it (systemctl start rfmd-cockpit, or rfmd cockpit), or run this command as a user who may open the socket"
+                    "cannot reach the cockpit at \(socket): start it (systemctl start rfmd-cockpit, or rfmd cockpit), or run this command as a user with permission to open the socket"
             )
         }
         var options = WebClient.Options(maxResponseBytes: CockpitClient.maxResponseBytes)
@@ -58,7 +59,7 @@ struct CockpitClient {
                 to: url, post: request.method == "POST" ? request.body : nil, header: Cockpit.caveatHeader, options,
                 clock: TrustedClock.monotonic)
             return Response(status: response.status, body: response.body, caveats: response.headerValues)
-        } catch { throw CockpitFailure(text: "the cockpit at \(socket): \(error.text)") }
+        } catch { throw CockpitFailure(text: "the request to the cockpit at \(socket) failed: \(error.text)") }
     }
 
     private static func encoded(_ text: String) -> String {

@@ -77,7 +77,7 @@ final class CustomerQueryRunner {
         let unavailable = status.ranges(of: #""state":"away""#).count
         if unavailable > 0 {
             printError(
-                "\(unavailable.counted("shard is unavailable: its", "shards are unavailable: their")) customers are missing\n"
+                "\(unavailable.counted("shard is unavailable: its", "shards are unavailable: their")) customers are missing from the results\n"
             )
         }
         guard let seconds = status.firstMatch(of: /"behind_seconds":([0-9]+)/).flatMap({ Int64($0.1) }), seconds > 10
@@ -92,7 +92,7 @@ final class CustomerQueryRunner {
         guard let live else { preconditionFailure("a state file is loaded in the initialiser") }
         let configuration = live.configuration
         printError(
-            "\(live.client.unreachableReason): loading the state from the snapshots and the journal, which takes a while\n"
+            "\(live.client.unreachableReason): loading the state from the snapshots and the journal, which may take a while\n"
         )
         let shards = FollowedShards()
         let cockpit = CustomerQueryRunner.cockpit(shards, .init(configuration))

@@ -13,7 +13,7 @@ struct NamedList {
             lists.isEmpty
             ? "no lists are configured" : "the configured lists are \(lists.map(\.name).joined(separator: ", "))"
         guard let name else {
-            printError("rfmd query: --deliver needs --list NAME, a list from cockpit.lists; \(known)\n")
+            printError("rfmd query: --deliver needs --list NAME, where NAME is a list in cockpit.lists; \(known)\n")
             return nil
         }
         guard let list = lists.first(where: { $0.name == name }) else {

@@ -43,7 +43,7 @@ enum QueryCommand {
         if invocation.flags.contains("offsets") {
             guard formats == ["json"], parameters.isEmpty else {
                 printError(
-                    "rfmd query: --offsets needs --json, and takes no rule, filter, order, limit or sum: it exports all customers, unsorted\n"
+                    "rfmd query: --offsets needs --json, and cannot be combined with a rule, filter, sort order, limit or sum: it exports all customers, unsorted\n"
                 )
                 return ExitCode.usage
             }
@@ -167,7 +167,7 @@ enum QueryCommand {
         let (candidate, running) = (invocation.operands[0], invocation.configPath)
         if invocation.value("state") != nil {
             return NextStep(
-                "check the new rules on the shop's own past",
+                "test the new rules against the shop's order history",
                 invocation.suggestedCommand(["backtest", "--config", candidate], keeping: ["state"]))
         }
         return NextStep(

@@ -131,7 +131,7 @@ extension PartitionReader {
             progress: { () throws(TransportFailure) in
                 emptyPolls += 1
                 if emptyPolls == PartitionReader.emptyPollsBeforeNotice {
-                    onWait("waiting for the broker, or for the end of an open transaction, in \(partition)")
+                    onWait("\(partition): waiting for the broker, or for an open transaction to end")
                 }
             },
             body: { (record: RawRecord) throws(TransportFailure) in

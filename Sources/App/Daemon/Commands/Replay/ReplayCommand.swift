@@ -19,6 +19,7 @@ final class ReplayCommand {
     private let reach: ReachCounter?
     private let output = Output.standard()
     private let errors = Output.error()
+    /// The number of events printed so far.
     private var emitted = 0
     private static let idPrefix = Array("replay-0-0-".utf8)
 
@@ -132,7 +133,7 @@ final class ReplayCommand {
         if rules.needsFit && rules.fit == nil {
             warn(
                 "no_fit",
-                "the rules need a fit, but none was given, so the fitted values were missing: create one with 'rfmd fit FILE -o fit.yaml', and add --fit fit.yaml"
+                "the rules need a fit, but none was given, so the fitted values were missing: create a fit with 'rfmd fit FILE -o fit.yaml', and add --fit fit.yaml"
             )
         }
         if rules.needsModel, let reason = rules.fit?.missingModelReason {
@@ -141,13 +142,13 @@ final class ReplayCommand {
         if replayer.droppedPortraitValues > 0 {
             warn(
                 "portrait_values_dropped", fields: "\"values\":\(replayer.droppedPortraitValues),",
-                "these attribute or dimension values were dropped because they have the wrong type or exceed a limit (docs/portraits.md)"
+                "some attribute or dimension values were dropped because they have the wrong type or exceed a limit (docs/portraits.md)"
             )
         }
         if replayer.keyMismatches > 0 {
             warn(
                 "key_mismatch", fields: "\"records\":\(replayer.keyMismatches),",
-                "the key of these records is not the customer id, so they would be rejected in a topic: set intake: true on the input"
+                "some records have a key that is not the customer id, so they would be rejected if read from a topic: set intake: true on the input"
             )
         }
     }

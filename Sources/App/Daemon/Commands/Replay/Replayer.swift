@@ -37,6 +37,7 @@ final class Replayer {
     private var unmappedKinds: [String] = []
     /// The number of skipped records left to inspect for their event type. There is a limit because inspection is slow.
     private var remainingKindSamples = 1_000
+    /// The number of records processed since the last slice ended.
     private var recordsInSlice = 0
     /// The wall-clock time at which the replay started, in milliseconds.
     private let now = TrustedClock().now()

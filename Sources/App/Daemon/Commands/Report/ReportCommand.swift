@@ -37,7 +37,7 @@ struct ReportCommand {
             guard response.status == 200 else { throw CommandFailure(message: ReportCommand.problem(response)) }
             let report = ReportFile(html: response.body)
             if isDelivering, let caveat = response.caveats.first {
-                throw CommandFailure(message: "\(caveat); it was not mailed, so try again later")
+                throw CommandFailure(message: "\(caveat); the report was not mailed, so try again later")
             }
             for caveat in response.caveats { printError("rfmd report: \(caveat)\n") }
             if let file, let path {

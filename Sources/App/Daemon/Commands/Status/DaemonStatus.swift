@@ -100,7 +100,7 @@ struct DaemonStatus {
                 "intake",
                 runsHere == 1
                     ? intakeSummary
-                    : failedChecks.isEmpty ? "in another process of the group" : "not running in this process",
+                    : failedChecks.isEmpty ? "running in another process of the group" : "not running in this process",
             ])
         }
         if let open = scraped["identity_open_merges"] {
@@ -113,7 +113,7 @@ struct DaemonStatus {
     }
 
     private var fitRows: [[String]] {
-        var text = "none, although the rules need one: 'rfmd fit --apply' makes one or says why it cannot"
+        var text = "none, although the rules need one: 'rfmd fit --apply' creates one or explains why it cannot"
         if let id = scraped.all("fit_info").first?.label, let published = scraped["fit_published_timestamp_seconds"] {
             text =
                 "\(id), published \(DaemonStatus.formatDuration(nowSeconds - published)) ago"

@@ -26,7 +26,7 @@ struct StatusCommand {
             if address.port == 0 {
                 throw CommandFailure(
                     message:
-                        "http.listen has port 0, so the port changes at each start. Set a fixed port such as 9469, and restart rfmd"
+                        "http.listen uses port 0, so the port changes on every start. Set a fixed port such as 9469, and restart rfmd"
                 )
             }
             let command = StatusCommand(address: address)

@@ -26,11 +26,11 @@ struct MappingAdvice {
     private static func statusAdvice(_ inspector: RecordInspector) -> String? {
         guard let (path, values) = inspector.unmappedStatus else { return nil }
         let lists = ["counts", "gone", "pending"].map { name in
-            let matching = values.sorted().filter { (StatusWords.mappingStatus($0) ?? "counts") == name }.prefix(8)
-            return "\(name): [\(matching.map { "'\($0.replacing("'", with: "''"))'" }.joined(separator: ", "))]"
+            let statuses = values.sorted().filter { (StatusWords.mappingStatus($0) ?? "counts") == name }.prefix(8)
+            return "\(name): [\(statuses.map { "'\($0.replacing("'", with: "''"))'" }.joined(separator: ", "))]"
         }
         return advice(
-            "All these orders count as sales, because the mapping reads no status. If \(path) is the status, add this line to the input's fields, and move each value to the right list:",
+            "All these orders count as sales, because the mapping reads no status. If \(path) is the status, add this line to the input's fields, and move each value to the correct list:",
             "status: { at: \(path), \(lists.joined(separator: ", ")) }")
     }
 

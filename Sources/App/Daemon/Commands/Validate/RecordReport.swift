@@ -32,7 +32,7 @@ struct RecordReport {
         case .skipped(let explanation): "skipped: \(explanation)"
         // Count all refunds for unknown orders as one category, even though each names a different order.
         case .rejected(let rejection, _) where rejection.expected?.hasPrefix(RecordMapper.unknownOrderPrefix) == true:
-            "rejected: \(rejection.reason.name): it refers to an order that is not in the records read"
+            "rejected: \(rejection.reason.name): it refers to an order that is not in the sample"
         case .rejected: "rejected: \(explanation)"
         }
     }
@@ -219,7 +219,7 @@ final class RecordInspector {
             case .anonymousCustomer: "the customer is anonymous"
             case .deleted: "it is marked as deleted"
             case .free: "its amount is zero"
-            case .excluded: "its whole amount is excluded"
+            case .excluded: "its entire amount is excluded"
             case .unusableProfile: "a customer record without a usable customer id or time"
             case .erased: "the customer has been erased"
             }

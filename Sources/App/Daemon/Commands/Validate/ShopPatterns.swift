@@ -80,17 +80,17 @@ struct ShopPatterns {
         func add(_ finding: String, _ line: String) { text += MappingAdvice.advice(finding, line) }
         if hasSkippedDeletion {
             add(
-                "Some records delete an order. They are skipped, so the order keeps counting. If you delete only orders that were mistakes, add the recipe from:",
+                "Some records delete an order. They are skipped, so the order is still counted. If you only delete orders that were created by mistake, follow the recipe in:",
                 "docs/mapping.md#deleted-orders")
         }
         if let deletionMark {
             add(
-                "Some orders count although \(deletionMark) marks them as deleted. To remove them, add this line to the input (docs/mapping.md#deleted-orders):",
+                "Some orders are counted even though \(deletionMark) marks them as deleted. To exclude them, add this line to the input (docs/mapping.md#deleted-orders):",
                 "deleted: \(deletionMark)")
         }
         if let path = parentPathByOrder.filter({ orders.contains($0.key) }).values.min() {
             add(
-                "Some orders name another order in \(path), and both count. If they only repeat part of that order, add this line to the input (docs/mapping.md#sub-orders):",
+                "Some orders refer to a parent order in \(path), and both are counted. If they only repeat part of the parent, add this line to the input (docs/mapping.md#sub-orders):",
                 "events: [{ type: skip, when: { \(path): { not: [0, null] } } }]")
         }
         if hasFreeOrder {
@@ -106,7 +106,7 @@ struct ShopPatterns {
         }
         if let (address, path) = sharedAddress {
             add(
-                "\(hidesAddresses ? "One address" : "The address \(address.prefix(64))") has several customer ids. If the checkout creates an id for each purchase, add this line to the input's fields (docs/mapping.md#several-ids-for-one-customer):",
+                "\(hidesAddresses ? "One address" : "The address \(address.prefix(64))") has several customer ids. If the checkout creates a new id for each purchase, add this line to the input's fields (docs/mapping.md#several-ids-for-one-customer):",
                 "customer_id: { at: \(path), case: lower }")
         }
         return text

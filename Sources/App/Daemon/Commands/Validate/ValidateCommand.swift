@@ -90,8 +90,8 @@ struct ValidateCommand {
                 continue
             }
             printError(
-                "\(problem.file):\(location.line):\(location.column): warning: \(problem.key): was not checked, "
-                    + "and 'rfmd deliver' needs it: \(DeadLetterText.escaped(problem.message))\n")
+                "\(problem.file):\(location.line):\(location.column): warning: \(problem.key): could not be checked, "
+                    + "but 'rfmd deliver' needs it: \(DeadLetterText.escaped(problem.message))\n")
         }
         return problems.allSatisfy(\.isUnavailable)
     }
@@ -111,7 +111,7 @@ struct ValidateCommand {
     private static func changeNote(_ configuration: Configuration) -> String {
         let lines = configuration.portraitChanges.map { "  \(TextTable.wrapped($0.text, indent: 2))\n" }
         return lines.isEmpty
-            ? "" : "\nCompared with the configuration that the daemon last ran with:\n\n\(lines.joined())"
+            ? "" : "\nChanges from the configuration that the daemon last used:\n\n\(lines.joined())"
     }
 
     /// Returns a paragraph that explains why the rules need a fit (the result of `rfmd fit`). Returns an empty string
@@ -151,24 +151,25 @@ struct ValidateCommand {
 
     private func inspectRecords(_ sources: [any OfflineRecords], _ name: String) throws(CommandFailure) {
         let inspector = RecordInspector(configuration, input)
-        var (read, used) = (0, 0)
+        var (recordCount, eventCount) = (0, 0)
         var categories: [(category: String, count: Int)] = []
+        // The number of reports that fall outside the first `maxCategories` categories.
         var others = 0
         printOut("\(name), read as the input '\(input.topic)'\n")
         // Merge the partitions by timestamp, so that a refund follows its order even if they are in different
         // partitions.
         var next: [OfflineRecord?] = []
         for source in sources { next.append(try source.next()) }
-        while read < ValidateCommand.maxRecords {
+        while recordCount < ValidateCommand.maxRecords {
             let first = next.indices.filter { next[$0] != nil }.min {
                 next[$0]?.timestamp ?? 0 < next[$1]?.timestamp ?? 0
             }
             guard let first, let record = next[first] else { break }
-            read += 1
+            recordCount += 1
             let reports = try inspector.reports(of: record)
-            var isNew = read <= ValidateCommand.alwaysShownCount
+            var isNew = recordCount <= ValidateCommand.alwaysShownCount
             for report in reports {
-                if case .event = report.outcome { used += 1 }
+                if case .event = report.outcome { eventCount += 1 }
                 if let index = categories.firstIndex(where: { $0.category == report.category }) {
                     categories[index].count += 1
                 } else if categories.count < ValidateCommand.maxCategories {
@@ -181,8 +182,8 @@ struct ValidateCommand {
             if isNew { show(record, reports) }
             next[first] = try sources[first].next()
         }
-        if read == 0 { throw CommandFailure(message: "\(name) holds no records") }
-        printOut("\n\(read.counted("record")):\n")
+        if recordCount == 0 { throw CommandFailure(message: "\(name) holds no records") }
+        printOut("\n\(recordCount.counted("record")):\n")
         for (category, count) in categories + (others > 0 ? [("others", others)] : []) {
             let number = String(count)
             let padding = String(repeating: " ", count: max(0, 6 - number.count))
@@ -190,7 +191,7 @@ struct ValidateCommand {
         }
         advise(inspector)
         printOut(inspector.patterns.advice)
-        if used == 0 { throw CommandFailure(message: "none of these records can be used") }
+        if eventCount == 0 { throw CommandFailure(message: "none of these records can be used") }
     }
 
     private func show(_ record: OfflineRecord, _ reports: [RecordReport]) {
@@ -243,7 +244,7 @@ struct ValidateCommand {
             printOut("\n\(TextTable.wrapped(DeadLetterText.escaped(text), indent: 0))\n\n    intake: true\n")
         } else if inspector.unknownKeys > 0 {
             let text =
-                "The file has no keys. In Kafka, each record's key must be its customer id; use --topic to check. If it is not, add this line to the input: intake: true"
+                "The file has no keys. In Kafka, each record's key must be its customer id; use --topic to check. If the keys differ, add this line to the input: intake: true"
             printOut("\n\(TextTable.wrapped(text, indent: 0))\n")
         }
     }
