@@ -51,15 +51,15 @@ package enum CommandLineParser {
         let options = command.options
         // getopt_long would accept abbreviated long options. Check the names first, so that only full names are
         // accepted.
-        var isValue = false
+        var expectsValue = false
         for argument in arguments {
-            if isValue {
-                isValue = false
+            if expectsValue {
+                expectsValue = false
                 continue
             }
             if argument == "--" { break }
             if let option = options.first(where: { $0.letter.map { "-\($0)" } == argument }) {
-                isValue = option.argument != nil
+                expectsValue = option.argument != nil
                 continue
             }
             guard argument.hasPrefix("--") else { continue }
@@ -69,7 +69,7 @@ package enum CommandLineParser {
                 let hint = Spelling.nearest(name, among: options.map(\.name)).map { "; did you mean '--\($0)'?" } ?? ""
                 return usage(command, "there is no option '--\(name)'\(hint)")
             }
-            isValue = option.argument != nil && !argument.contains("=")
+            expectsValue = option.argument != nil && !argument.contains("=")
         }
         var invocation = Invocation(command: command.name)
         var strings: [UnsafeMutablePointer<CChar>?] = (["rfmd " + command.name] + arguments).map { strdup($0) }

@@ -13,7 +13,7 @@ package enum Help {
             text += "\n\(group.heading):\n"
             for command in group.commands { text += row(command.name, command.summary, labelWidth: nameWidth) }
         }
-        return text + "\nRun 'rfmd COMMAND --help' for the details of a command.\n"
+        return text + "\nRun 'rfmd COMMAND --help' for details about a command.\n"
     }
 
     static func usageLine(_ command: CommandSpec) -> String {

@@ -1,18 +1,18 @@
 // The commands that erase and merge customers.
 
 extension OptionTable {
-    private static let yes = Option("yes", help: "do not ask for confirmation; this is required without a terminal")
+    private static let yes = Option("yes", help: "do not ask for confirmation; required when not run from a terminal")
 
     static let erase = CommandSpec(
         "erase", "erase a person permanently, or search for their remaining data", group: .operations,
         details: """
             Asks the running daemon to erase the customer with this id and all their former ids, and waits until \
-            that is done. It prints the ids, and how long copies of their data will remain. The configuration must \
-            have the section 'erasure'.
+            that is done. It then prints the erased ids and how long copies of their data will remain. The \
+            configuration must have an 'erasure' section.
 
             With --verify, it erases nothing. It searches the current state, the snapshots, rfmd's topics, the \
-            cockpit's databases and the sender's queues for the id. It exits with 0 only if it finds nothing and \
-            no search fails.
+            cockpit's databases and the sender's queues for the id. It exits with status 0 only if it finds nothing \
+            and no search fails.
             """,
         options: [
             configOption(defaultText: defaultConfig), yes,
@@ -26,9 +26,9 @@ extension OptionTable {
     static let merge = CommandSpec(
         "merge", "merge one customer into another", group: .operations,
         details: """
-            First shows both customers, and what the merged customer will have. It then asks the running daemon to \
-            merge OLD into NEW, and waits until that is done. Later events for OLD count for NEW. There is no \
-            unmerge. The configuration must have the section 'identity'.
+            Shows both customers and a preview of the merged customer. It then asks the running daemon to \
+            merge OLD into NEW, and waits until that is done. Later events for OLD are attributed to NEW. A merge \
+            cannot be undone. The configuration must have an 'identity' section.
             """,
         options: [
             configOption(defaultText: defaultConfig), yes,

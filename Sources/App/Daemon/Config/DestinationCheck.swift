@@ -63,7 +63,7 @@ struct DestinationCheck {
         if let address = ListenAddress(listen.value) {
             for other in [settings.listen, settings.cockpit.listen].compactMap(\.self)
             where other.value == listen.value && address.port != 0 && !settings.destinations.isEmpty {
-                add(other, "the sender listens on \(listen.value) too: set deliver.listen to another port")
+                add(other, "the sender also listens on \(listen.value): set deliver.listen to another port")
             }
         } else {
             add(listen, "'\(listen.value)' is not an address and port such as 127.0.0.1:9471")
@@ -82,10 +82,12 @@ struct DestinationCheck {
     /// Reports ladder names that clash with the names used for tags or consents in marketing systems. Those names are
     /// sent as profile properties or by `rfmd deliver sync`.
     private func checkLadderNames() {
-        var taken = tagNames.map { "tag_\($0)" }
-        if !settings.schema.fields(of: .consent).isEmpty { taken.append("consents") }
-        for name in settings.ladders.map(\.name) where taken.contains(name.value) {
-            add(name, "marketing systems need the name '\(name.value)' for tags or consents: rename the ladder")
+        var reservedNames = tagNames.map { "tag_\($0)" }
+        if !settings.schema.fields(of: .consent).isEmpty { reservedNames.append("consents") }
+        for name in settings.ladders.map(\.name) where reservedNames.contains(name.value) {
+            add(
+                name,
+                "the name '\(name.value)' is reserved for tags or consents in marketing systems: rename the ladder")
         }
     }
 
@@ -105,7 +107,7 @@ struct DestinationCheck {
     private func checkEvents(_ destination: DestinationSettings) -> Bool {
         let count = problems.list.count
         _ = check(
-            destination.events, are: "events",
+            destination.events, are: "event category",
             among: ladderNames + ["warnings", "downgrades", "tags", "alerts", "identity"])
         for text in destination.events where !ladderNames.contains(text.value) {
             if text.value == "alerts" && destination.kind.isMarketing {
@@ -122,7 +124,9 @@ struct DestinationCheck {
                     text,
                     "\(destination.kind.rawValue) cannot merge or erase a customer: send these events to a webhook")
             } else if text.value == "identity" && settings.identity == nil && settings.erasure == nil {
-                add(text, "there are no such events, because the configuration has neither 'identity' nor 'erasure'")
+                add(
+                    text, "there are no identity events, because the configuration has neither 'identity' nor 'erasure'"
+                )
             }
         }
         return problems.list.count == count
@@ -190,10 +194,10 @@ struct DestinationCheck {
             types.contains(Self.type(ofLadder: $0.name.value)) || hasDowngrades && $0.grace ?? 0 > 0
         }
         let names = ladders.map(\.name.value)
-        guard require(.ladders, because: "\(selection) no events of this ladder", names.contains) else { return }
+        guard require(.ladders, because: "\(selection) no events for this ladder", names.contains) else { return }
         ladders = ladders.filter { allows(.ladders, [$0.name.value]) }
         let rungs = ladders.map { $0.rungs.map(\.name) }
-        let reason = "the destination receives no ladder with this rung"
+        let reason = "none of the destination's ladders has this rung"
         guard require(.rungs, .from, .to, because: reason, rungs.joined().contains) else { return }
         // The empty name stands for a new customer, who has no previous rung.
         let hasChange = rungs.contains { names in
@@ -204,7 +208,7 @@ struct DestinationCheck {
             }
         }
         if !hasChange, let text = (values(.to) + values(.from) + values(.rungs)).first {
-            add(text, "can never match, because no change of rung satisfies 'from', 'to' and 'rungs' together")
+            add(text, "can never match, because no rung change satisfies all of 'from', 'to' and 'rungs'")
         }
     }
 }

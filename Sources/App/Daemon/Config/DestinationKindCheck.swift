@@ -32,7 +32,7 @@ enum DestinationKindCheck {
             check(destination.contact) { contact in
                 kind.identifiers.contains(contact)
                     ? nil
-                    : "set id_is to say which \(kind.rawValue) identifier this contact is: "
+                    : "set id_is to the \(kind.rawValue) identifier that this contact holds: "
                         + kind.identifiers.joined(separator: ", ")
             }
         }
@@ -46,7 +46,7 @@ enum DestinationKindCheck {
 
     private static func rateProblem(_ text: String, _ kind: KindName?) -> String? {
         guard let rate = Double(text), (0.001...1_000_000).contains(rate) else {
-            return "expected requests per second from 0.001 to 1000000, such as 50 or 0.2"
+            return "expected a rate from 0.001 to 1000000 requests per second, such as 50 or 0.2"
         }
         // Enforce rate limits only for chats. A marketing system's limit depends on the shop's contract with the
         // vendor.
@@ -58,32 +58,33 @@ enum DestinationKindCheck {
     /// Reports keys that do not apply to `kind`, and required keys that are missing.
     private static func checkKeys(_ entry: Located<[String: FileLocation]>, of kind: KindName, _ problems: Problems) {
         let (chats, marketing) = (KindName.allCases.filter(\.isChat), KindName.allCases.filter(\.isMarketing))
-        let users: [(String, [KindName])] = [
+        let kindsByKey: [(String, [KindName])] = [
             ("secrets", [.webhook]), ("secret", [.dingtalk, .feishu]), ("key", marketing), ("site_id", [.customerio]),
             ("id_is", marketing), ("digest", chats), ("language", chats), ("keyword", chats),
         ]
         let credentials = ["secrets", "secret", "key"]
-        let own = users.first { credentials.contains($0.0) && $0.1.contains(kind) }?.0
-        for (key, kinds) in users where !kinds.contains(kind) && entry.value[key] != nil {
-            let hint = own.flatMap { credentials.contains(key) ? " (did you mean '\($0)'?)" : nil } ?? ""
+        let credentialKey = kindsByKey.first { credentials.contains($0.0) && $0.1.contains(kind) }?.0
+        for (key, kinds) in kindsByKey where !kinds.contains(kind) && entry.value[key] != nil {
+            let hint = credentialKey.flatMap { credentials.contains(key) ? " (did you mean '\($0)'?)" : nil } ?? ""
             problems.add(
                 entry.value[key] ?? entry.location, "\(entry.key).\(key)",
-                "does not apply to the kind \(kind.rawValue)\(hint); it is for "
+                "does not apply to \(kind.rawValue) destinations\(hint); it applies only to "
                     + kinds.map(\.rawValue).joined(separator: ", "))
         }
         let required = [
-            ("url", !kind.isMarketing, "the address to send to"),
+            ("url", !kind.isMarketing, "the URL to send events to"),
             ("url", kind == .braze, "your REST endpoint, such as https://rest.iad-01.braze.com"),
             (
                 "secrets", kind == .webhook,
                 "a signing secret, which is whsec_ followed by the output of 'openssl rand -base64 32'"
             ),
-            ("key", kind.isMarketing, "the API key"), ("site_id", kind == .customerio, "the site id of the API key"),
+            ("key", kind.isMarketing, "the API key"),
+            ("site_id", kind == .customerio, "the site id that goes with the API key"),
         ]
         for (key, isRequired, what) in required where isRequired && entry.value[key] == nil {
             problems.add(
                 entry.location, "\(entry.key).\(key)",
-                "is required for the kind \(kind.rawValue): \(what). Write { file: PATH }, { credential: NAME } or a string"
+                "is required for \(kind.rawValue) destinations: \(what). Use { file: PATH }, { credential: NAME } or a string"
             )
         }
     }

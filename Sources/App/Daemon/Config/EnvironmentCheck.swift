@@ -32,8 +32,8 @@ struct EnvironmentCheck {
         guard invalid.isEmpty, problems.list.isEmpty, settings.unreadCredentials.isEmpty,
             let message = ClientOptions.clientCreationError(properties)
         else { return }
-        let named = settings.properties.first { message.contains($0.name) } ?? settings.properties.first
-        problems.add(named?.value.location ?? FileLocation(line: 1, column: 1), "kafka.properties", message)
+        let mentionedProperty = settings.properties.first { message.contains($0.name) } ?? settings.properties.first
+        problems.add(mentionedProperty?.value.location ?? FileLocation(line: 1, column: 1), "kafka.properties", message)
     }
 
     func checkRegistry(_ settings: RegistrySettings) {
@@ -66,7 +66,7 @@ struct EnvironmentCheck {
         return [
             (
                 folder.location, "snapshots.folder",
-                "'\(path)' cannot be written by this user (\(String(cString: strerror(errno)))): the user that runs rfmd needs write access"
+                "'\(path)' is not writable by the current user (\(String(cString: strerror(errno)))): the user that runs rfmd needs write access"
             )
         ]
     }

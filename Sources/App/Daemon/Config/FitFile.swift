@@ -12,13 +12,13 @@ enum FitFile {
 
     static func text(_ fit: Fit) -> String {
         var lines = [
-            "# What 'rfmd fit' learned from one shop's customers. Use it with 'rfmd replay --fit'.",
+            "# Model and statistics that 'rfmd fit' computed for one shop. Use it with 'rfmd replay --fit'.",
             "# Amounts are in major units of the currency, and durations in statistics are in milliseconds.",
             "format: \(FitDocument.format)", "as_of: \(CivilTime.text(fit.asOf))", "customers: \(fit.customers)",
             "history_days: \(fit.historyDays)", "currency: \(fit.currency)",
         ]
         if let model = fit.model {
-            lines += ["# MBG/NBD in days, and the weights of the logistic layer on top of it.", "model:"]
+            lines += ["# MBG/NBD parameters (time in days), and the weights of the logistic layer on top.", "model:"]
             lines.append("  horizon: \(model.horizon)d")
             let numbers = [model.r, model.alpha, model.a, model.b, model.meanSpend] + model.coefficients
             lines += zip(FitDocument.modelKeys, numbers).map { "  \($0): \($1)" }
@@ -88,7 +88,8 @@ enum FitFile {
 
     private static func statistics(_ document: FitDocument, _ problems: Problems) -> [String: Decimal?] {
         if document.statistics.count > Fit.maxStatistics {
-            problems.add(document.statisticsLocation, "statistics", "at most \(Fit.maxStatistics) are allowed")
+            problems.add(
+                document.statisticsLocation, "statistics", "at most \(Fit.maxStatistics) statistics are allowed")
         }
         var statistics: [String: Decimal?] = [:]
         for (name, text) in document.statistics {

@@ -26,7 +26,7 @@ struct KafkaRequirements {
         Topics that rfmd creates at startup if they are missing:
 
         \(topicLines.map { "  \($0)\n" }.joined())
-        ACLs that its user needs if the brokers use ACLs (docs/tasks/secure.md lists those for rfmd dlq):
+        ACLs that rfmd's Kafka user needs, if ACLs are enabled (for rfmd dlq, see docs/tasks/secure.md):
 
         \(commands.map { "  \($0)\n" }.joined())
         """

@@ -283,7 +283,7 @@ final class MappingCompiler {
     private func reportMissingUnit(_ returned: Located<String>) {
         add(
             returned.location, returned.key,
-            "the amount is in 'unit: minor': set 'unit: minor' or 'unit: major' here too")
+            "'amount' has 'unit: minor', so this field needs a unit too: set 'unit: minor' or 'unit: major'")
     }
 
     /// Compiles one source of a field's value. `field` is nil for portrait data and feedback.
@@ -370,7 +370,7 @@ final class MappingCompiler {
         if lacksCurrency && !mapping.money.rates.isEmpty {
             add(
                 own.location, "\(key).fields.currency",
-                "is required with money.rates: a path such as /currency, or { value: \(mapping.money.currency) } if all amounts are in that currency"
+                "is required when money.rates is set: use a path such as /currency, or { value: \(mapping.money.currency) } if all amounts are in that currency"
             )
         }
     }

@@ -14,12 +14,14 @@ struct PlaybookCheck {
         let consents = settings.schema.attributes.filter { $0.type == .consent }.map(\.name)
         check(settings.contact.consent, is: "consent", among: consents)
         if consents.isEmpty {
-            let advice = "declare one, as in attributes: { marketing: consent }"
+            let advice = "declare one, for example attributes: { marketing: consent }"
             if let location = settings.contact.requiresConsent {
-                problems.add(location, "contact.requires_consent", "there is no consent to require: \(advice)")
+                problems.add(location, "contact.requires_consent", "there is no consent attribute to check: \(advice)")
             }
             if let location = settings.campaigns.feedback {
-                problems.add(location, "campaigns.feedback", "an unsubscribe needs a consent to withdraw: \(advice)")
+                problems.add(
+                    location, "campaigns.feedback",
+                    "unsubscribes cannot be recorded without a consent attribute: \(advice)")
             }
         }
         for playbook in settings.playbooks {
@@ -54,7 +56,8 @@ struct PlaybookCheck {
             if reached.isSubset(of: left) || !to.isEmpty && left.isSubset(of: reached) {
                 problems.add(
                     first.location, first.key,
-                    "this trigger can never fire, because a move between two rungs of the same list does not count")
+                    "this trigger can never fire, because moves between two rungs that are both in 'from' or both in 'to' are ignored"
+                )
             }
         }
     }

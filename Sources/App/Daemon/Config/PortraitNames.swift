@@ -51,7 +51,7 @@ struct PortraitNames: Equatable {
         func match(_ entry: Entry, in names: PortraitNames) -> Entry? {
             names.entries.first { $0.kind == entry.kind && $0.name == entry.name }
         }
-        let lost = old.entries.filter { !entries.contains($0) }.map { entry in
+        let removedOrChanged = old.entries.filter { !entries.contains($0) }.map { entry in
             if entry.kind == .tag {
                 return Change(kind: .tag, text: "\(entry.text) is removed, so its customers leave it")
             }
@@ -62,13 +62,14 @@ struct PortraitNames: Equatable {
                 return Change(kind: .playbook, text: "\(entry.text) \(change)")
             }
             let change = match(entry, in: self)?.type.map { "becomes a \($0)" } ?? "is removed"
-            let refusals =
+            let optOutNote =
                 entry.type == PortraitSchema.AttributeType.consent.rawValue ? ", including every opt-out" : ""
             return Change(
-                kind: entry.kind, text: "\(entry.text) \(change), which deletes its stored values for good\(refusals)",
+                kind: entry.kind,
+                text: "\(entry.text) \(change), which deletes its stored values for good\(optOutNote)",
                 deletesValues: true)
         }
-        return lost
+        return removedOrChanged
             + entries.filter { match($0, in: old) == nil }.map { Change(kind: $0.kind, text: "\($0.text) is added") }
     }
 

@@ -40,7 +40,7 @@ extension DeliverCommand {
         for line in TextTable.lines([header] + rows) { printOut(line + "\n") }
         for status in statuses {
             if let reason = status.reason { printOut("\(status.name): \(DeadLetterText.escaped(reason))\n") }
-            if status.isFull { printOut("\(status.name): the queue is full, so newer events wait in Kafka\n") }
+            if status.isFull { printOut("\(status.name): the queue is full, so newer events are waiting in Kafka\n") }
         }
         if let gone = statuses.first(where: { $0.state == "gone" }) {
             step("resume the destination once its URL works again", "retry", gone.name).show()
@@ -73,7 +73,7 @@ extension DeliverCommand {
         let document = Document()
         (response?.body ?? []).withUnsafeBytes { json in
             guard !json.isEmpty, let destinations = document.read(json)?.member("destinations") else {
-                return printError("The sender is running, but does not respond at \(address).\n")
+                return printError("The sender is running, but is not responding at \(address).\n")
             }
             for index in statuses.indices {
                 let name = statuses[index].name

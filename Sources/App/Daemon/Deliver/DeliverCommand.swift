@@ -72,7 +72,7 @@ struct DeliverCommand {
     /// Suggests watching the sender, or starting it if it is not running.
     var senderStep: NextStep {
         if SenderLock.isHeld(in: configuration.settings.deliver.folder.value) {
-            return step("watch the deliveries", "status")
+            return step("check the delivery status", "status")
         }
         let isService = invocation.configPath == OptionTable.defaultConfig && access("/run/systemd/system", F_OK) == 0
         return isService ? NextStep("start the sender", "systemctl start rfmd-deliver") : step("start the sender")
@@ -89,16 +89,16 @@ struct DeliverCommand {
         guard let destination = found else { throw unknownDestination(name) }
         let now = TrustedClock.systemClocks().real
         try check(destination.sendSample(now: now), from: destination, type: OutputEvent.testType)
-        printOut("\(name) accepted a sample event about the customer \(Destination.sampleCustomer).\n")
+        printOut("\(name) accepted a sample event for the customer \(Destination.sampleCustomer).\n")
         if let route = configuration.actionRoutes.first(where: { $0.destination == name }) {
             let arms = configuration.settings.playbooks.first { $0.name.value == route.playbook }?.arms ?? []
             let parameters = arms.first { ($0.name ?? route.arm) == route.arm }?.action.parameters ?? [:]
-            // A chat bot accepts at most one message a second.
+            // Wait before the second sample, because a chat bot accepts at most one message a second.
             if destination.kind.isChat { TrustedClock().sleep(1_100) }
             let verdict = destination.sendSampleAction(
                 of: .init(playbook: route.playbook, arm: route.arm), parameters: parameters, now: now)
             try check(verdict, from: destination, type: OutputEvent.actionType)
-            printOut("\(name) accepted a sample action of \(route.playbook) / \(route.arm).\n")
+            printOut("\(name) accepted a sample action for \(route.playbook) / \(route.arm).\n")
         }
         senderStep.show()
     }
@@ -110,9 +110,9 @@ struct DeliverCommand {
         switch verdict {
         case .done(let refused) where refused.isEmpty: return
         case .done(let refused): (reason, advice) = (refused.values.first ?? "", "Check the receiver's settings")
-        case .refused(let text): (reason, advice) = (text, "Check that the receiver accepts the type \(type)")
-        case .slowDown: (reason, advice) = ("the receiver asks for a pause", "Try again later")
-        case .unavailable(let text): (reason, advice) = (text, "Check that the receiver is running and can be reached")
+        case .refused(let text): (reason, advice) = (text, "Check that the receiver accepts events of type \(type)")
+        case .slowDown: (reason, advice) = ("the receiver is rate limiting requests", "Try again later")
+        case .unavailable(let text): (reason, advice) = (text, "Check that the receiver is running and reachable")
         case .unknown(let text): (reason, advice) = (text, "The sample may have arrived: check the receiver")
         case .misconfigured(let text): (reason, advice) = (text, "Check the destination's URL and secrets")
         case .gone(let text): (reason, advice) = (text, "The receiver has retired this URL: configure a new one")

@@ -14,7 +14,8 @@ struct DeliveryEndpoints {
         case "/metrics": return HTTPResponse(200, metrics, type: MetricsText.contentType)
         case "/status": return HTTPResponse(200, DestinationStatus.json(statuses) + "\n", type: "application/json")
         case "/readyz", "/-/ready":
-            let offsets = HealthCheck("offsets", hasStartingOffsets ? nil : "the topics have not been reached yet")
+            let offsets = HealthCheck(
+                "offsets", hasStartingOffsets ? nil : "the starting offsets have not been fetched from Kafka yet")
             return HealthCheck.response(
                 [offsets] + statuses.map { HealthCheck("destination \($0.name)", $0.problem) }, request)
         default: return HTTPResponse(404, "not found: the endpoints are /metrics, /readyz and /status\n")
@@ -52,10 +53,9 @@ struct DeliveryEndpoints {
             "rfmd_deliver_messages", .gauge, "Messages in the queue.", by: "state",
             ["waiting", "sending", "refused", "in_doubt"], count)
         add(
-            "rfmd_deliver_finished_total", .counter, "Messages that need no more work.", by: "state",
+            "rfmd_deliver_finished_total", .counter, "Messages that have reached a final state.", by: "state",
             ["done", "skipped", "discarded", "expired", "withdrawn"], count)
-        add("rfmd_deliver_responses_total", .counter, "Requests by their outcome.", by: "verdict", Verdict.metricNames)
-        {
+        add("rfmd_deliver_responses_total", .counter, "Requests, by outcome.", by: "verdict", Verdict.metricNames) {
             $0.responses[$1] ?? 0
         }
         add(
@@ -79,7 +79,7 @@ struct DeliveryEndpoints {
         add("rfmd_deliver_lost_total", .counter, "Offsets that Kafka deleted before they were read.") {
             $0.counts?.lost
         }
-        add("rfmd_deliver_last_loss_timestamp_seconds", .gauge, "When offsets were last found to be lost.") {
+        add("rfmd_deliver_last_loss_timestamp_seconds", .gauge, "When lost offsets were last detected.") {
             $0.lostAt.map { $0 / 1_000 }
         }
         ProcessMetrics.now().add(to: &metrics)

@@ -112,7 +112,7 @@ final class DeliveryService: Sendable {
         for var slot in old {
             if !slot.isRemoved {
                 logger.notice(
-                    .destinationRemoved, "a destination was removed, and its queue is kept",
+                    .destinationRemoved, "a destination was removed, but its queue is kept",
                     [("destination", slot.name), ("file", DeliveryQueue.path(of: slot.name, in: folder))])
             }
             slot.restart()
@@ -211,7 +211,7 @@ extension DatabaseFailure {
     /// Describes the problem with a queue file and how to fix it.
     func advice(forQueueAt path: String) -> String {
         isCorrupt
-            ? "\(path) is damaged (\(text)): stop the sender, and restore the file from a backup, or move it away "
+            ? "\(path) is damaged (\(text)): stop the sender, and restore the file from a backup, or move it aside "
                 + "with its -wal and -shm files to start with an empty queue"
             : "\(path) cannot be used (\(text.trimmingPrefix("\(path): "))): check its owner, its permissions and the free disk space"
     }

@@ -30,7 +30,7 @@ struct QueueReview {
             numbers.insert(number)
         }
         if !numbers.isEmpty, let option = invocation.givenOptions.intersection(["all", "state", "since"]).min() {
-            throw .usage(invocation, "pass either message numbers or --\(option)")
+            throw .usage(invocation, "pass either message numbers or --\(option), not both")
         }
         if subcommand == "discard" && numbers.isEmpty && !invocation.flags.contains("all") {
             throw .usage(invocation, "discard needs message numbers or --all")
@@ -66,7 +66,8 @@ struct QueueReview {
         if subcommand == "list" { return try list([name]) }
         try CommandExit.reporting(invocation) { () throws(CommandFailure) in
             guard let queue = try folder.existingQueue(name) else {
-                throw CommandFailure(message: "\(name) has no queue yet, because the sender has not run with it")
+                throw CommandFailure(
+                    message: "\(name) has no queue yet, because the sender has never started this destination")
             }
             if subcommand == "show" { try show(name, queue) } else { try retryOrDiscard(subcommand, name, queue) }
         }
@@ -78,8 +79,8 @@ struct QueueReview {
         let last = numbers.max() ?? .max
         try queue.explainingFailure { () throws(DatabaseFailure) in
             try queue.forEachMessage(includesOpen: includesOpen) { message in
-                let isNamed = numbers.isEmpty || numbers.contains(message.number)
-                if isNamed && (state == nil || state == message.state.name) && message.queuedAt >= since ?? .min {
+                let matchesNumber = numbers.isEmpty || numbers.contains(message.number)
+                if matchesNumber && (state == nil || state == message.state.name) && message.queuedAt >= since ?? .min {
                     body(message)
                 }
                 return message.number < last && !hasOutputFailed
@@ -106,11 +107,12 @@ struct QueueReview {
         }
         if hasFailed { throw CommandExit(code: ExitCode.failure) }
         if !isJSON {
-            let isPlain = invocation.givenOptions.isDisjoint(with: ["all", "state", "since"])
+            let isUnfiltered = invocation.givenOptions.isDisjoint(with: ["all", "state", "since"])
             printOut(
-                count == 0 && isPlain ? "No message was refused or is in doubt.\n" : "\(count.counted("message"))\n")
+                count == 0 && isUnfiltered
+                    ? "There are no refused or in-doubt messages.\n" : "\(count.counted("message"))\n")
         }
-        let step = first.map { command.step("look at a message", "show", $0.name, String($0.number)) }
+        let step = first.map { command.step("inspect a message", "show", $0.name, String($0.number)) }
         (step ?? command.senderStep).show(afterMachineOutput: isJSON)
     }
 
@@ -123,18 +125,18 @@ struct QueueReview {
         }
         printOut((isJSON ? message.json(name, includesEvent: true) : message.details(name)) + "\n")
         guard message.state == .refused || message.state == .inDoubt else { return }
-        let purpose = message.state == .refused ? "once the cause is fixed" : "if the receiver does not have it"
+        let purpose = message.state == .refused ? "once the cause is fixed" : "if it never arrived"
         command.step("send it again \(purpose)", "retry", name, String(message.number)).show(afterMachineOutput: isJSON)
     }
 
     /// Retries or discards the selected messages.
     private func retryOrDiscard(_ subcommand: String, _ name: String, _ queue: DeliveryQueue) throws(CommandFailure) {
-        let selects = !numbers.isEmpty || !invocation.givenOptions.isDisjoint(with: ["all", "state", "since"])
+        let hasSelection = !numbers.isEmpty || !invocation.givenOptions.isDisjoint(with: ["all", "state", "since"])
         var selected: [Int64] = []
-        if selects { try forEachMatch(in: queue, includesOpen: false) { selected.append($0.number) } }
+        if hasSelection { try forEachMatch(in: queue, includesOpen: false) { selected.append($0.number) } }
         if let missing = numbers.subtracting(selected).min() {
             throw CommandFailure(
-                message: "\(name) has no message \(missing) that was refused or is in doubt, so nothing was changed")
+                message: "\(name) has no refused or in-doubt message numbered \(missing), so nothing was changed")
         }
         let (isDryRun, now) = (invocation.flags.contains("dry-run"), TrustedClock.systemClocks().real)
         var count = selected.count
@@ -152,10 +154,10 @@ struct QueueReview {
         if subcommand == "discard" {
             printOut("\(isDryRun ? "Would discard" : "Discarded") \(messages) for \(name).\n")
         } else {
-            if selects { printOut("\(isDryRun ? "Would queue" : "Queued") \(messages) again.\n") }
+            if hasSelection { printOut("\(isDryRun ? "Would queue" : "Queued") \(messages) again.\n") }
             printOut("\(isDryRun ? "Would resume" : "Resumed") \(name).\n")
             var waiting = 0
-            if !selects { try forEachMatch(in: queue, includesOpen: false) { _ in waiting += 1 } }
+            if !hasSelection { try forEachMatch(in: queue, includesOpen: false) { _ in waiting += 1 } }
             if waiting > 0 {
                 printOut(
                     "It still has \(waiting.counted("message")) refused or in doubt. Add --all to queue them again.\n")

@@ -19,8 +19,8 @@ extension DaemonMetrics {
                 Double(counts.movedOrders))
         }
         if settings.mergesCustomers && status.isLocal {
-            metrics.add("rfmd_identity_aliases", .gauge, "Ids that stand for another id.", Double(status.aliases))
-            metrics.add("rfmd_identity_open_merges", .gauge, "Merges that are under way.", Double(status.openMerges))
+            metrics.add("rfmd_identity_aliases", .gauge, "Ids that are aliases of another id.", Double(status.aliases))
+            metrics.add("rfmd_identity_open_merges", .gauge, "Merges in progress.", Double(status.openMerges))
             metrics.add(
                 "rfmd_identity_oldest_open_merge_seconds", .gauge, "Age of the oldest open merge; 0 if there is none.",
                 Double(max(0, now - (status.oldestOpenMerge ?? now))) / 1_000)
@@ -28,7 +28,7 @@ extension DaemonMetrics {
         guard settings.erasesCustomers else { return }
         metrics.add("rfmd_erasures_total", .counter, "Erase requests carried out.", Double(counts.erasures))
         metrics.add(
-            "rfmd_erasure_dropped_events_total", .counter, "Mapped events that were dropped for naming an erased id.",
+            "rfmd_erasure_dropped_events_total", .counter, "Mapped events dropped because they refer to an erased id.",
             Double(counts.droppedEvents))
         if status.isLocal {
             metrics.add("rfmd_erased_ids", .gauge, "Ids that have been erased.", Double(status.erasedIDs))

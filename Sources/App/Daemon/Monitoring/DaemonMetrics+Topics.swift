@@ -153,8 +153,9 @@ extension DaemonMetrics {
             default: break
             }
         }
-        metrics.add("rfmd_playbook_entries_total", .counter, "Entries into playbooks.", entries.samples)
-        metrics.add("rfmd_playbook_skips_total", .counter, "Triggers that led to no entry.", skips.samples)
+        metrics.add(
+            "rfmd_playbook_entries_total", .counter, "Times that a customer entered a playbook.", entries.samples)
+        metrics.add("rfmd_playbook_skips_total", .counter, "Playbook triggers that were skipped.", skips.samples)
         metrics.add("rfmd_actions_due_total", .counter, "Actions that were emitted.", due.samples)
         metrics.add("rfmd_actions_withdrawn_total", .counter, "Actions that were withdrawn.", withdrawn.samples)
     }

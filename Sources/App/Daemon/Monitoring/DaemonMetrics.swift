@@ -89,7 +89,7 @@ struct DaemonMetrics {
         metrics.add("rfmd_events_total", .counter, "Events that were sent.", Double(totals.events))
         metrics.add("rfmd_dead_letters_total", .counter, "Dead letters that were sent.", Double(totals.deadLetters))
         metrics.add(
-            "rfmd_deadlines_fired_total", .counter, "Customer re-evaluations that a timer triggered.",
+            "rfmd_deadlines_fired_total", .counter, "Customer re-evaluations triggered by a timer.",
             Double(totals.deadlines))
         metrics.add("rfmd_batches_total", .counter, "Batches that were committed.", Double(totals.batches))
         metrics.add(
@@ -126,7 +126,7 @@ struct DaemonMetrics {
             "rfmd_snapshot_waits_total", .counter, "How often a worker waited for a slow snapshot.",
             Double(totals.snapshotWaits))
         metrics.add(
-            "rfmd_brokers_reachable", .gauge, "1 if every worker reaches its brokers.",
+            "rfmd_brokers_reachable", .gauge, "1 if every worker can reach its brokers.",
             !workers.isEmpty && workers.allSatisfy { $0.connectionProblem == nil } ? 1 : 0)
     }
 
@@ -154,7 +154,7 @@ struct DaemonMetrics {
         }
         add(
             "rfmd_lag_records",
-            "Records of a shard's inputs that are not committed yet; absent while unknown.", to: &metrics
+            "Input records that a shard has not committed yet; absent while unknown.", to: &metrics
         ) { $0.lag.map { Double($0) } }
         add(
             "rfmd_lag_seconds", "Age of a shard's oldest uncommitted record; 0 if there is none, absent while unknown.",

@@ -23,7 +23,7 @@ struct FitStatus {
     func log(after previous: FitStatus?, to logger: Logger) {
         if let fit = inForce?.fit, fit != previous?.inForce?.fit {
             logger.log(
-                .notice, .fitInForce, "a fit is in force",
+                .notice, .fitInForce, "a fit is active",
                 [("fit", fit.id), ("as_of", CivilTime.text(fit.asOf)), ("customers", String(fit.customers))],
                 id: "fit \(fit.id)")
         }
@@ -41,14 +41,14 @@ struct FitStatus {
                     ("reason", reason ?? "no fit for these rules has been published"),
                     (
                         "remedy",
-                        "rfmd-fit.timer makes one when there is enough data; 'rfmd fit --apply' tries now, and 'rfmd import --send --fit' fits on an export"
+                        "rfmd-fit.timer creates a fit once there is enough data; run 'rfmd fit --apply' to try now, or 'rfmd import --send --fit' to fit the model to an export"
                     ),
                 ])
         }
         if let heldBack, heldBack != previous?.heldBack {
             logger.warning(
                 .fitHeldBack, "a refit is held back because it would move too many customers",
-                [("fit", heldBack.fit.id), ("remedy", "'rfmd fit --restore \(heldBack.fit.id)' puts it into force")])
+                [("fit", heldBack.fit.id), ("remedy", "run 'rfmd fit --restore \(heldBack.fit.id)' to apply it")])
         }
     }
 
@@ -58,9 +58,9 @@ struct FitStatus {
         metrics.add(
             "rfmd_fit_missing", .gauge, "1 if the rules need a fit or a model, and there is none.", isMissing ? 1 : 0)
         if let inForce {
-            metrics.add("rfmd_fit_info", .gauge, "The id of the fit that is in force.", [([("id", inForce.fit.id)], 1)])
+            metrics.add("rfmd_fit_info", .gauge, "The id of the active fit.", [([("id", inForce.fit.id)], 1)])
             metrics.add(
-                "rfmd_fit_published_timestamp_seconds", .gauge, "When the fit that is in force was published.",
+                "rfmd_fit_published_timestamp_seconds", .gauge, "When the active fit was published.",
                 Double(inForce.publishedAt) / 1_000)
         }
         metrics.add("rfmd_fit_held_back", .gauge, "1 if a scheduled refit is held back.", heldBack == nil ? 0 : 1)

@@ -30,7 +30,7 @@ enum ProcessSetup {
             sigaction(number, &action, nil)
             sigaddset(&all, number)
         }
-        // The parent process may have blocked some of these signals.
+        // Unblock these signals, because the parent process may have blocked some of them.
         sigprocmask(SIG_UNBLOCK, &all, nil)
     }
 
@@ -68,7 +68,7 @@ enum ProcessSetup {
         {
             return
                 "the address space is limited to \(memory.rlim_cur >> 20) MiB, and at least \(Limits.minAddressSpaceBytes >> 20) MiB are needed "
-                + "for threads and buffers: raise the service's LimitAS=, or ulimit -v. To bound memory, use MemoryMax="
+                + "for threads and buffers: raise the service's LimitAS=, or ulimit -v. To limit memory usage, use MemoryMax="
         }
         return nil
     }

@@ -102,7 +102,7 @@ final class Reload {
         }
         let problem = VersionCompatibility.problem(of: next.compiled, after: running.compiled)
         if let problem {
-            return reject([problem + ". If there are no customers yet, a restart applies the change"])
+            return reject([problem + ". If there are no customers yet, restart rfmd to apply the change"])
         }
         let (service, environment) = (target.service, target.service.environment)
         let fit = service.fitStatus?.inForce?.fit

@@ -267,8 +267,8 @@ struct RunCommand {
                     [("reason", text)])
             case .fenced(let text):
                 code = fail(
-                    "fenced by another process with the instance name '\(configuration.instance)'. If there is one, give each process its own "
-                        + "name (instance). If there is none, a slow network delivered a request twice: restart rfmd. Kafka reports: \(text)"
+                    "fenced by another process with the instance name '\(configuration.instance)'. If such a process exists, give each process its own "
+                        + "name with the 'instance' key. Otherwise, a slow network delivered a request twice: restart rfmd. Kafka reports: \(text)"
                 )
             case .refused(let text), .defect(let text): code = fail(text)
             case .misconfigured(let text): code = fail(text, ExitCode.configuration)

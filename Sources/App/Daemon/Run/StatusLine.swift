@@ -11,17 +11,17 @@ enum StatusLine {
         let lags = shards.map(\.lag)
         let lag = lags.contains(nil) ? "unknown" : String(lags.compactMap { $0 }.reduce(0, +))
         let phases = Set(workers.map(\.phase.rawValue)).sorted().joined(separator: ", ")
-        let replaying = shards.filter(\.isReplaying).count
+        let replayingCount = shards.filter(\.isReplaying).count
         let (counts, totals) = sum(workers)
         var line =
-            "\(phases); \(shards.count) shards\(replaying > 0 ? " (\(replaying) catching up)" : ""), "
+            "\(phases); \(shards.count) shards\(replayingCount > 0 ? " (\(replayingCount) catching up)" : ""), "
             + "\(shards.map(\.customers).reduce(0, +)) customers, lag \(lag); "
             + "records \(counts.consumed), events \(totals.events), dead letters \(totals.deadLetters)"
         // The remaining counters only appear when something is wrong.
         if totals.recoveries > 0 { line += ", recoveries \(totals.recoveries)" }
         for reason in RejectionReason.shardLimits where counts[reason] > 0 {
-            let fullShards = workers.flatMap(\.limitsReached).filter { $0.reason == reason }.count
-            line += ", \(reason.name) \(counts[reason]) in \(fullShards) shards"
+            let fullShardCount = workers.flatMap(\.limitsReached).filter { $0.reason == reason }.count
+            line += ", \(reason.name) \(counts[reason]) in \(fullShardCount) shards"
         }
         if totals.snapshotWaits > 0 { line += ", waits for a slow snapshot \(totals.snapshotWaits)" }
         if let intake { line += "; \(text(intake: intake))" }
@@ -30,7 +30,7 @@ enum StatusLine {
 
     private static func text(intake status: WorkerStatus) -> String {
         guard let intake = status.intake, intake.isLocal else {
-            return status.phase == .running ? "intake elsewhere" : "intake \(status.phase.rawValue)"
+            return status.phase == .running ? "intake runs elsewhere" : "intake \(status.phase.rawValue)"
         }
         let lag = intake.lag.map { String($0) } ?? "unknown"
         let records = intake.used + intake.skipped + intake.rejected

@@ -91,8 +91,8 @@ struct TopicPreparation: Sendable {
             if partitions != result.partitions {
                 return .failure(
                     .refused(
-                        "the input topic '\(input)' has \(partitions) partitions and '\(inputs[0])' has \(result.partitions): inputs that are read directly "
-                            + "must have the same number, with the customer id as key. Set intake: true on any other input"
+                        "the input topic '\(input)' has \(partitions) partitions, but '\(inputs[0])' has \(result.partitions): inputs that are read directly "
+                            + "must have the same number of partitions and be keyed by customer id. Set intake: true on inputs that do not qualify"
                     ))
             }
             let configuration = try admin.configuration(of: input)
@@ -125,13 +125,13 @@ struct TopicPreparation: Sendable {
         } else if let events = existing[outputs.events], !sources.isEmpty, events != result.partitions {
             return .failure(
                 .refused(
-                    "the input topic '\(inputs[0])' has \(result.partitions) partitions and '\(outputs.events)', which holds the events of other inputs, "
+                    "the input topic '\(inputs[0])' has \(result.partitions) partitions, but '\(outputs.events)', which holds the events of other inputs, "
                         + "has \(events): set intake: true on that input"))
         }
         if let journal = existing[outputs.journal], journal < result.partitions {
             return .failure(
                 .refused(
-                    "the inputs have \(result.partitions) partitions, and had \(journal) when the journal '\(outputs.journal)' was created: "
+                    "the inputs have \(result.partitions) partitions, but had \(journal) when the journal '\(outputs.journal)' was created: "
                         + "customers no longer map to the partitions that hold their state. Recompute the state from the inputs with a new "
                         + "kafka.group and new outputs.topics"))
         }
@@ -248,7 +248,7 @@ struct TopicPreparation: Sendable {
         {
             return
                 "the journal '\(name)' must keep everything until rfmd trims it: set cleanup.policy=delete, retention.ms=-1, retention.bytes=-1 "
-                + "(now \(value("cleanup.policy")), \(value("retention.ms")), \(value("retention.bytes")))"
+                + "(currently \(value("cleanup.policy")), \(value("retention.ms")), \(value("retention.bytes")))"
         }
         if name == outputs.events,
             value("retention.ms") != "-1" || value("retention.bytes") != "-1"
@@ -256,7 +256,7 @@ struct TopicPreparation: Sendable {
         {
             return
                 "the topic '\(name)' holds the intake's events from all sources, and must keep them with their original timestamps: set retention.ms=-1, "
-                + "retention.bytes=-1, message.timestamp.type=CreateTime (now \(value("retention.ms")), \(value("retention.bytes")), "
+                + "retention.bytes=-1, message.timestamp.type=CreateTime (currently \(value("retention.ms")), \(value("retention.bytes")), "
                 + "\(value("message.timestamp.type")))"
         }
         let isCompacted =
@@ -264,7 +264,7 @@ struct TopicPreparation: Sendable {
             || name == outputs.erased && optionalOutputs.contains(.erasure)
         if isCompacted, value("cleanup.policy") != "compact" {
             return
-                "the topic '\(name)' must be compacted, or rfmd loses the data that it stores there: set cleanup.policy=compact (now "
+                "the topic '\(name)' must be compacted, or rfmd loses the data that it stores there: set cleanup.policy=compact (currently "
                 + "\(value("cleanup.policy")))"
         }
         if !isCompacted, value("cleanup.policy").contains("compact") {

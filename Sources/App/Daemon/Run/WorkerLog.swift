@@ -43,7 +43,8 @@ struct WorkerLog: WorkerObserver {
                 [workerField, ("shard", String(shard)), ("lost", lost)],
                 id: "rebuilt \(shard)")
         case .checkingUpgrade:
-            logger.notice(.upgradeChecking, "another release wrote the state: checking it before anything is written")
+            logger.notice(
+                .upgradeChecking, "the state was written by a different release: checking it before making changes")
         case .replayDiffered(let shard, let batches, let first):
             logger.log(
                 .warning, .upgradeResultsDiffer,
