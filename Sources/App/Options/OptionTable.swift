@@ -14,13 +14,13 @@ package enum OptionTable {
     private static let state = Option(
         "state", "FILE",
         help:
-            "query this file instead of the daemon; it holds events, or a snapshot from 'rfmd replay --state NAME.snapshot'"
+            "query this file instead of the daemon: either an event file or a snapshot from  'rfmd replay --state NAME.snapshot'"
     )
     package static let stateAdvice = "To read a file of events or a saved state instead of Kafka, add --state FILE."
     static let input = Option(
         "input", "TOPIC[=FILE]",
         help:
-            "use this input's mapping for the operands, or for the FILE after '=' (default: the first input); may be repeated"
+            "use this input's mapping for the file arguments, or for the FILE after  '=' (default: the first input); may be repeated"
     )
     private static let listen = Option(
         "listen", "ADDRESS", defaultText: "a free port on 127.0.0.1",
@@ -29,31 +29,33 @@ package enum OptionTable {
         config, input,
         Option(
             "cut", "DATE",
-            help: "learn only from the events up to the end of this date (default: one horizon before the last order)"),
+            help: "train only on events up to the end of this date (default: one horizon before the last order)"),
         Option(
             "horizon", "DAYS",
-            help: "measure the orders within this time after the cut, such as 90d (default: as for 'rfmd fit')"),
+            help: "the length of the test period after the cut, such as 90d (default: same as 'rfmd fit')"),
         Option("json", help: "print JSON"), state,
     ]
     /// The options that say how to read a shop's exports.
     static let exportOptions = [
-        Option("zone", "NAME", help: "the time zone for times that have none, such as Europe/Berlin"),
-        Option("currency", "CODE", help: "the currency for amounts that have none, such as EUR"),
+        Option("zone", "NAME", help: "the time zone to assume if a timestamp has none, such as Europe/Berlin"),
+        Option("currency", "CODE", help: "the currency to assume if an amount has none, such as EUR"),
         Option(
             "exported", "RFC3339",
-            help: "when the files were exported (default: from their names, or else the latest time in them)"),
+            help:
+                "when the files were exported (default: the date in the file names, or else the latest timestamp in the files)"
+        ),
         Option("dates", "dmy|mdy", help: "whether the day or the month comes first in dates like 03/04/2025"),
         Option("decimal", "SIGN", help: "the decimal separator, either ',' or '.'"),
         Option("sheet", "NAME", help: "the sheet to read if a workbook has several"),
         Option("order", "COLUMN", help: "the order id column, or 'none' if each row is a separate order"),
         Option("buyer", "COLUMN", help: "the column that identifies the customer"),
-        Option("time", "COLUMN", help: "the column with the time of the order"),
+        Option("time", "COLUMN", help: "the column with the order date and time"),
         Option("amount", "COLUMN", help: "the column with the amount paid"),
         Option("quantity", "COLUMN", help: "the quantity column if the amount is a unit price, or 'none'"),
         Option("refunded", "COLUMN", help: "the column with the refunded amount, or 'none'"),
         Option(
             "discounts", "money|percent",
-            help: "whether the discounts next to prices and quantities are amounts or percentages"),
+            help: "whether line-item discounts are amounts or percentages"),
         Option("shop", "NAME", help: "the shop that the orders belong to, if several shops are configured"),
         Option(
             "named-once",
@@ -61,16 +63,16 @@ package enum OptionTable {
         Option(
             "customers", "FILE",
             help:
-                "a customer export; its rows become profiles, and its ids replace the email addresses in the orders"
+                "a customer export; its rows become profiles, and its customer ids replace the email addresses in the orders"
         ),
         Option(
             "column", "NAME=COLUMN",
-            help: "the column of a declared attribute or dimension, or 'none'; may be repeated"),
-        Option("sales", "VALUES", help: "comma-separated order statuses that count as sales; no others do"),
+            help: "the column to read a declared attribute or dimension from, or 'none'; may be repeated"),
+        Option("sales", "VALUES", help: "comma-separated order statuses that count as sales; all others are excluded"),
         Option(
             "no-sales", "VALUES",
             help:
-                "comma-separated order statuses that do not count as sales; use it for statuses that rfmd does not know"
+                "comma-separated order statuses that do not count as sales; use it for statuses that rfmd does not recognise"
         ),
     ]
 
@@ -88,7 +90,7 @@ package enum OptionTable {
                 Option(
                     "rebuild",
                     help:
-                        "if state cannot be recovered at this start, accept the loss and rebuild it from the records that the inputs still hold; in an upgrade, accept different results and keep the state"
+                        "if the state cannot be recovered at startup, accept the loss and rebuild it from the records still in the input topics; during an upgrade, keep the state even if the new release computes different results"
                 ),
             ]),
         CommandSpec(
@@ -96,7 +98,7 @@ package enum OptionTable {
             details: """
                 'systemctl reload rfmd' runs this command with the daemon's process id. If the new configuration is \
                 rejected, the command prints the reason and exits with 1, and the previous configuration stays active.
-                Without PID, it reloads the daemon and the sender on this machine that use the configuration file.
+                Without PID, it reloads the local daemon and sender that were started with this configuration file.
                 """, options: [config], operands: "[PID]", operandCount: 0...1),
         CommandSpec(
             "status", "show the running daemon's lag, records, snapshots, shards and problems", group: .operations,
@@ -105,28 +107,28 @@ package enum OptionTable {
                 """,
             options: [config, Option("json", help: "print all metrics as one JSON object")]),
         CommandSpec(
-            "top", "show the daemon's status, refreshed every second, until q or Ctrl-C", group: .operations,
+            "top", "show the daemon's status, refreshed every second; press q or Ctrl-C to quit", group: .operations,
             options: [config]),
         CommandSpec(
             "explore", "show a shop's order exports or event files in the cockpit, without Kafka", group: .data,
             details: """
-                Reads the files that 'rfmd import' reads, or NDJSON event files. It fits the rules to them, reconstructs \
-                the past, and serves the cockpit as of the day on which the files end, until Ctrl-C. It writes no file. \
-                At a terminal it prompts for any missing details, such as the currency. Without --config, it \
-                shows any common attributes and dimensions found in the files.
+                Reads the same exports as 'rfmd import', or NDJSON event files. It fits the rules to the data, \
+                reconstructs the shop's history, and serves the cockpit as of the last day in the files, until you \
+                press Ctrl-C. Nothing is written to disk. In a terminal, it prompts for any missing details, such as \
+                the currency. Without --config, it shows any common attributes and dimensions found in the files.
                 """,
             options: [
                 configOption(
-                    defaultText: "none, and the preset adaptive",
-                    help: "use the rules, the time zone, the currency and the input mappings of this configuration"),
+                    defaultText: "none; the 'adaptive' preset is used",
+                    help: "use the rules, time zone, currency and input mappings from this configuration"),
                 listen, input,
             ] + exportOptions, operands: "[FILE...|-]", operandCount: 0...10_000),
         CommandSpec(
             "init", "write a commented configuration for your brokers and your topic", group: .data,
             details: """
                 With --brokers, it reads the topic's latest records, and picks the built-in format that matches them. \
-                Without --brokers, it contacts no broker. Unless FILE is in /etc/rfmd, rfmd will keep its state next \
-                to FILE.
+                Without --brokers, it does not connect to Kafka. Unless FILE is in /etc/rfmd, rfmd will keep its state \
+                next to FILE.
 
                 It never overwrites a file. FILE is rfmd.yaml by default, and '-' is standard output.
                 """,
@@ -135,7 +137,7 @@ package enum OptionTable {
                 Option("topic", "TOPIC", defaultText: "shop.events", help: "the topic with the shop's records"),
                 Option("create-topic", help: "create the topic if it does not exist"),
                 Option("currency", "CODE", defaultText: "taken from the sampled records", help: "the shop's currency"),
-                Option("zone", "NAME", defaultText: "this machine's", help: "the shop's time zone"),
+                Option("zone", "NAME", defaultText: "the system time zone", help: "the shop's time zone"),
                 Option(
                     "export", "FILE",
                     help:
@@ -147,10 +149,10 @@ package enum OptionTable {
             "demo", "run a demo with an embedded broker and simulated shoppers", group: .data,
             details: """
                 Needs only this binary. The embedded broker (librdkafka's mock cluster) has no real transactions, so \
-                the demo shows the data flow but not the exactly-once guarantee. It uses the preset adaptive, makes \
+                the demo shows the data flow but not the exactly-once guarantee. It uses the 'adaptive' preset, runs \
                 the first fit after 60 simulated days (6 s), and refits every 30 days. The last simulated day is \
-                today. On a terminal, or with --stay or --listen, it first prints a link to the cockpit, and serves \
-                the demo shop there until Ctrl-C.
+                today. In a terminal, or with --stay or --listen, it first prints a link to the cockpit, and serves \
+                the demo shop there until you press Ctrl-C.
                 """,
             options: [
                 Option("duration", "TIME", defaultText: "20s", help: "how long to run, such as 20s or 2m"),
@@ -161,7 +163,7 @@ package enum OptionTable {
         CommandSpec(
             "validate", "check a configuration, and show how it maps the first records of an input", group: .data,
             details: """
-                Name the configuration with --config, or as the operand FILE.
+                Specify the configuration file with --config or as the FILE argument.
 
                 With --sample or --topic, it prints the value and JSON path of each field in the first records, or \
                 the reason why a record is skipped or rejected.
@@ -197,8 +199,8 @@ package enum OptionTable {
             "import", "convert a shop's order exports (CSV, TSV, XLSX) to events, and write or send them", group: .data,
             details: """
                 First prints a report: the meaning of each column, the number of orders and customers, and which \
-                rows were left out and why. If the files are ambiguous, the import stops and names the option that \
-                resolves the ambiguity. If FILE is a folder, all tables in it are read. '-' is standard input. \
+                rows were skipped and why. If the files are ambiguous, the import stops and tells you which option \
+                to pass. If FILE is a folder, all tables in it are read. '-' is standard input. \
                 With --customers, FILE may be omitted.
                 """,
             options: [
@@ -208,24 +210,24 @@ package enum OptionTable {
                 Option(
                     "send",
                     help:
-                        "send the events to the topic that the configured rfmd reads. They are backfill, so rfmd emits no events for them. Existing customers are not duplicated"
+                        "send the events to rfmd's input topic. They are marked as backfill, so they trigger no output events. Existing customers are not duplicated"
                 ),
                 Option(
                     "fit",
                     help:
-                        "with --send, first fit the rules to these orders if the rules need a fit and have none"),
-                Option("dry-run", help: "print the report, and write nothing"),
+                        "with --send, first fit the rules to these orders if a fit is needed and none exists yet"),
+                Option("dry-run", help: "print the report without writing anything"),
                 Option(
                     "link",
-                    help: "without a configuration, give a guest's orders to the account with the same email address"),
+                    help: "without a configuration, attribute guest orders to the account with the same email address"),
                 configOption(
                     defaultText: "\(defaultConfig), if it exists",
                     help:
-                        "the configuration file; its time zone and currency apply unless the files or options specify them"
+                        "the configuration file; its time zone and currency apply unless the files or options override them"
                 ),
             ] + exportOptions, operands: "[FILE...|-]", operandCount: 0...10_000),
         CommandSpec(
-            "replay", "run files or live topics through the daemon's decoder and engine, and commit nothing",
+            "replay", "run files or live topics through the daemon's decoder and engine, without committing",
             group: .data,
             details: """
                 Uses a single shard and the event clock. Changes go to standard output. Rejected records go to \
@@ -234,7 +236,8 @@ package enum OptionTable {
                 Files are NDJSON, and a line may start with a key and a tab. '-' is standard input. The files of one \
                 input are read in order. Different inputs, and the partitions of topics, are merged by event time.
 
-                Files need no configuration. Without one, they hold native events in USD, and the preset is adaptive.
+                A configuration is optional for files. Without one, the files must contain native events in USD, and \
+                the 'adaptive' preset is used.
                 """,
             options: [
                 config,
@@ -243,7 +246,7 @@ package enum OptionTable {
                 Option(
                     "topic", "TOPIC", help: "read this topic from its beginning to its current end; may be repeated"),
                 Option(
-                    "mute-backfill", help: "print no changes for records that are marked as backfill, like the daemon"),
+                    "mute-backfill", help: "suppress changes caused by backfill records, as the daemon does"),
                 Option(
                     "state", "FILE",
                     help:
@@ -261,16 +264,17 @@ package enum OptionTable {
                 Runs as a separate, read-only process that follows the daemon without affecting it. It rebuilds the \
                 daemon's state from the snapshots, the journal and the inputs. The page is served at cockpit.listen.
 
-                At a terminal it prints a sign-in link for a browser, and 'rfmd cockpit link' prints a new one. \
-                'rfmd cockpit user NAME' prompts for the password that the user signs in with. Without NAME it lists \
-                the users.
+                In a terminal, it prints a sign-in link to open in a browser. 'rfmd cockpit link' prints a new link. \
+                'rfmd cockpit user NAME' prompts you to set that user's password. Without NAME, it lists the users.
                 """,
             options: [
                 config,
                 Option(
                     "look",
-                    help: "make the user read-only, so they cannot export lists or mark follow-ups as done (for user)"),
-                Option("remove", help: "remove the user, so they can no longer sign in (for user)"),
+                    help:
+                        "make the user read-only, so they cannot export lists or mark follow-ups as done (for 'cockpit user')"
+                ),
+                Option("remove", help: "remove the user, so they can no longer sign in (for 'cockpit user')"),
             ], operands: "[link|user [NAME]]", operandCount: 0...2),
         CommandSpec(
             "deliver", "send events to webhooks, chats and marketing systems", group: .service,
@@ -278,22 +282,23 @@ package enum OptionTable {
                 Without a subcommand, it runs the sender: a separate process that queues the events for each of the \
                 configured destinations, and sends them until SIGTERM. On SIGHUP it reloads the destinations.
 
-                test NAME: send a marked sample event.
+                test NAME: send a sample event, marked as a test.
                 status: show each destination's state and counts.
                 list [NAME]: list the messages that were refused or are in doubt.
                 show NAME NUMBER: print one message in full.
-                retry NAME [NUMBER...|--all]: resume a paused destination, and queue these messages again.
+                retry NAME [NUMBER...|--all]: resume a paused destination, and requeue the given messages.
                 discard NAME NUMBER...|--all: delete messages that were refused or are in doubt.
-                sync NAME: queue every customer's present state as a profile.
+                sync NAME: queue every customer's current state as a profile.
 
                 The subcommands work whether or not the sender is running.
                 """,
             options: [
                 config,
-                Option("all", help: "all refused and in-doubt messages; for list, also those that are waiting"),
+                Option(
+                    "all", help: "select all refused and in-doubt messages; for list, also include waiting messages"),
                 Option("state", "STATE", help: "only messages in this state, such as refused or in_doubt"),
                 Option("since", "TIME", help: "only messages that were queued since this date or RFC 3339 time"),
-                Option("dry-run", help: "report what would change, and change nothing (for retry and discard)"),
+                Option("dry-run", help: "show what would change without changing it (for retry and discard)"),
                 Option("json", help: "print JSON (for status, list and show)"),
             ], operands: "[test|status|list|show|retry|discard|sync [NAME] [NUMBER...]]", operandCount: 0...1_000_000),
         CommandSpec(
@@ -313,23 +318,27 @@ package enum OptionTable {
                 Option(
                     "moved", "DAYS",
                     help: "only customers who changed rung within this period, such as 30d or 2026-01-01..2026-01-31"),
-                Option("on", "LADDER", defaultText: "the first", help: "with --moved, the ladder to look at"),
+                Option(
+                    "on", "LADDER", defaultText: "the first ladder", help: "with --moved, the ladder to check for moves"
+                ),
                 Option(
                     "from", "RUNG",
-                    help: "with --moved, the rung they left; 'none' selects new customers, and 'any' all others"),
+                    help: "with --moved, the rung they left; 'none' selects new customers, and 'any' selects all others"
+                ),
                 Option("to", "RUNG", help: "with --moved, the rung they moved to"),
                 Option("list", "NAME", help: "run the query that is saved under this name in cockpit.lists"),
-                Option("deliver", help: "with --list, deliver the result by mail or to a folder, as configured"),
+                Option("deliver", help: "with --list, deliver the result by email or to a folder, as configured"),
                 Option("count", help: "print only the number of customers"),
                 Option("csv", help: "print CSV for a spreadsheet"),
                 Option(
                     "excel", "comma|point",
-                    help: "write CSV for Excel with this decimal separator; long ids and phone numbers stay text"),
+                    help: "write CSV for Excel with this decimal separator; long ids and phone numbers are kept as text"
+                ),
                 Option("json", help: "print JSON, one object per line"),
                 Option(
                     "offsets",
                     help:
-                        "with --json, export all customers, preceded by the offsets at which a consumer should continue in the event topics"
+                        "with --json, export all customers, preceded by the offsets from which a consumer should resume reading the event topics"
                 ),
                 state,
             ], operands: "[RULE]", operandCount: 0...1),
@@ -340,17 +349,18 @@ package enum OptionTable {
         CommandSpec(
             "whatif", "preview the customer moves and events that a new configuration would cause", group: .customers,
             options: [
-                configOption(defaultText: defaultConfig, help: "the running configuration, to compare NEW.yaml with"),
+                configOption(
+                    defaultText: defaultConfig, help: "the current configuration, which NEW.yaml is compared against"),
                 Option("json", help: "print JSON"), state,
             ], operands: "NEW.yaml", operandCount: 1...1),
         CommandSpec(
-            "fit", "learn the churn model and the tiers' cut points from the shop's own orders", group: .customers,
+            "fit", "fit the churn model and the tiers' cut points to the shop's order history", group: .customers,
             details: """
-                Prints the fit, and the customers it would move. It learns from the given event files, which it \
-                reads like 'rfmd replay', or else from the daemon's state.
+                Prints the fit, and the customers it would move. It trains on the given event files, which it reads \
+                in the same way as 'rfmd replay'. Without files, it trains on the daemon's state.
 
-                If there is no configuration file, the files must hold native events in USD, and the rules are those \
-                of the preset adaptive.
+                If there is no configuration file, the files must contain native events in USD, and the 'adaptive' \
+                preset is used.
                 """,
             options: [
                 config, input,
@@ -359,30 +369,33 @@ package enum OptionTable {
                     help: "with files, ignore all events after this RFC 3339 time, or after the end of this date"),
                 Option(
                     "horizon", "DAYS",
-                    help: "predict orders within this time, such as 90d (default: fit.horizon, or the shop's usual gap)"
+                    help:
+                        "how far ahead to predict, such as 90d (default: fit.horizon, or else derived from the gaps between orders)"
                 ),
                 Option("output", "FILE", letter: "o", help: "write the fit to this file; '-' is standard output"),
                 Option("json", help: "print JSON"), state,
-                Option("apply", help: "fit on the daemon's state, and put the fit into force for the whole group"),
-                Option("from", "FILE", help: "with --apply, put this fit file into force instead"),
-                Option("list", help: "list the fits that were published for the group"),
-                Option("restore", "ID", help: "put an earlier or a held-back fit into force"),
-                Option("scheduled", help: "make the first fit or a refit if one is due; rfmd-fit.timer runs this"),
+                Option(
+                    "apply", help: "compute a fit from the daemon's state, and apply it to the whole consumer group"),
+                Option("from", "FILE", help: "with --apply, apply the fit in this file instead"),
+                Option("list", help: "list the fits that have been published for the consumer group"),
+                Option("restore", "ID", help: "apply an earlier fit, or one that was held back"),
+                Option("scheduled", help: "run the first fit or a refit if one is due; rfmd-fit.timer runs this"),
             ], operands: "[FILE...|-]", operandCount: 0...10_000),
         CommandSpec(
-            "backtest", "check the churn model, the warnings and the ladders on the shop's own past", group: .customers,
+            "backtest", "test the churn model, warnings and ladders against the shop's order history",
+            group: .customers,
             details: """
-                Fits on the events up to the cut, and compares the predictions with the orders that followed. It reads \
-                the given event files, like 'rfmd fit'. Without files, it rebuilds the past from the orders \
-                in the daemon's state, and marks the results that are only estimates.
+                Fits the model to the events up to a cutoff date (--cut), and compares its predictions with the orders \
+                that followed. It reads event files in the same way as 'rfmd fit'. Without files, it reconstructs the \
+                history from the orders in the daemon's state, and marks any results that are only estimates.
                 """,
             options: backtestOptions, operands: "[FILE...|-]", operandCount: 0...10_000),
         CommandSpec(
-            "suggest", "propose ladders by spend percentiles, by K-Means and by a decision tree", group: .customers,
+            "suggest", "suggest ladders based on spend percentiles, K-Means and a decision tree", group: .customers,
             details: """
-                Prints each ladder as configuration to paste, with how well it separated the revenue after the cut \
-                and how stable it was from month to month. It reads the same sources as 'rfmd backtest', and changes \
-                nothing.
+                Prints each ladder as YAML that you can paste into the configuration. It also shows how well the \
+                ladder separated customers by their revenue after the cutoff date (--cut), and how stable it was from \
+                month to month. It reads the same sources as 'rfmd backtest', and changes nothing.
                 """,
             options: backtestOptions, operands: "[FILE...|-]", operandCount: 0...10_000),
         campaigns,
@@ -402,11 +415,11 @@ package enum OptionTable {
                 Option("reason", "NAME", help: "only dead letters with this reason (for list and replay)"),
                 Option("input", "TOPIC", help: "only dead letters from this input (for list and replay)"),
                 Option("all", help: "all dead letters (for replay)"),
-                Option("dry-run", help: "report what would be sent, and send nothing (for replay)"),
+                Option("dry-run", help: "show what would be sent without sending it (for replay)"),
                 Option(
                     "force",
                     help:
-                        "also send superseded dead letters, which may count twice, and those that name an erased id (for replay)"
+                        "also send superseded dead letters, which may be counted twice, and those that refer to an erased id (for replay)"
                 ),
                 Option("value", help: "print only the record's value, byte for byte (for show)"),
                 Option("json", help: "print JSON, one object per line"),
@@ -414,12 +427,12 @@ package enum OptionTable {
         CommandSpec(
             "recount", "delete all state, so that the next start rebuilds it from the inputs", group: .operations,
             details: """
-                Use this after fixing a wrong mapping. Stop every rfmd instance in the group first. It deletes the \
-                group's committed offsets, the journal, the intake's topics and the snapshots. The next start reads \
-                all inputs from the beginning, and emits no events for past records.
+                Use this after fixing a wrong mapping. Stop every rfmd instance in the group first. The command \
+                deletes the group's committed offsets, the journal, the intake's topics and the snapshots. On its next \
+                start, rfmd reads all inputs from the beginning, and emits no events for past records.
 
-                Erased customers stay erased. Merges made by 'rfmd merge' are lost, and it prints the commands that \
-                repeat them.
+                Erased customers stay erased. Merges made by 'rfmd merge' are lost, so rfmd prints the commands \
+                needed to redo them.
                 """,
             options: [
                 config,
@@ -431,19 +444,19 @@ package enum OptionTable {
         CommandSpec(
             "bench", "run benchmarks on this machine", group: .operations,
             details: """
-                Without an operand, it runs every benchmark that can run here. Each result is shown with its ratio to \
-                a limit or a baseline that was measured in the same run.
+                Without arguments, it runs every benchmark that this machine supports. Each result is shown with its \
+                ratio to a limit or a baseline that was measured in the same run.
 
-                engine: decoded events through the engine on one core, and the memory per customer.
-                decode: decoding native records of 200 bytes into events.
-                workers: one complete worker, and two, without a broker.
-                snapshot, restore: the longest pause, the memory and the duration, under load.
+                engine: the engine's throughput of decoded events on one core, and the memory per customer.
+                decode: decoding 200-byte native records into events.
+                workers: the throughput of one and of two complete workers, without a broker.
+                snapshot, restore: the longest pause, memory use and duration under load.
                 deadlines: one timer per customer, all firing at the same time.
                 questions: how long the cockpit takes to query all customers.
                 fit: how long the cockpit takes to compute a fit, compared with a what-if query.
                 deliver: webhooks per second through the queue and the sender, compared with a plain libcurl loop.
                 end-to-end: the whole daemon versus a plain consumer, and the adaptive preset versus four-tier.
-                latency: from a record to its event, compared with a plain copy (needs a broker on this machine).
+                latency: the time from a record to its event, compared with a plain copy (needs a local broker).
                 asked: the same as latency, while a cockpit is queried once a second.
 
                 The last three use the broker at --bootstrap, or start one from KAFKA_HOME.
@@ -453,7 +466,7 @@ package enum OptionTable {
                 Option(
                     "events", "N", defaultText: "4000000",
                     help:
-                        "the number of events after each customer's initial orders; for latency, the number of events to time, for at most 8 seconds"
+                        "the number of events after each customer's initial orders; for latency, the number of events to time, limited to 8 seconds"
                 ),
                 Option("bootstrap", "HOST:PORT", help: "the broker for end-to-end, latency and asked"),
                 Option("rate", "N", defaultText: "40000", help: "events per second, for latency and asked"),
@@ -464,7 +477,8 @@ package enum OptionTable {
             operandCount: 0...11),
         CommandSpec("version", "print the version", group: .other),
         CommandSpec(
-            "help", "list the commands, or explain one", group: .other, operands: "[COMMAND]", operandCount: 0...1),
+            "help", "list the commands, or show help for one", group: .other, operands: "[COMMAND]", operandCount: 0...1
+        ),
         CommandSpec("man", "print the man page in roff format", group: .other),
         CommandSpec(
             "completion", "print a shell completion script", group: .other, operands: "bash|zsh|fish",

@@ -56,7 +56,8 @@ package struct DeferredSecret: Sendable {
         while scalars.last.map(isPadding) == true { scalars.removeLast() }
         if scalars.isEmpty { throw Failure(message: "is empty") }
         if scalars.contains(where: { [.control, .format].contains($0.properties.generalCategory) }) {
-            throw Failure(message: "has a line break or another control character: it must be one line of plain text")
+            throw Failure(
+                message: "contains a line break or another control character: it must be one line of plain text")
         }
         return String(scalars)
     }

@@ -169,8 +169,8 @@ struct MappingReader {
 
     private func identitySources(_ node: YAMLNode, _ name: String, _ section: Section) -> [MappingSettings.Source] {
         let found = sources(node, section.fullKey(name), name, section)
-        let arePaths = found.allSatisfy { if case .at = $0.origin { true } else { false } }
-        if name != "person" && !arePaths {
+        let hasOnlyPaths = found.allSatisfy { if case .at = $0.origin { true } else { false } }
+        if name != "person" && !hasOnlyPaths {
             problems.add(node.location, section.fullKey(name), "expected a path, { at: … } or a list of them")
         }
         return found
@@ -213,7 +213,8 @@ struct MappingReader {
                 guard attributes.location.file == 0, !declared.contains(name) else { continue }
                 problems.add(
                     attributes.locationOfKey(name), attributes.fullKey(name),
-                    "is not declared\(Spelling.hint(name, among: declared)): add it to the top-level key 'attributes'")
+                    "is not declared\(Spelling.hint(name, among: declared)): declare it under the top-level key 'attributes'"
+                )
             }
         }
         for (name, field) in [
@@ -269,7 +270,9 @@ struct MappingReader {
         guard origins.count == 1, var source = origins.first.map(MappingSettings.Source.init) else {
             section.finish()
             if origins.isEmpty { problems.add(node.location, path, MappingReader.expectedSourceMessage) }
-            if origins.count > 1 { problems.add(node.location, path, "use only one of at, value, sum, join and of") }
+            if origins.count > 1 {
+                problems.add(node.location, path, "use only one of the keys 'at', 'value', 'sum', 'join' and 'of'")
+            }
             return nil
         }
         readOptions(&section, field, &source)
@@ -297,7 +300,7 @@ struct MappingReader {
                 digits.finish()
             }
         case "event_id", "customer_id", "order_id", "also", "into":
-            source.isLowercased = section.checked("case") { $0 == "lower" ? nil : "expected lower" } != nil
+            source.isLowercased = section.checked("case") { $0 == "lower" ? nil : "expected 'lower'" } != nil
             source.prefix = section.nonEmpty("prefix")
             source.after =
                 section.checked("after") { $0.utf8.count == 1 ? nil : "expected a single character, such as \"/\"" }?
@@ -306,7 +309,7 @@ struct MappingReader {
             for name in ["counts", "gone", "pending"] where section.node(name) != nil {
                 source.statuses[name] = values(section.items(name), section.fullKey(name), section)
             }
-            source.fallsThrough = section.checked("else") { $0 == "next" ? nil : "expected next" } != nil
+            source.fallsThrough = section.checked("else") { $0 == "next" ? nil : "expected 'next'" } != nil
         case "attribute", "dimension", "action", "feedback":
             if field == "attribute" { source.unit = unit(&section, ["s", "ms", "us", "ns", "d"]) }
             if var words = section.section("values") {

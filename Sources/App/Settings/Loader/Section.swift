@@ -71,8 +71,8 @@ struct Section {
     /// The keys in file order, for sections in which the user chooses the keys.
     var names: [String] { orderedKeys }
 
-    /// The keys that have a value, in file order. A key without a value is reported as a problem. This catches `{ USD:
-    /// 1,08 }`, which YAML reads as `USD: 1` followed by the key `08`.
+    /// The keys that have a value, in file order. A key without a value is reported as a problem. This catches
+    /// `{ USD: 1,08 }`, which YAML reads as `USD: 1` followed by the key `08`.
     var namesWithValue: [String] {
         orderedKeys.filter { name in
             guard case .scalar("", isPlain: true)? = pairs[name]?.value.content else { return true }

@@ -56,10 +56,10 @@ extension SettingsLoader {
         }
         if let type = PortraitSchema.AttributeType(rawValue: text.value) { return type }
         let word = text.value.lowercased()
-        let meant = types.contains(word) ? word : foreignTypes[word]
-        let hint = meant.map { " (did you mean '\($0)'?)" } ?? Spelling.hint(word, among: types)
+        let intendedType = types.contains(word) ? word : foreignTypes[word]
+        let hint = intendedType.map { " (did you mean '\($0)'?)" } ?? Spelling.hint(word, among: types)
         section.problems.add(text.location, text.key, "'\(text.value)' is not one of \(list)\(hint)")
-        return meant.flatMap(PortraitSchema.AttributeType.init)
+        return intendedType.flatMap(PortraitSchema.AttributeType.init)
     }
 
     private static func mergeNames(
@@ -76,7 +76,7 @@ extension SettingsLoader {
             } else if reserved.contains(name.value) {
                 file.problems.add(
                     name.location, name.key,
-                    "the name '\(name.value)' is taken by an event field or a rule keyword: choose another, such as 'order_\(name.value)'"
+                    "the name '\(name.value)' is reserved for an event field or a rule keyword: choose another, such as 'order_\(name.value)'"
                 )
             } else if !seen.insert(name.value).inserted {
                 file.problems.add(name.location, name.key, "'\(name.value)' is already in the list")

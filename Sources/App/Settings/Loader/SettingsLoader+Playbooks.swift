@@ -18,7 +18,7 @@ extension SettingsLoader {
         return items.enumerated().compactMap { index, item in
             var section = Section(item, path: "playbooks[\(index)]", problems: problems)
             guard case .mapping = item.content else { return nil }
-            let name = section.uniqueName(among: &names, "there is already a playbook")
+            let name = section.uniqueName(among: &names, "there is already a playbook named")
             return playbook(&section, name ?? Located("", location: item.location, key: section.fullKey("name")))
         }
     }
@@ -44,8 +44,8 @@ extension SettingsLoader {
         }
         section.finish(advice: [
             "margin": "write measure: { margin: 40% }", "cooldown": "use 'again', as in again: 60d",
-            "quiet": "set it under 'contact', for all playbooks",
-            "at_most": "set it under 'contact', for all playbooks",
+            "quiet": "set it under 'contact', where it applies to all playbooks",
+            "at_most": "set it under 'contact', where it applies to all playbooks",
         ])
         return playbook
     }
@@ -97,7 +97,7 @@ extension SettingsLoader {
         return items.enumerated().compactMap { index, item in
             var section = Section(item, path: "\(key)[\(index)]", problems: problems)
             guard case .mapping = item.content else { return nil }
-            let name = section.uniqueName(among: &names, "the playbook already has an arm")
+            let name = section.uniqueName(among: &names, "the playbook already has an arm named")
             if let name, name.value == Assignment.holdoutName {
                 problems.add(
                     name.location, name.key,
@@ -176,7 +176,9 @@ extension SettingsLoader {
             return nil
         }
         guard (1...day - 60).contains((end - start + day) % day) else {
-            problems.add(text.location, text.key, "the two times must differ, and leave at least one hour a day free")
+            problems.add(
+                text.location, text.key,
+                "the two times must differ, and leave at least one hour a day outside the quiet hours")
             return nil
         }
         return (start, end)

@@ -50,7 +50,7 @@ extension SettingsLoader {
         deliver.listen = section.nonEmpty("listen") ?? deliver.listen
         deliver.cockpitURL = section.checked("cockpit_url") { url in
             url.wholeMatch(of: /https?:\/\/[^\s\/<>|][^\s<>|]*/) == nil
-                ? "expected the URL at which people open the cockpit, such as https://rfm.shop.example" : nil
+                ? "expected the URL that users open to reach the cockpit, such as https://rfm.shop.example" : nil
         }
         section.finish()
         return deliver
@@ -69,11 +69,12 @@ extension SettingsLoader {
                 if name.value.wholeMatch(of: /[A-Za-z0-9_][A-Za-z0-9_-]{0,63}/) == nil {
                     section.problems.add(
                         name.location, name.key,
-                        "expected up to 64 letters, digits, - and _ that do not start with -, such as sales-chat")
+                        "expected up to 64 letters, digits, '-' and '_', not starting with '-', such as sales-chat")
                 } else if let other = names.updateValue(name.value, forKey: name.value.lowercased()) {
                     // The name becomes a file name, and some file systems ignore case.
                     let note = other == name.value ? "" : "; names must differ by more than case"
-                    section.problems.add(name.location, name.key, "there is already a destination '\(other)'\(note)")
+                    section.problems.add(
+                        name.location, name.key, "there is already a destination named '\(other)'\(note)")
                 }
             }
             return destination(&section, name ?? Located("", location: section.location))

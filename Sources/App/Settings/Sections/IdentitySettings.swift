@@ -56,12 +56,12 @@ extension SettingsLoader {
     private static func snapshotProblem(within: Int64, _ snapshots: SnapshotSettings) -> String? {
         let intervals = Int64(snapshots.keep + 4)
         if intervals > 30 {
-            return "cannot be met, because \(snapshots.keep) snapshots hold an erased id for too long: "
+            return "cannot be met, because \(snapshots.keep) snapshots would retain an erased id for too long: "
                 + "lower snapshots.keep to 26 or less"
         }
         if intervals * snapshots.interval <= within { return nil }
         let (needed, allowed) = (intervals * snapshots.interval, within / intervals / 1_000 * 1_000)
-        return "cannot be met, because an erased id may stay for (snapshots.keep + 4) times snapshots.every: "
+        return "cannot be met, because an erased id may be retained for (snapshots.keep + 4) times snapshots.every: "
             + "raise it to \(Duration.text(needed)), or lower snapshots.every to \(Duration.text(allowed))"
     }
 }

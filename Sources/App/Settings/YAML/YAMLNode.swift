@@ -48,6 +48,7 @@ struct YAMLReader {
     }
 
     private var parser = yaml_parser_t()
+    /// The number of nodes and collection ends read so far, which is checked against `Limits.configurationNodes`.
     private var nodeCount = 0
     private let bytes: [UInt8]
     private let source: SourceText
@@ -126,7 +127,7 @@ struct YAMLReader {
         var event = try next()
         defer { yaml_event_delete(&event) }
         guard let node = try node(event, depth: depth) else {
-            throw Failure(location: YAMLReader.location(event.start_mark), message: "a value was expected here")
+            throw Failure(location: YAMLReader.location(event.start_mark), message: "expected a value here")
         }
         return node
     }
@@ -136,7 +137,7 @@ struct YAMLReader {
         let location = YAMLReader.location(event.start_mark)
         nodeCount += 1
         guard nodeCount <= Limits.configurationNodes, depth <= Limits.configurationDepth else {
-            throw Failure(location: location, message: "the file has too many values or nests too deeply")
+            throw Failure(location: location, message: "the file has too many values or is nested too deeply")
         }
         switch event.type {
         case YAML_SCALAR_EVENT: return scalar(event, location)

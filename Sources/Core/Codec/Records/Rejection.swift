@@ -65,7 +65,7 @@ package enum RejectionReason: UInt8, CaseIterable, Sendable {
         case .timeOutOfRange: "the time is before 1900 or after 2199"
         case .tooFarInFuture:
             "occurred_at is more than time.max_future ahead of the record's timestamp, or more than that plus a day ahead of the system clock"
-        case .negativeAmount: "the amount is negative; send returned money as a refund with a positive amount"
+        case .negativeAmount: "the amount is negative; to record a refund, send a refund event with a positive amount"
         case .tooManyDigits:
             "the amount has more decimal places than its currency allows, or is read as cents but is not a whole number"
         case .amountOutOfRange: "the amount is larger than rfmd supports"
@@ -84,7 +84,7 @@ package enum RejectionReason: UInt8, CaseIterable, Sendable {
         case .erasureOff:
             "the record asks to erase a customer, but erasure is not configured: add 'erasure: { within: 30d }', restart, and replay this dead letter"
         case .erasesAlias:
-            "the id was merged into another customer: to erase that whole person, run 'rfmd erase ID' or send \"person\": true"
+            "the id was merged into another customer: to erase the whole person, run 'rfmd erase ID' or send \"person\": true"
         case .limitErasures:
             "the erasure rate exceeded erasure.max_per_hour: check where the requests came from, then replay this dead letter"
         case .limitIDs: "the merged customer would have more ids than identity.max_ids"

@@ -15,6 +15,7 @@ struct SnapshotCursor {
     var copied = OrdinalSet()
     /// The copies that have not been written yet, in buffers of about `copyBufferBytes` each.
     var buffered: [ByteBuffer] = []
+    /// The total size of `buffered`, in bytes.
     var bufferedBytes = 0
 
     static let copyBufferBytes = 256 << 10
@@ -237,7 +238,7 @@ extension Engine {
             restoring = RestoreState(expected: Int(count))
             if hasSweep == 1 {
                 guard let oldRules else {
-                    throw CorruptState(reason: "the previous rules version is needed but not known")
+                    throw CorruptState(reason: "the previous rules version is needed but is not available")
                 }
                 sweep = Sweep(
                     cursor: sweepCursor, clock: sweepClock, oldRules: oldRules, oldNames: RuleNames(oldRules),
@@ -245,7 +246,7 @@ extension Engine {
                     translation: FieldTranslation(from: oldRules, to: rules))
             }
         } catch let error as CorruptState { throw error } catch {
-            throw CorruptState(reason: "the header of the state is cut off")
+            throw CorruptState(reason: "the state header is truncated")
         }
     }
 
@@ -328,7 +329,7 @@ extension Engine {
     }
 
     private static var headerOutOfRange: CorruptState {
-        CorruptState(reason: "the header of the state is out of range")
+        CorruptState(reason: "the state header has a value that is out of range")
     }
 
     private static func invalidCustomer(_ ordinal: Int) -> CorruptState {
@@ -365,6 +366,7 @@ extension Engine {
         /// The encoded customers whose ordinals are far beyond the number placed so far. Rows are allocated for them
         /// only once the state is known to be complete.
         var deferred = ByteBuffer()
+        /// The number of customers in `deferred`.
         var deferredCount = 0
         /// True once all customers have been read.
         var isComplete = false

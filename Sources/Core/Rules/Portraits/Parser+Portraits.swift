@@ -38,7 +38,8 @@ extension Parser {
             guard case .name(let name) = token.kind, name.hasPrefix(Parser.attributePrefix) else { throw misuse }
             let (field, type) = try attribute(name, offset: token.offset)
             if function == "years" && type != .date {
-                throw RuleProblem(offset: token.offset, message: "'years' needs a date, but \(name) is a \(type)")
+                throw RuleProblem(
+                    offset: token.offset, message: "'years' needs a date, but \(name) is a \(type) attribute")
             }
             try advance()
             return function == "has"
@@ -215,7 +216,8 @@ extension Parser {
             of: String(name.dropFirst(Parser.attributePrefix.count)), among: names, "attribute", offset: offset)
         let type = scope.schema.attributes[field].type
         if type == .contact {
-            throw RuleProblem(offset: offset, message: "\(name) is a contact, which rules and queries cannot read")
+            throw RuleProblem(
+                offset: offset, message: "\(name) is a contact attribute, which rules and queries cannot read")
         }
         return (field, type)
     }
