@@ -320,7 +320,7 @@ package final class Ruleset: Sendable {
             guard let last = ladder.rungs.last, last.rule == nil, ladder.rungs.dropLast().allSatisfy({ $0.rule != nil })
             else {
                 throw .shape(
-                    "the ladder '\(ladder.name)' needs at least one rung; every rung but the last must have a rule ('when'), and the last must not"
+                    "the ladder '\(ladder.name)' needs at least one rung; the last rung must have no rule ('when'), and every other rung must have one"
                 )
             }
             if !ladder.hasValidRanks {

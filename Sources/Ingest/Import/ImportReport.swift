@@ -28,12 +28,13 @@ extension Importer {
         for role in ImportChoices.Role.allCases {
             if let column = choices.column(role, in: table) { reasons[column] = "by --\(role.rawValue)" }
         }
-        if let column = columns.salesOptionColumn { reasons[column] = "it has the statuses in --sales" }
+        if let column = columns.salesOptionColumn { reasons[column] = "it contains the statuses listed in --sales" }
         let contacts = contactColumns(parsed)
         func add(_ role: String, _ column: Int?, _ notes: String...) {
             guard let column else { return }
             let example =
-                contacts.contains(column) ? "a contact" : "such as \(table.profiles[column].example.prefix(32))"
+                contacts.contains(column)
+                ? "contact details, not shown" : "such as \(table.profiles[column].example.prefix(32))"
             lines.append(
                 (role, table.columns[column].text, ([example] + notes.filter { !$0.isEmpty }).joined(separator: "; ")))
         }
@@ -49,25 +50,25 @@ extension Importer {
         if columns.orderKey == nil {
             lines.append(("order", "none", "each row is an order: use --order to choose a column of order numbers"))
         }
-        if columns.firstRowOrderID != nil { add("  its rows", columns.orderKey) }
+        if columns.firstRowOrderID != nil { add("  grouped by", columns.orderKey) }
         for (index, column) in columns.customers.enumerated() {
             let name = table.columns[column]
             let isName = table.profiles[column].isTextWithoutDigits && !name.hasAny([.login, .number, .email])
             addWithReason(
-                index == 0 ? "customer" : "  else", column,
+                index == 0 ? "customer" : "  fallback", column,
                 isName ? "two people with the same name count as one customer" : "")
         }
         add("  with", columns.fullName.map { $0.given == columns.customers[0] ? $0.family : $0.given })
-        add("  else", columns.guestName.first, "for guests", "two guests with the same name count as one customer")
+        add("  fallback", columns.guestName.first, "for guests", "two guests with the same name count as one customer")
         add("  with", columns.guestName.dropFirst().first)
         for (index, column) in columns.times.enumerated() {
             let showsDateOrder = parsed.dateOrder != nil && table.profiles[column].isTime
             addWithReason(
-                index == 0 ? "time" : "  else", column,
+                index == 0 ? "time" : "  fallback", column,
                 showsDateOrder ? (parsed.dateOrder == .dayFirst ? "day first" : "month first") : "")
         }
-        add("  its time", columns.timeOfDay)
-        add("  its zone", columns.zone)
+        add("  time of day", columns.timeOfDay)
+        add("  time zone", columns.zone)
         switch columns.amount {
         case .column(let column):
             addWithReason(
@@ -79,15 +80,15 @@ extension Importer {
             addWithReason("amount", price, "times '\(table.columns[quantity].text)', \(rows)")
         case .parts(let plus, let minus):
             for (index, column) in plus.enumerated() { addWithReason(index == 0 ? "amount" : "  plus", column) }
-            for column in minus { add("  less", column) }
+            for column in minus { add("  minus", column) }
         }
         add("  plus", columns.shipping, "once for each order")
         for discount in columns.discounts {
             let isShare = discount.form != .money && discount.form != .moneyPerOrder
-            add("  less", discount.column, isShare ? "a share" : discount.form == .money ? "" : "once for each order")
+            add("  minus", discount.column, isShare ? "a rate" : discount.form == .money ? "" : "once for each order")
         }
-        addWithReason("returned", columns.refunded ?? columns.refundList)
-        add("  left", columns.remaining)
+        addWithReason("refunded", columns.refunded ?? columns.refundList)
+        add("  remaining", columns.remaining)
         addWithReason("currency", columns.currency)
         for column in columns.statuses {
             addWithReason(
@@ -203,9 +204,9 @@ extension Importer {
                     "\(skipped.table.name): no amounts. \(skipped.matchCount.counted("listed order was", "listed orders were")) returned in full\n"
                 continue
             }
-            let contents = skipped.kind == .customers ? "one per customer, and no orders" : "no orders"
+            let contents = skipped.kind == .customers ? "one per customer, with no orders" : "no orders"
             text += "\(skipped.table.name): \(skipped.rows.counted("row")), \(contents). It is left out\n"
-            if skipped.kind == .unclear { text += "  If it does have orders: \(skipped.reason)\n" }
+            if skipped.kind == .unclear { text += "  If it should contain orders, note that \(skipped.reason)\n" }
             if skipped.matchCount == 0 { continue }
             text +=
                 "  It has the numbers of \(skipped.matchCount.counted("customer")) whom the orders identify differently: --customers \(skipped.path.shellQuoted) identifies them by number\n"
@@ -225,7 +226,7 @@ extension Importer {
         let examples = unmatched.sorted().prefix(3).map { "'\($0)'" }.joined(separator: ", ")
         return
             "  \(unmatched.count.counted("customer")) with \(orders.counted("order")) \(isOne ? "is" : "are") not in \(knownCustomers.file), and \(isOne ? "keeps their original id" : "keep their original ids"), such as \(examples).\n"
-            + "    Anyone who has a customer number would become two customers: export all customers again. Guests have no number\n"
+            + "    This is expected for guests, who have no customer number. Anyone else would be counted as two customers: export all customers again\n"
     }
 
     // MARK: Orders
@@ -304,7 +305,7 @@ extension Importer {
         let sales = words.filter { [.sale, .partlyReturned].contains(StatusWords.meaning($0)) }.sorted()
         return
             "\(finalOrders.partlyReturned.count.counted("order was", "orders were")) partly refunded by an unknown amount, as in row \(order.row) of \(parsed.table.name). "
-            + "Export them with a column of refunds, or let them count in full: --sales \(sales.joined(separator: ",").shellQuoted)"
+            + "Export the orders with a refund column, or count them in full by passing --sales \(sales.joined(separator: ",").shellQuoted)"
     }
 
     // MARK: Examples

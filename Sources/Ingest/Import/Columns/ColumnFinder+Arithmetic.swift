@@ -34,15 +34,15 @@ extension ColumnFinder {
         } else if let quantity = columns.quantity {
             guard isUnitPrice(amount, quantity) else { return }
             throw Refusal(
-                "\(table.name): '\(names[amount].text)' is the same for a product whatever the quantity. If it is the unit price: "
-                    + "--amount \(quoted(amount)) --quantity \(quoted(quantity)). If it is the row's total: --amount \(quoted(amount))",
+                "\(table.name): '\(names[amount].text)' has the same value for a product regardless of the quantity. If it is the unit price, pass "
+                    + "--amount \(quoted(amount)) --quantity \(quoted(quantity)). If it is the row's total, pass --amount \(quoted(amount))",
                 asking: [.amount(in: table, total: amount, orPrice: amount, times: quantity)])
         } else if !choices.isDeclaredAbsent(.quantity), let price = price(beside: amount) {
             let (proportionalCount, constantCount) = priceScaling(of: price, with: amount) ?? (0, 0)
             guard proportionalCount != constantCount else {
                 throw Refusal(
-                    "\(table.name): '\(names[amount].text)', such as '\(profiles[amount].example)', may be a quantity. If so: --amount "
-                        + "\(quoted(price)) --quantity \(quoted(amount)). If it is money: --amount \(quoted(amount))",
+                    "\(table.name): '\(names[amount].text)', such as '\(profiles[amount].example)', may be a quantity. If it is, pass --amount "
+                        + "\(quoted(price)) --quantity \(quoted(amount)). If it is an amount of money, pass --amount \(quoted(amount))",
                     asking: [.amount(in: table, total: amount, orPrice: price, times: amount)])
             }
             columns.amount =
@@ -74,8 +74,8 @@ extension ColumnFinder {
             let money = unknown.first(where: { profiles[$0].isMoney && isMostlyLess(amount, than: $0) })
         else { return }
         throw Refusal(
-            "\(table.name): two columns could be the amount, '\(names[amount].text)' by its name and '\(names[money].text)' by its "
-                + "values, such as '\(profiles[money].example)': choose one with --amount \(quoted(amount)) or --amount \(quoted(money))",
+            "\(table.name): two columns could be the amount, '\(names[amount].text)' (judging by its name) and '\(names[money].text)' (judging by its "
+                + "values, such as '\(profiles[money].example)'): choose one with --amount \(quoted(amount)) or --amount \(quoted(money))",
             asking: [.column(.amount, in: table, among: [amount, money])])
     }
 
@@ -205,7 +205,7 @@ extension ColumnFinder {
                     sum.map { $0 + (isSubtracted ? -abs(part ?? 0) : part ?? 0) }
                 }
                 return Formula(
-                    sums: sums, summary: "\(formula.summary) \(isSubtracted ? "less" : "plus") '\(names[part].text)'",
+                    sums: sums, summary: "\(formula.summary) \(isSubtracted ? "minus" : "plus") '\(names[part].text)'",
                     hasAdjustments: true)
             }
         }
@@ -228,23 +228,24 @@ extension ColumnFinder {
         }
         if isConfirmed { return }
         let isPerUnit = name.normalised.split(separator: " ").contains { ["per", "pro", "por", "par"].contains($0) }
-        let count = unknownColumns(given: columns).first {
+        let countColumn = unknownColumns(given: columns).first {
             guard profiles[$0].valueCounts.count > 1, profiles[$0].filledRows * 10 >= profiles[price].filledRows * 9
             else {
                 return false
             }
-            // In a short table, row numbers are small integers too.
+            // Skip a column of distinct values unless it is near the price. It may hold row numbers, which are small
+            // integers too if the table is short.
             if profiles[$0].isMostlyDistinct && abs($0 - price) > 2 { return false }
             let isAdjacent = abs($0 - price) <= 2
             return isCount($0, upTo: isAdjacent ? 200 : 10) && table.parsed.numbers($0).contains(1)
                 && !rises(price, with: $0)
         }
-        guard count != nil && userColumn(for: .amount) == nil || isPerUnit else { return }
-        let advice = count.map { "If '\(names[$0].text)' is the quantity: --quantity \(quoted($0))" }
+        guard countColumn != nil && userColumn(for: .amount) == nil || isPerUnit else { return }
+        let advice = countColumn.map { "If '\(names[$0].text)' is the quantity, pass --quantity \(quoted($0))" }
         throw Refusal(
             "\(table.name): '\(name.text)', such as '\(profiles[price].example)', may be a unit price. "
-                + "\(advice ?? "If a column holds the quantity: --quantity COLUMN"). If each row is a single item: --quantity none",
-            asking: [.column(.quantity, in: table, among: count.map { [$0] })])
+                + "\(advice ?? "If a column holds the quantity, pass --quantity COLUMN"). If each row is a single item, pass --quantity none",
+            asking: [.column(.quantity, in: table, among: countColumn.map { [$0] })])
     }
 
     /// Returns true if the price rises with the count. The price is then a total, such as the price of a whole stay

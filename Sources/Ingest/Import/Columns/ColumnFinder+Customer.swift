@@ -60,7 +60,8 @@ extension ColumnFinder {
                 return 0
             }
             if name.has(.shipping) && !name.hasAny([.email, .customer]) { return 0 }
-            // An account may be the buyer's, a bookkeeping account, or the shop's own.
+            // An account column may name a bookkeeping account or the shop's own account rather than the buyer's. Rule
+            // it out if it appears to do so and either holds email addresses or another column identifies the buyer.
             if ColumnFinder.accountHeaders.contains(name.normalised) {
                 let isLedgerAccount = profile.valueCounts.keys.contains { value in
                     ColumnFinder.ledgerAccountWords.contains(where: value.lowercased().contains)
@@ -81,7 +82,7 @@ extension ColumnFinder {
             let isRare = profile.filledRows * 2 < rowsWithName ?? 0
             if name.has(.email) { return profile.isEmail ? (isRare ? 20 : name.has(.customer) ? 48 : 45) : 0 }
             if name.has(.incidental) { return 0 }
-            // Shopify normalises `Phone`, but exports `Billing Phone` as it was typed.
+            // Prefer a plain `Phone` column. Shopify normalises it, but exports `Billing Phone` as it was typed.
             if name.has(.phone) { return isRare ? 18 : name.normalised == "phone" ? 34 : name.has(.customer) ? 32 : 30 }
             if name.has(.login) { return 60 }
             if name.has(.name) {
@@ -90,7 +91,7 @@ extension ColumnFinder {
                 return isPerson && (profile.isTextWithoutDigits || profile.isFreeText) ? 5 : 0
             }
             if name.has(.company) && !name.has(.customer) {
-                // In a shop's own export, every row has the shop's company number.
+                // A company column with a single value scores lowest, because it probably identifies the shop itself.
                 return profile.valueCounts.count == 1 && profile.filledRows > 1 ? 2 : name.has(.number) ? 28 : 14
             }
             guard name.has(.customer) else { return 0 }

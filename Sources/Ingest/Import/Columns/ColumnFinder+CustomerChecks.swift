@@ -9,9 +9,9 @@ extension ColumnFinder {
                 "\(table.name): the customer column is unclear: \(reason). Choose one with --buyer \(buyerArgument(selected).shellQuoted) or --buyer \(buyerArgument(rival).shellQuoted)",
                 asking: [buyerQuestion(preferring: [selected, rival])])
         }
-        if let reason = reasonToDoubt(of: selected, columns) {
+        if let reason = reasonToDoubt(selected, columns) {
             throw Refusal(
-                "\(table.name): the customer column is unclear: '\(names[selected].text)', such as '\(profiles[selected].example)', \(reason). If it names the customer: "
+                "\(table.name): the customer column is unclear: '\(names[selected].text)', such as '\(profiles[selected].example)', \(reason). If it does identify the customer, pass "
                     + "--buyer \(quoted(selected))",
                 asking: [buyerQuestion(preferring: [selected])])
         }
@@ -46,23 +46,27 @@ extension ColumnFinder {
         {
             return (
                 rival,
-                "'\(selectedName)' has no customer for \(count) of \(orderCount) orders, but '\(names[rival].text)' has one"
+                "'\(selectedName)' does not identify the customer in \(count) of \(orderCount) orders, but '\(names[rival].text)' does"
             )
         }
         if let key = columns.orderKey, let other = columns.customers.dropFirst().first,
             occursWithSeveralValues(key, of: selected),
             isDetermined(other, by: key), profiles[other].filledRows == profiles[other].rows
         {
-            return (other, "the rows of an order have the same '\(names[other].text)' but differ in '\(selectedName)'")
+            return (
+                other,
+                "the rows of an order have the same '\(names[other].text)' but different values in '\(selectedName)'"
+            )
         }
-        if let rival = equallyLikely(to: selected, beside: columns) {
+        if let rival = equallyLikelyColumn(to: selected, beside: columns) {
             return (
                 rival, "'\(selectedName)' and '\(names[rival].text)' disagree on which rows belong to the same customer"
             )
         }
         for rival in rivals where !names[rival].has(.otherParty) && names[rival].hasAny([.customer, .company]) {
             let isCustomer = names[rival].has(.customer)
-            // A column such as `Fee paid by the customer` is numeric too, but has few distinct values.
+            // The choice is weak if its name does not refer to the customer, or if it is a vaguely named numeric
+            // column such as `Fee paid by the customer`. A rival with more distinct values then challenges it.
             let isWeak =
                 !names[selected].hasAny([.customer, .email, .phone, .login])
                 || isVague(selected) && !names[selected].has(.number) && profiles[selected].isAmount
@@ -72,7 +76,8 @@ extension ColumnFinder {
             {
                 return (rival, "'\(names[rival].text)' distinguishes more customers than '\(selectedName)'")
             }
-            // An account may have several contacts who place orders.
+            // A vaguely named column is in doubt if the rival groups the rows differently. For example, one account
+            // may have several contacts who place orders.
             if isVague(selected), names[selected].has(.customer),
                 !isCustomer || !isGenericParty(rival) || profiles[selected].valueCounts.count == 1,
                 occursWithSeveralValues(selected, of: rival)
@@ -89,7 +94,7 @@ extension ColumnFinder {
 
     /// Returns a column that groups the rows differently from `selected`, although its name indicates the customer at
     /// least as clearly.
-    private func equallyLikely(to selected: Int, beside columns: Columns) -> Int? {
+    private func equallyLikelyColumn(to selected: Int, beside columns: Columns) -> Int? {
         let isQualified = names[selected].hasUnknownWord && !names[selected].has(.name) && isGenericParty(selected)
         return names.indices.first { other in
             guard other != selected, profiles[other].isMostlyFilled, !names[other].hasAny([.otherParty, .shipping])
@@ -105,7 +110,7 @@ extension ColumnFinder {
     }
 
     /// Returns a reason to suspect that the column does not identify customers at all, or nil if there is none.
-    private func reasonToDoubt(of selected: Int, _ columns: Columns) -> String? {
+    private func reasonToDoubt(_ selected: Int, _ columns: Columns) -> String? {
         if isVague(selected), profiles[selected].valueCounts.count == 1, profiles[selected].filledRows >= 5 {
             return "is the same in every row"
         }
@@ -115,7 +120,7 @@ extension ColumnFinder {
             profiles[price].valueCounts.count > 1,
             isDetermined(price, by: selected)
         else { return nil }
-        return "may be the product, because each value has its own price"
+        return "may be the product, because each value always has the same price"
     }
 
     /// Finds the best fallback for orders that have no customer in the chosen columns. Returns the column in `rivals`
@@ -188,7 +193,7 @@ extension ColumnFinder {
         let unknown = mostlyFilled.filter {
             names[$0].concepts.subtracting(.name).isEmpty && profiles[$0].isMultiWordName && !known.contains($0)
         }
-        // A customer id repeats, because some customers order again.
+        // Suggest only id columns whose values repeat, because some customers order more than once.
         let numbers = mostlyFilled.filter {
             names[$0].concepts == .number && !profiles[$0].isMostlyDistinct && profiles[$0].valueCounts.count > 1
         }

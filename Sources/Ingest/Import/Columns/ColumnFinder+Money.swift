@@ -108,8 +108,8 @@ extension ColumnFinder {
                 continue
             }
             throw Refusal(
-                "\(table.name): two columns could be the amount, '\(names[first].text)' and '\(names[other].text)', and they "
-                    + "differ, as in '\(row[first])' and '\(row[other])': choose one with --amount \(quoted(first)) "
+                "\(table.name): two columns could be the amount, '\(names[first].text)' and '\(names[other].text)', and their values "
+                    + "differ ('\(row[first])' and '\(row[other])' in the same row): choose one with --amount \(quoted(first)) "
                     + "or --amount \(quoted(other))",
                 asking: [.column(.amount, in: table, among: candidates)])
         }

@@ -45,16 +45,17 @@ extension ColumnFinder {
             grouping.otherCustomers >= 2 && grouping.otherCustomers > grouping.conflicting - grouping.otherCustomers
         let orders = Dictionary(grouping: table.sample) { $0[key] }.values
         columns.hasOneRowPerOrder = orders.allSatisfy { rows in rows.allSatisfy { $0 == rows[0] } }
-        let areRowsPayments = names.indices.contains {
+        let rowsArePayments = names.indices.contains {
             $0 != key && names[$0].hasAll([.paid, .number]) && profiles[$0].isMostlyDistinct
                 && profiles[$0].filledRows == profiles[$0].rows
         }
-        // An occasional row without a number is more likely an opening balance than an order.
+        // A row without a number counts as an order only if the rows are payments or many of them lack a number. An
+        // occasional row without one is more likely to be an opening balance.
         columns.isNumberOptional =
             !names[key].has(.order)
-            && (areRowsPayments || !names[key].has(.invoice) && profiles[key].filledRows * 5 < profiles[key].rows * 4)
+            && (rowsArePayments || !names[key].has(.invoice) && profiles[key].filledRows * 5 < profiles[key].rows * 4)
         columns.rowsAreInstalments =
-            areRowsPayments && names[time].has(.paid) && grouping.conflicting > grouping.matching
+            rowsArePayments && names[time].has(.paid) && grouping.conflicting > grouping.matching
             && !names[columns.amounts[0]].hasAny([.total, .order, .invoice])
     }
 
@@ -99,7 +100,9 @@ extension ColumnFinder {
                 !profile.valueCounts.keys.contains(where: { profile.isAmount && $0.contains { ".,-".contains($0) } })
             else { return false }
             let grouping = visits.grouped(by: column)
-            // If no customer orders twice, a postcode groups the rows equally well.
+            // Unless it is the first column, it must also have different values for the same customer. Otherwise it
+            // may be a customer attribute such as a postcode, which groups the rows equally well if no one orders
+            // twice.
             return grouping.identifiesVisits
                 && (grouping.laterVisitsWithNewValue + grouping.newValuesWithinVisit > 0 || column == 0)
         }
@@ -112,7 +115,7 @@ extension ColumnFinder {
         }
         throw Refusal(
             "\(table.name): several rows have the same customer, day and '\(names[first].text)', such as '\(profiles[first].example)'. "
-                + "If that is the order number: --order \(quoted(first)). If each row is an order: --order none",
+                + "If that column is the order number, pass --order \(quoted(first)). If each row is a separate order, pass --order none",
             asking: [.column(.order, in: table, among: [first])])
     }
 
@@ -133,14 +136,14 @@ extension ColumnFinder {
         ]
         if ColumnFinder.orderCountHeaders.contains(name.normalised) && profile.isAmount { return 0 }
         if name.hasAny(excludedConcepts) || !name.has(.number) && (name.has(.time) || profile.isMoney) { return 0 }
-        // For example, `Invoice approved by`.
+        // A name that ends in "by", such as `Invoice approved by`, refers to a person and not to an order.
         if name.normalised.hasSuffix(" by") { return 0 }
         let isDocument = ColumnFinder.documentWords.contains(where: name.normalised.contains)
         if name.has(.amount) && !name.has(.number) && !isDocument { return 0 }
         if profile.isAmount && ["bruta", "bruto", "neta", "neto", "net"].contains(where: name.normalised.hasSuffix) {
             return 0
         }
-        // A fee can be negative, but an order number cannot.
+        // A column with negative numbers holds amounts such as fees. An order number is never negative.
         if profile.isAmount && profile.valueCounts.keys.contains(where: { $0.hasPrefix("-") }) { return 0 }
         var score = name.has(.order) ? 50 : name.has(.transaction) ? 35 : name.has(.invoice) ? 30 : 0
         if score > 0 && name.has(.paid) { score -= 10 }
@@ -151,9 +154,9 @@ extension ColumnFinder {
         // "Orden" may mean a rank or the buyer's own reference, but it is still a better candidate than a house number.
         if score == 10 && name.normalised.hasSuffix("orden") { score = 15 }
         // A column of words rather than numbers holds the title of a deal or the name of the other party.
-        let isWords =
+        let holdsText =
             profile.isMultiWordName || profile.isFreeText || profile.isTextWithoutDigits && !profile.isUppercaseCode
-        return isWords || name.has(.company) && !name.has(.number) || name.has(.name) && name.normalised != "name"
+        return holdsText || name.has(.company) && !name.has(.number) || name.has(.name) && name.normalised != "name"
             ? 0 : score
     }
 

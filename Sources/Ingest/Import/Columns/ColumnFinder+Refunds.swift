@@ -62,13 +62,13 @@ extension ColumnFinder {
                 })
             {
                 columns.refunded = column
-                columns.reasons[column] = "it has an amount exactly where the status reports a refund"
+                columns.reasons[column] = "it has an amount in exactly the rows whose status indicates a refund"
                 return
             }
             guard let row = rows.first(where: { refundAmounts[$0] == totals[$0] }) else { continue }
             throw Refusal(
-                "\(table.name): '\(names[column].text)' has an amount for some orders, and it equals the order total in row "
-                    + "\(table.sampleRowNumbers[row]). If it is the refunded amount: --refunded \(quoted(column)). If not: --refunded none",
+                "\(table.name): '\(names[column].text)' has an amount for only some orders, and that amount equals the order total in row "
+                    + "\(table.sampleRowNumbers[row]). If it is the refunded amount, pass --refunded \(quoted(column)). Otherwise, pass --refunded none",
                 asking: [.column(.refunded, in: table, among: [column])])
         }
     }

@@ -6,10 +6,11 @@ extension ColumnFinder {
         if !choices.saleStatuses.isEmpty {
             // The user listed the statuses with `--sales`, so use the column that contains them.
             let wanted = Set(choices.saleStatuses.map(ColumnName.normalised))
-            let matching = names.indices.filter { column in
+            let columnsWithSales = names.indices.filter { column in
                 profiles[column].valueCounts.keys.contains { wanted.contains(ColumnName.normalised($0)) }
             }
-            guard let chosen = matching.first(where: { names[$0].has(.status) }) ?? matching.first else {
+            guard let chosen = columnsWithSales.first(where: { names[$0].has(.status) }) ?? columnsWithSales.first
+            else {
                 throw Refusal("\(table.name): --sales: no column has the value '\(choices.saleStatuses[0])'")
             }
             (columns.statuses, columns.salesOptionColumn) = ([chosen], chosen)
@@ -22,10 +23,10 @@ extension ColumnFinder {
             profiles[$0].isTime || isCheckbox($0, StatusWords.isCancelled)
         }
         // The `--no-sales` values may be in any column, whatever its name.
-        let matchingNonSales = names.indices.filter { column in
+        let columnsWithNonSales = names.indices.filter { column in
             profiles[column].valueCounts.keys.contains { nonSales.contains(ColumnName.normalised($0)) }
         }
-        let nonSalesColumn = matchingNonSales.contains { names[$0].has(.status) } ? nil : matchingNonSales.first
+        let nonSalesColumn = columnsWithNonSales.contains { names[$0].has(.status) } ? nil : columnsWithNonSales.first
         for column in names.indices where column != columns.salesOptionColumn && !profiles[column].isTime {
             if isDeliveryStatus(column) {
                 addDeliveryStatus(column, &columns)
@@ -33,7 +34,7 @@ extension ColumnFinder {
             }
             if column == nonSalesColumn, columns.salesOptionColumn == nil {
                 columns.statuses.append(column)
-                columns.reasons[column] = "it has the statuses in --no-sales"
+                columns.reasons[column] = "it contains the statuses listed in --no-sales"
                 continue
             }
             if names[column].hasAny([.shipping, .otherParty, .incidental, .customer, .tax]) { continue }
@@ -120,7 +121,7 @@ extension ColumnFinder {
     private func isNamedLikeStatus(_ column: Int, hasKnownWords: Bool) -> Bool {
         let name = names[column]
         if name.normalised.contains("status") || name.hasAll([.status, .paid]) { return true }
-        // The column is used for free-text notes.
+        // A column with many distinct phrases holds free-text notes, not statuses.
         if profiles[column].isFreeText && profiles[column].isMostlyDistinct && profiles[column].valueCounts.count > 5 {
             return false
         }
@@ -183,6 +184,7 @@ extension ColumnFinder {
             names[column], profiles[column].valueCounts.keys.filter { !ColumnName.normalised($0).hasPrefix("new") }
         )
         guard words.count <= ColumnFinder.maxStatuses, !name.has(.item) else { return false }
+        // A type column counts only if it lists document types and is not about the payment, because a value such as
         // `Transfer` can also be a payment method.
         if isTypeColumn(column) {
             return !name.has(.paid) && words.contains(where: StatusWords.isDocumentType)

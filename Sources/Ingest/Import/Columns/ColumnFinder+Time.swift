@@ -24,8 +24,8 @@ extension ColumnFinder {
         let (time, scores) = (columns.times[0], timeScores)
         if !names[time].has(.time), names[time].hasAny([.quantity, .price, .total, .email]) {
             throw Refusal(
-                "\(table.name): '\(names[time].text)' has dates, such as '\(profiles[time].example)': do the headers in row \(table.headerRow) line up with "
-                    + "their columns? If it is the order date: --time \(quoted(time))",
+                "\(table.name): '\(names[time].text)' unexpectedly contains dates, such as '\(profiles[time].example)'. Check that the headers in row \(table.headerRow) line up with "
+                    + "their columns. If it is the order date, pass --time \(quoted(time))",
                 asking: [.column(.time, in: table)])
         }
         let isGenericDate =
@@ -38,7 +38,7 @@ extension ColumnFinder {
             guard !names[other].hasAny([.laterEvent, .paid, .signUp, .customer, .item]) else { continue }
             var alternative = columns
             alternative.times = [other]
-            // A sign-up date is the same on all of a customer's rows.
+            // The chosen column is suspect if it is the same on all of a customer's rows, as a sign-up date is.
             let isPerCustomer =
                 Visits(table, alternative).grouped(by: time).isPerCustomer
                 && visits.grouped(by: other).laterVisitsWithNewValue == 0
@@ -75,7 +75,8 @@ extension ColumnFinder {
         }
         let hasOrders = names.contains { $0.has(.order) }
         return zip(names, profiles).map { name, profile in
-            // Prices, such as `Compare at price`, may fall in the range of spreadsheet serial dates.
+            // Numbers count as spreadsheet serial dates only if the name indicates a time and not a price. Prices, such
+            // as `Compare at price`, may fall in the same range.
             let isSerial = profile.isSerialTime && name.has(.time) && !name.hasAny([.zone, .price, .total])
             guard profile.isTime || isSerial, !name.has(.dueOrBirthDate) else { return 0 }
             if name.has(.laterEvent) { return name.has(.created) ? 30 : 5 }

@@ -64,7 +64,7 @@ struct ColumnFinder {
             let all = names.map(\.text).filter { !$0.isEmpty }.prefix(40).joined(separator: ", ")
             return .none(
                 nonOrderKind(key, customers),
-                "no column was found for \(missing.joined(separator: ", nor for ")). The headers in row \(table.headerRow) are \(all)",
+                "no column was found for \(missing.joined(separator: " or for ")). The headers in row \(table.headerRow) are \(all)",
                 questions
             )
         }
@@ -199,8 +199,8 @@ struct ColumnFinder {
         if key.map({ names[$0].hasAny([.order, .invoice, .transaction]) }) == true { return nil }
         if let time = times.first, names[time].has(.signUp) {
             return
-                "it has one row per customer rather than per order: '\(names[time].text)' is the sign-up date. Use the orders "
-                + "export of the same shop"
+                "it has one row per customer rather than per order: '\(names[time].text)' is the sign-up date. Import the shop's "
+                + "orders export instead"
         }
         let lifetimeColumns = zip(names, profiles).filter {
             $0.has(.lifetime) || ColumnFinder.orderCountHeaders.contains($0.normalised) && $1.isAmount
@@ -215,7 +215,7 @@ struct ColumnFinder {
         }
         return
             "it has one row per customer rather than per order: the values in \(lifetimeColumns.joined(separator: " and ")) are lifetime totals "
-            + "without dates. Use the orders export of the same shop"
+            + "without dates. Import the shop's orders export instead"
     }
 
     private func nonOrderKind(_ key: Int?, _ customers: [Int]) -> NonOrderKind {

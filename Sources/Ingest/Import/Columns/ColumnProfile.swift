@@ -3,19 +3,26 @@ import Model
 
 /// Counts how many values of each kind a column has in the sample.
 struct ColumnProfile {
+    /// The number of rows in the sample, including those in which this column is empty.
     private(set) var rows = 0
+    /// The number of rows that have a value.
     private(set) var filledRows = 0
+    /// The number of values that are a date, with or without a time of day.
     private(set) var times = 0
     /// The count of numbers that may be spreadsheet serial dates or Unix timestamps.
     private(set) var serialTimes = 0
     /// The number of values that are a time of day without a date.
     private(set) var timesOfDay = 0
+    /// The number of values that are numbers.
     private(set) var amounts = 0
+    /// The number of rows that have a non-zero number.
     private(set) var nonzeroRows = 0
     /// The number of amounts that have non-zero cents or are `0.00`. A value such as `17.00` does not count, because a
     /// spreadsheet may format any number that way.
     private(set) var amountsWithCents = 0
+    /// The number of values that look like email addresses.
     private(set) var emails = 0
+    /// The number of three-letter currency codes.
     private(set) var currencies = 0
     /// The number of currency codes, symbols and names, such as `EUR`, `€` and `Euro`.
     private(set) var currencyWords = 0
@@ -33,6 +40,7 @@ struct ColumnProfile {
     private(set) var masked = 0
     /// The number of values that equal the previous value.
     private(set) var repeated = 0
+    /// The first non-empty value.
     private(set) var example = ""
     /// The number of rows for each distinct value, for up to `maxDistinctValues` values.
     private(set) var valueCounts: [String: Int] = [:]

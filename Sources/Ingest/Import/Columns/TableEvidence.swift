@@ -53,8 +53,8 @@ struct TableEvidence {
     private func truncationRefusal(_ column: Int, _ example: (text: String, row: Int)) -> Refusal {
         Refusal(
             "\(table.name): a spreadsheet truncated the numbers in '\(table.columns[column].text)', such as '\(example.text)' in row "
-                + "\(example.row): different numbers now look the same, and the lost digits cannot be recovered. In the original, save the column "
-                + "as text, or export again and import that file without opening it in a spreadsheet. If another column has intact numbers: "
+                + "\(example.row): different numbers now look the same, and the lost digits cannot be recovered. In the original file, save the column "
+                + "as text, or export again and import that file without opening it in a spreadsheet. If another column has intact numbers, pass "
                 + (columns.customers.contains(column) ? "--buyer COLUMN" : "--order COLUMN"),
             asking: [
                 .column(
@@ -67,9 +67,9 @@ struct TableEvidence {
     func dateOrder(_ choices: ImportChoices) throws(Refusal) -> DateOrder? {
         if table.format == "XLSX", choices.dateOrder == nil, let (text, row, column) = dates.unconvertedDate {
             throw Refusal(
-                "\(table.name): a spreadsheet swapped days and months in '\(table.columns[column].text)': the values that are valid when swapped became "
-                    + "dates, and '\(text)' in row \(row) remained text. Export again and import that file without opening it in a spreadsheet. If "
-                    + "the dates are correct after all, confirm it with --dates dmy or --dates mdy",
+                "\(table.name): a spreadsheet swapped days and months in '\(table.columns[column].text)': it converted the values that are still valid when swapped into "
+                    + "dates, but left '\(text)' in row \(row) as text. Export again and import that file without opening it in a spreadsheet. If "
+                    + "the dates are correct after all, pass --dates dmy or --dates mdy",
                 asking: [
                     .values(
                         "dates",
@@ -82,8 +82,8 @@ struct TableEvidence {
         if CellTime.isDotted(ambiguous.text) { return .dayFirst }
         let name = table.columns[ambiguous.column].text
         throw Refusal(
-            "\(table.name): days and months cannot be told apart in '\(name)': '\(ambiguous.text)' in row \(ambiguous.row) can be read both "
-                + "ways, and no other date settles it. Say which comes first: --dates dmy (the day) or --dates mdy (the month)",
+            "\(table.name): the date format in '\(name)' is ambiguous: '\(ambiguous.text)' in row \(ambiguous.row) could be day first or "
+                + "month first, and the other dates do not show which. Pass --dates dmy (day first) or --dates mdy (month first)",
             asking: [.values("dates", "Which comes first in dates such as \(ambiguous.text)?", Question.dateOrders)])
     }
 
@@ -102,7 +102,7 @@ struct TableEvidence {
             } else if let ambiguous = evidence.ambiguous {
                 throw Refusal(
                     "\(table.name): '\(ambiguous.text)' in '\(table.columns[column].text)', row \(ambiguous.row), may have a thousands separator or "
-                        + "a decimal separator, and no other amount settles it. Specify the decimal separator: --decimal , or --decimal .",
+                        + "a decimal separator, and the other amounts do not show which. Specify the decimal separator with --decimal , or --decimal .",
                     asking: [
                         .values(
                             "decimal", "Which is the decimal separator in amounts such as \(ambiguous.text)?",
@@ -132,7 +132,9 @@ struct TableEvidence {
 /// Determines from all dates in a table whether the day or the month comes first.
 struct DateOrderEvidence {
     private(set) var ambiguous: (text: String, row: Int, column: Int)?
+    /// The number of dates that are valid only if the day comes first.
     private var onlyDayFirst = 0
+    /// The number of dates that are valid only if the month comes first.
     private var onlyMonthFirst = 0
     /// A sample of rows, each with its order number and both interpretations of its date.
     private var days: [(dayFirst: Int64, monthFirst: Int64, number: Int64)] = []
@@ -208,6 +210,7 @@ struct TruncationDetector {
     let column: Int
     private var scientific: (text: String, row: Int)?
     private var zeros: (text: String, row: Int)?
+    /// The total number of digits after the 15th, in the numbers where all of those digits are zero.
     private var zeroCount = 0
     private var isIntact = false
 

@@ -45,14 +45,14 @@ enum TableFinder {
             Array("[{".utf8),
             "JSON, not a table: rfmd replay and the intake can read it with a mapping (docs/mapping.md)"
         ),
-        (Array("<".utf8), "a web page, whatever its file extension: open it in a spreadsheet and save it as XLSX"),
+        (Array("<".utf8), "a web page, regardless of its file extension: open it in a spreadsheet and save it as XLSX"),
     ]
 
     /// Unsupported formats that are zip archives, each recognised by one of its entries.
     private static let unsupportedZipFormats: [(part: String, advice: String)] = [
         ("content.xml", "a LibreOffice spreadsheet (.ods): open it in LibreOffice and save it as XLSX or CSV"),
         ("Document.iwa", "an Apple Numbers spreadsheet: open it in Numbers and export it as XLSX or CSV"),
-        ("word/document.xml", "a text document: save its table as XLSX or CSV"),
+        ("word/document.xml", "a Word document: save its table as XLSX or CSV"),
     ]
 
     private static func delimitedContents(_ file: any ImportFile, name: String, _ mayListCustomers: Bool)

@@ -69,7 +69,7 @@ final class ZipEntry: ImportFile {
         file = zip_fopen(archive.archive, name, zip_flags_t(ZIP_FL_NOCASE))
         if file == nil {
             throw Refusal(
-                "\(archive.fileName): '\(name)' in the archive cannot be unpacked: \(String(cString: zip_strerror(archive.archive))). Save it without a password"
+                "\(archive.fileName): '\(name)' in the archive cannot be unpacked: \(String(cString: zip_strerror(archive.archive))). If it is password-protected, save it without a password"
             )
         }
     }
