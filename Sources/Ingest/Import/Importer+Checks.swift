@@ -14,13 +14,14 @@ extension Importer {
             {
                 throw Refusal(
                     "\(name): \(unreadable.rows) of \(unreadable.checkedRows) rows cannot be read, such as '\(cell.text)' in "
-                        + "'\(parsed.table.columns[cell.column].text)', row \(cell.row). Correct these cells, or export again. If it is "
+                        + "'\(parsed.table.columns[cell.column].text)', row \(cell.row). Correct these cells, or export again. If that is "
                         + "the wrong column, choose another one with --amount COLUMN or --time COLUMN",
                     asking: [.column(parsed.columns.times.contains(cell.column) ? .time : .amount, in: parsed.table)])
             }
-            if let share = majority(leftOutAs: [.noAmount, .noTime], index, atLeast: 2) {
+            if let share = describeMajority(leftOutAs: [.noAmount, .noTime], index, atLeast: 2) {
                 throw Refusal(
-                    "\(name): \(share). \(chosenColumns(parsed)): fill them in, or choose others with --amount COLUMN and --time COLUMN",
+                    "\(name): \(share). \(describeChosenColumns(parsed)). Fill in the missing values, or choose other "
+                        + "columns with --amount COLUMN and --time COLUMN",
                     asking: [.column(.amount, in: parsed.table), .column(.time, in: parsed.table)])
             }
         }
@@ -30,19 +31,21 @@ extension Importer {
     /// wrong columns were detected. The check is skipped if the user chose the amount or the time column.
     func refuseIfMostlyRefunds() throws(Refusal) {
         guard choices.columns[.amount] ?? choices.columns[.time] == nil else { return }
-        let counted = Set(finalOrders.orders.lazy.map { Int(self.ledger.orders[Int($0.ledgerIndex)].table) })
-        for (index, parsed) in tables.enumerated() where counted.contains(index) {
-            guard let share = majority(leftOutAs: [.orphanRefund, .excessRefund], index, atLeast: 10) else { continue }
+        let tablesWithOrders = Set(finalOrders.orders.lazy.map { Int(self.ledger.orders[Int($0.ledgerIndex)].table) })
+        for (index, parsed) in tables.enumerated() where tablesWithOrders.contains(index) {
+            guard let share = describeMajority(leftOutAs: [.orphanRefund, .excessRefund], index, atLeast: 10) else {
+                continue
+            }
             throw Refusal(
-                "\(parsed.table.name): \(share). \(chosenColumns(parsed)): choose the right columns, or confirm these, with "
-                    + "--amount COLUMN and --time COLUMN",
+                "\(parsed.table.name): \(share). \(describeChosenColumns(parsed)). Pass --amount COLUMN and --time COLUMN "
+                    + "to confirm these columns or to choose different ones",
                 asking: [.column(.amount, in: parsed.table), .column(.time, in: parsed.table)])
         }
     }
 
     /// Describes the rows that are left out for the given reasons. Returns a description only if those rows make up
     /// most of the table.
-    private func majority(leftOutAs reasons: [ExclusionReason], _ index: Int, atLeast minimum: Int) -> String? {
+    private func describeMajority(leftOutAs reasons: [ExclusionReason], _ index: Int, atLeast minimum: Int) -> String? {
         let exclusions = reasons.map { (reason: $0, exclusion: ledger.reconciliation.exclusion($0, table: index)) }
         let count = exclusions.reduce(0) { $0 + $1.exclusion.tally.rows }
         // If a sheet was split into several tables, their excluded rows are all recorded under the first table's index.
@@ -57,7 +60,7 @@ extension Importer {
         return "\(count) of \(rows) rows would be left out, such as row \(row): \(first.reason.rawValue)"
     }
 
-    private func chosenColumns(_ parsed: ParsedTable) -> String {
+    private func describeChosenColumns(_ parsed: ParsedTable) -> String {
         let (names, columns) = (parsed.table.columns, parsed.columns)
         return
             "'\(names[columns.amounts[0]].text)' was read as the amount, and '\(names[columns.times[0]].text)' as the time"
@@ -71,8 +74,8 @@ extension Importer {
         let parsed = tables[Int(found.table)]
         let column = parsed.columns.amounts.first.map { parsed.table.columns[$0].text } ?? ""
         throw Refusal(
-            "\(parsed.table.name): the amounts in '\(column)' have no currency, as in row \(found.row): add "
-                + "--currency, such as --currency EUR",
+            "\(parsed.table.name): the amounts in '\(column)' have no currency (see row \(found.row)): specify one "
+                + "with --currency, such as --currency EUR",
             asking: [.currency()])
     }
 }

@@ -41,6 +41,7 @@ struct SkippedTable {
     /// For a customer table, the number of imported customers whose customer id it contains. For a returns table, the
     /// number of orders that it matches.
     var matchCount = 0
+    /// The number of rows in the table.
     var rows = 0
 }
 
@@ -168,18 +169,18 @@ package final class Importer {
     private func unusableCustomerExportRefusal(_ file: String, hasOrders: Bool) -> Refusal {
         if schema.attributes.isEmpty && hasOrders {
             return Refusal(
-                "--customers: \(file) does not say which address belongs to which customer: it needs a column with the customer's "
-                    + "number and one with an e-mail address or a telephone number")
+                "--customers: \(file) does not link contact details to customers: it needs one column for the customer "
+                    + "number and another for the e-mail address or telephone number")
         }
         if schema.attributes.isEmpty && !environment.detectsStandardFields {
             let example = portraits.found.configurationLines.first ?? "attributes: { region: text }"
             return Refusal(
-                "--customers: no attributes are declared, so \(file) has nothing to import. Declare some in the configuration, "
-                    + "and pass the configuration file with --config:\n  \(example)")
+                "--customers: no attributes are declared, so there is nothing to import from \(file). Declare attributes "
+                    + "in the configuration file, and pass that file with --config:\n  \(example)")
         }
         return Refusal(
-            "--customers: no profiles were found in \(file). It needs a column that identifies customers as their orders do (--buyer COLUMN), "
-                + "and one with the values of a declared attribute (--column NAME=COLUMN)")
+            "--customers: no profiles were found in \(file). It needs one column with the same customer ids as the orders "
+                + "(--buyer COLUMN), and another with the values of a declared attribute (--column NAME=COLUMN)")
     }
 
     /// The customers who have at least one order that counts.
@@ -239,7 +240,7 @@ package final class Importer {
             let found = try TableFinder.contents(of: file)
             if found.tables.isEmpty {
                 throw Refusal(
-                    "\(file.shortName): no header row with order columns was found. Export the orders as CSV or XLSX, with a header that names the customer, time and amount columns"
+                    "\(file.shortName): no header row with order columns was found. Export the orders as CSV or XLSX, with a header row that names the customer, time and amount columns"
                 )
             }
             byFile.append(found.tables)
@@ -365,8 +366,8 @@ package final class Importer {
         return nil
     }
 
-    /// Returns false if all amounts are in currencies without minor units, such as yen. The comma in 1,200 is then a
-    /// thousands separator.
+    /// Returns false if all amounts are in currencies without minor units, such as yen. Such amounts have no decimal
+    /// separator, so the comma in 1,200 is a thousands separator.
     private func hasCents(_ table: Table, _ columns: Columns, _ currency: String?) -> Bool {
         let codes =
             columns.currency.map { table.profiles[$0].valueCounts.keys.flatMap { CellCurrency.codes($0) ?? [] } }

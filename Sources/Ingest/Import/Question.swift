@@ -39,18 +39,18 @@ package struct Question: Equatable, Sendable {
             throw Refusal(
                 codes.isEmpty
                     ? "'\(answer)' is not a currency. Type its code, such as EUR."
-                    : "'\(answer)' may be \(codes.joined(separator: " or ")). Type the code.")
+                    : "'\(answer)' may be \(codes.joined(separator: " or ")). Type the code of the one you mean.")
         }
         guard takesList else { return try choice(answer).options }
         // Once `--no-sales` is set, any unknown status that it omits counts as a sale, so pass a dummy value that
         // matches no status. The word "none" would not do, because a column may contain it.
         if answer.lowercased() == "none" { return [option: "unknown-ones-count"] }
-        let isNumbers = answer.allSatisfy { $0.isWholeNumber || $0 == " " || $0 == "," }
+        let hasOnlyNumbers = answer.allSatisfy { $0.isWholeNumber || $0 == " " || $0 == "," }
         var names: [String] = []
-        for part in answer.split(whereSeparator: { $0 == "," || isNumbers && $0 == " " }) {
+        for part in answer.split(whereSeparator: { $0 == "," || hasOnlyNumbers && $0 == " " }) {
             names.append(try choice(Question.trimmed(String(part))).name)
         }
-        if names.isEmpty { throw Refusal("Type numbers or names from the list, or none.") }
+        if names.isEmpty { throw Refusal("Type numbers or names from the list, or type 'none'.") }
         return [option: names.joined(separator: ",")]
     }
 
@@ -108,11 +108,11 @@ extension Question {
         let (subject, absence): (String, String?) =
             switch role {
             case .buyer: ("identifies the customer", nil)
-            case .time: ("says when an order was placed", nil)
-            case .amount: ("has the amount", nil)
-            case .order: ("has the order number", "each row is an order")
-            case .quantity: ("has the quantity", "each row is a single item")
-            case .refunded: ("has the refunded amount", "there is no such column")
+            case .time: ("contains the order date", nil)
+            case .amount: ("contains the amount", nil)
+            case .order: ("contains the order number", "each row is an order")
+            case .quantity: ("contains the quantity", "each row is a single item")
+            case .refunded: ("contains the refunded amount", "there is no such column")
             }
         if let absence { values.append(("none", absence)) }
         return .values(role.rawValue, "Which column of \(table.name) \(subject)?", values)
@@ -129,11 +129,11 @@ extension Question {
                 Choice(
                     name: "product", detail: "'\(price)' times '\(quantity)'",
                     options: ["amount": price, "quantity": quantity]),
-                Choice(name: "total", detail: "'\(total)' alone", options: ["amount": total]),
+                Choice(name: "total", detail: "'\(total)' only", options: ["amount": total]),
             ])
     }
 
     static func sheet(among names: [String], because reason: String = "") -> Question {
-        values("sheet", "\(reason)Which sheet has the orders?", names.map { ($0, "") })
+        values("sheet", "\(reason)Which sheet contains the orders?", names.map { ($0, "") })
     }
 }

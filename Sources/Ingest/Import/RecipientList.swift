@@ -73,7 +73,7 @@ package struct RecipientList {
         if headers.isEmpty {
             throw Refusal(
                 choices.customerColumn.map { "--recipient: \(file.shortName) has no column '\($0)'" }
-                    ?? "\(file.shortName) has no column that identifies customers: call it 'customer id' in the first row, or name it with --recipient COLUMN"
+                    ?? "\(file.shortName) has no column that identifies customers: name a column 'customer id' in the first row, or choose one with --recipient COLUMN"
             )
         }
         for header in headers {
@@ -109,7 +109,8 @@ package struct RecipientList {
 
     private func customerColumn(_ columns: [ColumnName]) -> Int? {
         if let name = choices.customerColumn { return Self.column(named: name, columns) }
-        // A cell such as customer-7 or user@shop.example is a value, not a column name.
+        // A cell that contains a digit or an `@`, such as customer-7 or user@shop.example, is a value and not a column
+        // name.
         let names = columns.indices.filter { !columns[$0].text.contains { $0.isNumber || $0 == "@" } }
         let plain = names.filter { !columns[$0].hasUnknownWord }
         func first(_ concepts: ColumnName.Concepts...) -> Int? {
@@ -141,25 +142,25 @@ package struct RecipientList {
         // describes the customer.
         let segment: Int? = columns.firstIndex { hasGroups && $0.normalised == "segment" }
         let group =
-            try chosen(hasGroups ? choices.groupColumn : nil, "--group names no column")
+            try chosen(hasGroups ? choices.groupColumn : nil, "--group does not match any column")
             ?? columns.firstIndex { hasGroups && Self.groupNames.contains($0.normalised) }
             ?? segment
         let detected = try sentColumn(columns, rows, below: headerRow)
         let sent =
-            try chosen(choices.sentColumn, "--sent is neither a date such as 2026-11-23 nor a column") ?? detected
+            try chosen(choices.sentColumn, "--sent is neither a date such as 2026-11-23 nor a column name") ?? detected
         let isPhone = customer < columns.count && columns[customer].has(.phone)
 
         let used: [Int?] = [customer, group, sent]
         let unused: [Int] = choices.groupColumn == nil ? columns.indices.filter { !used.contains($0) } : []
 
-        var (truncation, anonymous) = (TruncationDetector(customer), [Int]())
+        var (truncation, rowsWithoutCustomer) = (TruncationDetector(customer), [Int]())
         try rows.rewind()
         while let row = try rows.next() {
             if row.number <= headerRow || row.isBlank { continue }
             if customer < columns.count && row.text(customer) == columns[customer].text { continue }
             truncation.add(row)
             guard let id = CustomerText.identifier(row[customer], isPhone: isPhone) else {
-                anonymous.append(row.number)
+                rowsWithoutCustomer.append(row.number)
                 continue
             }
             var entry = Entry(
@@ -169,7 +170,8 @@ package struct RecipientList {
                 entry.sent = Self.time(row, sent)
                 guard let time = entry.sent else {
                     throw refusal(
-                        entry, "'\(row.text(sent))' in '\(columns[sent].text)' is not a date: write it like 2026-11-23")
+                        entry,
+                        "'\(row.text(sent))' in '\(columns[sent].text)' is not a date: use a format such as 2026-11-23")
                 }
                 if time.isAmbiguous && ambiguousDate == nil { ambiguousDate = (row.text(sent), entries.count) }
             }
@@ -180,7 +182,7 @@ package struct RecipientList {
         }
         if let example = truncation.example {
             throw Refusal(
-                "\(name), row \(example.row): a spreadsheet has truncated the id '\(example.text)'. Export the list again, and keep that column as text"
+                "\(name), row \(example.row): a spreadsheet has truncated the id '\(example.text)'. Export the list again, and format that column as text"
             )
         }
 
@@ -189,8 +191,9 @@ package struct RecipientList {
             column.flatMap { $0 < columns.count ? "'\(columns[$0].text)' is \(role)" : nil }
         }
         report += "\(name): \(read.isEmpty ? "each row is a customer" : read.joined(separator: ", "))\n"
-        if let first = anonymous.first {
-            report += "Left out: \(anonymous.count.counted("row")) without a customer (the first is row \(first))\n"
+        if let first = rowsWithoutCustomer.first {
+            report +=
+                "Left out: \(rowsWithoutCustomer.count.counted("row")) without a customer (the first is row \(first))\n"
         }
     }
 
@@ -251,7 +254,7 @@ package struct RecipientList {
             if index == Self.maxGroups {
                 throw refusal(
                     entry,
-                    "there are more than \(Self.maxGroups) groups: name the right column with --group, or add --group none"
+                    "there are more than \(Self.maxGroups) groups: choose the correct column with --group, or add --group none"
                 )
             }
             if index == names.count {
@@ -265,7 +268,7 @@ package struct RecipientList {
         if let control = choices.control {
             guard let index = indices[control.lowercased()], entries[0].group != nil else {
                 let known =
-                    entries[0].group == nil ? "Name the group column with --group" : "Its groups are \(listed)"
+                    entries[0].group == nil ? "Choose the group column with --group" : "Its groups are \(listed)"
                 throw Refusal("--control: the list has no group '\(control)'. \(known)")
             }
             arms[index] = Assignment.holdoutName
@@ -279,7 +282,7 @@ package struct RecipientList {
         } else {
             arms = names.map { Self.controlNames.contains(ColumnName.normalised($0)) ? Assignment.holdoutName : $0 }
             if names.count > 1 && !arms.contains(Assignment.holdoutName) {
-                report += "If one of \(listed) is a control group, name it with --control\n"
+                report += "If one of \(listed) is a control group, specify it with --control\n"
             }
         }
         return groups.map { arms[$0] }
@@ -343,14 +346,14 @@ package struct RecipientList {
                 let other = entries[first.entry]
                 throw refusal(
                     entry,
-                    "this customer is in the group '\(entry.group ?? "")', but in '\(other.group ?? "")' in row \(other.row): keep one of the two rows"
+                    "this customer is in the group '\(entry.group ?? "")', but in '\(other.group ?? "")' in row \(other.row): remove one of the two rows"
                 )
             }
             recipients[first.recipient].sentAt = min(recipients[first.recipient].sentAt, times[index])
         }
         if entries.count > recipients.count {
             report +=
-                "Left out: \((entries.count - recipients.count).counted("repeated row")). A customer's earliest row counts\n"
+                "Left out: \((entries.count - recipients.count).counted("repeated row")). Only each customer's earliest row is used\n"
         }
         entries = []
     }

@@ -11,11 +11,11 @@ package enum CustomerNames {
     ) -> String? {
         let unknown = imported.filter { !live.contains($0) && matched[$0] == nil }
         if unknown.count * 100 < imported.count || unknown.isEmpty { return nil }
-        let common = imported.count - unknown.count
+        let sharedCount = imported.count - unknown.count
         let overlap =
-            common == 0
-            ? "None of the \(imported.count) customers in the files is in the live records, so each would become two customers"
-            : "Of the \(imported.count) customers in the files, \(common) are in the live records, and each of the others would become two customers"
+            sharedCount == 0
+            ? "None of the \(imported.count) customers in the files appear in the live records, so each would become two customers"
+            : "Of the \(imported.count) customers in the files, \(sharedCount) are in the live records, and each of the others would become two customers"
         if let (inFiles, inLive) = spellingMismatch(live, imported, unknown) {
             return
                 "one customer is '\(inFiles)' in the files and '\(inLive)' in the live records. \(overlap). Change the ids "
@@ -24,7 +24,7 @@ package enum CustomerNames {
         guard let (inFiles, inLive) = kindMismatch(live, imported, matched) else { return nil }
         return
             "customers are identified by \(inFiles.kind) in the files, such as '\(inFiles.example)', and by \(inLive.kind) in the live records, such as '\(inLive.example)'. "
-            + "\(overlap). Pass a customer export that has both (--customers FILE), choose another column (--buyer COLUMN), \(mappingAdvice)"
+            + "\(overlap). Pass a customer export that contains both ids (--customers FILE), choose another column (--buyer COLUMN), \(mappingAdvice)"
     }
 
     private static let mappingAdvice =
@@ -43,8 +43,9 @@ package enum CustomerNames {
         return others[normalised(inFiles)].map { (inFiles, $0) }
     }
 
-    /// Normalises an id so that different spellings compare equal: `0170 1234567` and `+491701234567`; `00482211`,
-    /// `482,211` and `482211`; `Ann_W` and `ann_w`.
+    /// Normalises an id so that different spellings compare equal. A telephone number keeps its last eight digits, a
+    /// number loses its separators and leading zeros, and any other id is lowercased. This equates `0170 1234567` and
+    /// `+491701234567`; `00482211`, `482,211` and `482211`; and `Ann_W` and `ann_w`.
     private static func normalised(_ id: String) -> String {
         switch CustomerIDKind(id) {
         case .other where id.allSatisfy { $0.isASCII && $0.isWholeNumber || " .,'-".contains($0) }:
@@ -94,7 +95,7 @@ enum CustomerIDKind: String {
     case emailAddress = "e-mail address"
     case telephone = "telephone number"
     case number
-    case other = "other names"
+    case other = "other kinds of id"
 
     init(_ id: String) {
         let digits = id.filter { $0.isASCII && $0.isWholeNumber }
@@ -109,8 +110,8 @@ enum CustomerIDKind: String {
         }
     }
 
-    /// Recognises telephone numbers such as 01701234567, 00491701234567 and 13800138000. A sequential id would never
-    /// get that large.
+    /// Returns whether the digits have the length and prefix of a national (01701234567), international
+    /// (00491701234567) or Chinese mobile (13800138000) telephone number. A sequential id would never get that large.
     private static func looksLikePhoneNumber(_ digits: String) -> Bool {
         if digits.hasPrefix("00") { return (11...15).contains(digits.count) && !digits.hasPrefix("000") }
         if digits.hasPrefix("0") { return (9...12).contains(digits.count) }
@@ -121,13 +122,14 @@ enum CustomerIDKind: String {
 /// The customer ids of either the files or the live records, grouped by kind.
 private struct CustomerIDsByKind {
     private var idsByKind: [CustomerIDKind: [String]]
+    /// The total number of ids.
     private let count: Int
 
     init(_ ids: Set<String>, comparedWith others: Set<String>) {
         idsByKind = Dictionary(grouping: ids, by: CustomerIDKind.init)
         count = ids.count
-        // An id such as 2125551234 could be a customer number. Treat it as a telephone number if the numeric ids in
-        // `others` are all much shorter.
+        // Numeric ids of 9 to 12 digits, such as 2125551234, could be customer numbers or telephone numbers. Treat them
+        // as telephone numbers if the numeric ids in `others` are at least two digits shorter.
         let (ownLengths, other) = (CustomerIDsByKind.lengths(ids), CustomerIDsByKind.lengths(others))
         if let ownLengths, let other, ownLengths.lowerBound >= 9, ownLengths.upperBound <= 12,
             other.upperBound + 2 <= ownLengths.lowerBound

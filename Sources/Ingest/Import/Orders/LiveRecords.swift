@@ -51,13 +51,13 @@ package final class LiveRecords {
 
     package init(_ importer: Importer) {
         (self.importer, ledger) = (importer, importer.ledger)
-        let counted = importer.finalOrders.orders
-        fileTimeRange = (counted.first?.time ?? 0)...(counted.last?.time ?? 0)
-        for order in counted where order.returned > 0 {
+        let countedOrders = importer.finalOrders.orders
+        fileTimeRange = (countedOrders.first?.time ?? 0)...(countedOrders.last?.time ?? 0)
+        for order in countedOrders where order.returned > 0 {
             let isExportTimeKnown = importer.tables[Int(ledger.orders[Int(order.ledgerIndex)].table)].isExportTimeKnown
             if !isExportTimeKnown { refundedAsOf[order.ledgerIndex] = order.updatedAt }
         }
-        for order in counted + importer.finalOrders.cancellations {
+        for order in countedOrders + importer.finalOrders.cancellations {
             let id = ledger.orders[Int(order.ledgerIndex)].id
             orderIndexes[id] = orderIndexes[id] == nil ? order.ledgerIndex : -1
         }
@@ -167,10 +167,12 @@ package final class LiveRecords {
         // A live refund is harmless if a live order update follows it, because the latest update wins over the files.
         if let index = laterRefunds.first(where: { $1 > lastUpdates[$0] ?? .min })?.key {
             throw Refusal(
-                "the order '\(ledger.orders[Int(index)].id)' had a refund after the last day in the files, and the files may already include that refund: "
-                    + "give the export time, such as --exported 2026-11-23T09:00:00Z")
+                "order '\(ledger.orders[Int(index)].id)' has a live refund dated after the last day in the files, and the files "
+                    + "may already include that refund: specify when they were exported, such as --exported 2026-11-23T09:00:00Z"
+            )
         }
         var renamed: [Int32: Int32] = [:]
+        // The number of orders that keep the customer id that an earlier import gave them.
         var keptFromEarlierImport = 0
         var earlierIDs: [Int32: Int32] = [:]
         // If the topics belong to the same shop as the files, assume that rfmd has seen the orders whose records were

@@ -9,10 +9,11 @@ extension Importer {
         else { return }
         let (one, other) = (tables[pair.one].table, tables[pair.other].table)
         let advice =
-            one.sheet.map { "choose one of them, as in --sheet \($0.shellQuoted)" } ?? "import only one of them"
+            one.sheet.map { "choose one of them, for example with --sheet \($0.shellQuoted)" }
+            ?? "import only one of them"
         throw Refusal(
             "\(one.name) and \(other.name) seem to list the same sales under different numbers: \(reason). If so, \(advice). If they are "
-                + "different sales, import one after the other",
+                + "different sales, import them separately",
             asking: [
                 .sheet(
                     among: [one, other].compactMap(\.sheet),
@@ -31,6 +32,7 @@ extension Importer {
         var amount: Int64
     }
 
+    /// The times of the first and last orders of one layout, and the number of its orders.
     private typealias Span = (first: Int64, last: Int64, count: Int)
 
     private func spans(_ layouts: [Int]) -> [Int: Span] {
@@ -87,8 +89,8 @@ extension Importer {
             for (sales, saleSpan) in spans.sorted(by: { $0.key < $1.key })
             where !isPaymentTable(sales) && paymentSpan.first <= saleSpan.last && saleSpan.first <= paymentSpan.last {
                 let payers = customers[payments] ?? []
-                let both = payers.intersection(customers[sales] ?? []).count
-                if both >= 3 && both * 10 >= payers.count * 8 {
+                let sharedCount = payers.intersection(customers[sales] ?? []).count
+                if sharedCount >= 3 && sharedCount * 10 >= payers.count * 8 {
                     return (Pair(one: sales, other: payments), "the second lists payments from the same customers")
                 }
             }

@@ -21,16 +21,17 @@ extension Importer {
                     ?? (self.portraits.found.dimensions.contains(name)
                         || self.portraits.found.field(ofAttribute: name) != nil)
             }
-            let usual = PortraitSchema.usual
+            let standard = PortraitSchema.usual
             schema = PortraitSchema(
-                attributes: usual.attributes.filter { isRead($0.name) }, dimensions: usual.dimensions.filter(isRead))
+                attributes: standard.attributes.filter { isRead($0.name) },
+                dimensions: standard.dimensions.filter(isRead))
         }
         portraits.schema = schema
         for (name, column) in chosen where column.lowercased() != "none" {
             let isAttribute = schema.field(ofAttribute: name) != nil
             guard isAttribute || schema.dimensions.contains(name) else {
                 throw Refusal(
-                    "--column: '\(name)' is not declared. Add it to 'attributes' or 'dimensions' in the configuration, and name that file with --config"
+                    "--column: '\(name)' is not declared. Add it to 'attributes' or 'dimensions' in the configuration file, and pass that file with --config"
                 )
             }
             let candidates = tables.filter { isAttribute || $0.roles != nil }.map(\.table)
@@ -45,11 +46,12 @@ extension Importer {
     }
 
     /// Returns the table's columns for the declared attributes and dimensions, and records them for the report.
-    func portraitColumns(_ usual: StandardColumns, _ dateOrder: DateOrder?, _ decimalSeparator: UInt8?)
+    func portraitColumns(_ standardColumns: StandardColumns, _ dateOrder: DateOrder?, _ decimalSeparator: UInt8?)
         -> [PortraitColumn]
     {
         let columns = PortraitColumn.all(
-            in: usual, schema, choices, dateOrder: dateOrder, decimalSeparator: decimalSeparator, now: environment.now)
+            in: standardColumns, schema, choices, dateOrder: dateOrder, decimalSeparator: decimalSeparator,
+            now: environment.now)
         portraits.columns += columns
         return columns
     }
@@ -59,7 +61,7 @@ extension Importer {
     func readProfiles(_ customerTables: [Table]) throws(Refusal) {
         if schema.attributes.isEmpty { return }
         let (buyers, zone) = (Set(customers), zone ?? .utc)
-        var (stated, latestInRows) = ([Int64](), [Int64]())
+        var (statedTimes, latestInRows) = ([Int64](), [Int64]())
         for table in customerTables {
             let columns = portraitColumns(StandardColumns(table: table, roles: nil), nil, nil)
             let reader = ProfileReader(table, ledger, buyers: buyers, choices)
@@ -67,19 +69,21 @@ extension Importer {
             let times = TimeParser(table, choices.dateOrder, zone: zone, environment, Refusals())
             let latest = try reader.read(columns, into: portraits, times, now: environment.now)
             latestInRows += latest.map { [$0] } ?? []
-            stated += ([table.file] + table.titles).flatMap { ExportTime.times(in: $0, zone, choices.dateOrder) }
+            statedTimes += ([table.file] + table.titles).flatMap { ExportTime.times(in: $0, zone, choices.dateOrder) }
                 .filter { $0 > Limits.earliestTime }
         }
         // A date without a time was parsed as the end of that day. The export may be from the morning, so use the start
         // of the day instead.
-        stated = stated.map { zone.day(of: $0 + 1) > zone.day(of: $0) ? $0 + 1 - CivilTime.millisecondsPerDay : $0 }
+        statedTimes = statedTimes.map {
+            zone.day(of: $0 + 1) > zone.day(of: $0) ? $0 + 1 - CivilTime.millisecondsPerDay : $0
+        }
         // Date the profiles as early as the evidence allows. If the time is too early, the only effect is that values
         // from live events win. If it were too late, the profiles would override those values, and would advance the
         // clock of a replay.
-        let limits = [choices.exportTime ?? stated.max(), finalOrders.orders.last?.time].compactMap { $0 }
+        let limits = [choices.exportTime ?? statedTimes.max(), finalOrders.orders.last?.time].compactMap { $0 }
         let fallback = latestInRows.max().flatMap { $0 > Limits.earliestTime ? $0 : nil }
         portraits.profileTime = (limits.min() ?? fallback).map { min($0, environment.now) }
-        portraits.consentRefusalTime = (choices.exportTime ?? stated.max()).map { min($0, environment.now) }
+        portraits.consentRefusalTime = (choices.exportTime ?? statedTimes.max()).map { min($0, environment.now) }
     }
 
     /// Calls `body` for each profile event. Event times are capped at `limit`.
@@ -89,15 +93,15 @@ extension Importer {
         let (json, time) = (ByteBuffer(), min(portraits.profileTime ?? environment.now, limit))
         func write(_ index: Int, at time: Int64, onlyRefusedConsents: Bool) throws(Failure) {
             let profile = portraits.profiles[index]
-            let named = ledger.customers[Int(profile.customer)]
-            if links.isErased(named, at: time, isOrder: false) { return }
-            let customer = links.customer(named)
+            let originalID = ledger.customers[Int(profile.customer)]
+            if links.isErased(originalID, at: time, isOrder: false) { return }
+            let customer = links.customer(originalID)
             json.removeAll()
             json.append(text: "{\"type\":\"profile\",\"event_id\":\"profile-\(index + 1)@\(time)\",\"customer_id\":")
             json.appendJSON(customer)
             json.append(contentsOf: ",\"occurred_at\":")
             json.appendTimestamp(time)
-            links.appendAlso(of: named, order: nil, at: time, to: json)
+            links.appendAlso(of: originalID, order: nil, at: time, to: json)
             portraits.appendAttributes(of: profile, onlyRefusedConsents: onlyRefusedConsents, to: json)
             json.append(UInt8(ascii: "}"))
             try body(ImportedEvent(customer: customer, time: time, isAlreadyKnown: false, json: json.bytes))
@@ -135,21 +139,22 @@ extension Importer {
             }.filter { seen.insert($0).inserted }
             let source =
                 !headers.isEmpty
-                ? headers.joined(separator: ", else ")
-                : choices.portraitColumns[name] == nil ? "no column: name one with --column \(name)=COLUMN" : "not read"
+                ? headers.joined(separator: ", falling back to ")
+                : choices.portraitColumns[name] == nil
+                    ? "no column found: choose one with --column \(name)=COLUMN" : "not read"
             let dropped = portraits.dropped[field].map { "; \($0.counted("unusable value")) dropped" } ?? ""
             text += "  \(name)\(String(repeating: " ", count: width - name.count))  \(source)\(dropped)\n"
         }
         if profileCount > 0 {
             let time = portraits.profileTime.map { ", as of \(CivilTime.text($0))" } ?? ""
             let buyers = Set(finalOrders.orders.lazy.map { self.ledger.orders[Int($0.ledgerIndex)].customer })
-            let matched = portraits.profiles.count { buyers.contains($0.customer) }
-            let share = buyers.isEmpty ? "" : ", \(matched) of them for customers with orders"
+            let matchedCount = portraits.profiles.count { buyers.contains($0.customer) }
+            let share = buyers.isEmpty ? "" : ", \(matchedCount) of them for customers with orders"
             text += "  \(profileCount.counted("profile"))\(share)\(time)\n"
         }
         if portraits.unidentifiedRows > 0 {
             text +=
-                "  Left out: \(portraits.unidentifiedRows.counted("row")) of --customers without an id of the kind that the orders use\n"
+                "  Left out: \(portraits.unidentifiedRows.counted("row")) in the --customers file without the kind of customer id that the orders use\n"
         }
         let complete = schema.adding(portraits.found)
         if complete != schema && !environment.detectsStandardFields {

@@ -18,7 +18,8 @@ struct StandardColumns {
             let isFilled = found.contains { table.profiles[$0.columns[0]].filledRows > 0 }
             let family = matches(StandardColumns.familyNames, for: "").first
             guard let given = matches(StandardColumns.givenNames, for: "").first else { return found }
-            // Next to `Vorname` or `Prénom`, a column called `Name` or `Nom` has the family name.
+            // If there is a column for the given name but none for the family name, the general name column holds the
+            // family name, unless it contains full names. An example is `Name` next to `Vorname`.
             if family == nil, let other = found.first?.columns[0], !hasFullNames(other, given: given) {
                 return [.fullName(given: given, family: other)]
             }
@@ -76,7 +77,8 @@ struct StandardColumns {
         let (header, profile) = (table.columns[column].normalised, table.profiles[column])
         if name == "email" { return profile.filledRows == 0 || profile.isEmail }
         guard let roles else { return true }
-        // Shopify calls its order number `Name`, and `State` may be an order's status.
+        // Skip a column that holds the order number, status, amount or quantity, whatever its header. Shopify calls its
+        // order number `Name`, and `State` may be an order's status.
         if column == roles.orderKey || column == roles.firstRowOrderID || roles.statuses.contains(column)
             || roles.amounts.contains(column) || column == roles.quantity
         {
@@ -85,11 +87,13 @@ struct StandardColumns {
         if name == "name" && ColumnFinder.personNameHeaders.contains(header) {
             return header.contains(" ") || (roles.customers + roles.buyerColumns).contains(column)
         }
-        // A payment has a description too, but no quantity.
+        // A description names a product only if the table has a quantity or product column. Payments have descriptions
+        // too, but no quantities.
         if name == "product" && StandardColumns.descriptions.contains(header) {
             return roles.quantity != nil || roles.product != nil
         }
-        // A number in an `Item` column is a line number or a code. In a `Coupon` column, it is usually the discount.
+        // Product names and coupon codes are not amounts. A number in an `Item` column is a line number or a code. In a
+        // `Coupon` column, it is usually the discount.
         return !(name == "product" && profile.isAmount || name == "coupon" && profile.isMoney)
     }
 
@@ -99,7 +103,7 @@ struct StandardColumns {
                 >= table.sample.count { !$0[given].isEmpty }
     }
 
-    /// WooCommerce has a column for each item, such as `line_item_1`.
+    /// Returns whether the column holds one line item. WooCommerce has a column for each item, such as `line_item_1`.
     private func isLineItem(_ column: Int) -> Bool {
         let header = table.columns[column].normalised
         return header.hasPrefix("line item ") && header.dropFirst("line item ".count).allSatisfy(\.isNumber)

@@ -29,7 +29,7 @@ struct CellTime: Equatable {
     /// Returns nil if the text is not a date or a date with a time.
     init?(_ text: UnsafeRawBufferPointer) {
         guard text.count >= 6, text.count <= 48 else { return nil }
-        // A run of digits such as 2000011111111111 is an order number, not a compact date.
+        // A run of 15 or 16 digits, such as 2000011111111111, is an order number and not a compact date.
         if text.count == 15 || text.count == 16, text.allSatisfy({ $0 &- 0x30 < 10 }) { return nil }
         if let parsed = TimeText(text) {
             let milliseconds: Int64
@@ -113,7 +113,9 @@ private struct TimeScanner {
     private let text: UnsafeRawBufferPointer
     private var cursor = 0
     private var numbers: (Int64, Int64, Int64) = (0, 0, 0)
+    /// The number of digits in each entry of `numbers`.
     private var digits: (Int, Int, Int) = (0, 0, 0)
+    /// How many entries of `numbers` have been read.
     private var count = 0
     private var month: Int64?
     private var isAfternoon: Bool?
@@ -159,7 +161,7 @@ private struct TimeScanner {
     private mutating func readNumber() -> Bool {
         let (value, width) = number()
         if cursor < text.count, text[cursor] == 0x3A, timeOfDay == nil { return readTimeOfDay(value) }
-        // After a complete date, 15.05 and 15h05 are times of day, as in 14/01/2025 15.05.
+        // After a complete date, a dot or an `h` may separate hours from minutes, as in 14/01/2025 15.05 or 15h05.
         let hasDay = count == 3 || month != nil && count == 2
         if hasDay, timeOfDay == nil, cursor + 2 < text.count, text[cursor] == 0x2E || text[cursor] | 0x20 == 0x68,
             text[cursor + 1] &- 0x30 < 10, text[cursor + 2] &- 0x30 < 10
@@ -281,7 +283,8 @@ enum TimeWords {
         return months[String(word.prefix(3))]
     }
 
-    /// Recognises a month name in free text. It accepts `Nov`, `Sept` and `November`, but not `Marketing`.
+    /// Recognises a month name in free text. The word must be a full name or have three or four letters, so `Nov`,
+    /// `Sept` and `November` match, but `Marketing` does not.
     static func month(named text: String) -> Int64? {
         let word = ColumnName.normalised(text)
         return word.count >= 3 && (word.count <= 4 || names.contains(word)) ? month(word) : nil

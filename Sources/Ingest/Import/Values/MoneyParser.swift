@@ -42,7 +42,8 @@ final class MoneyParser {
     private static func impliedZeros(of name: ColumnName) -> Int? {
         if name.normalised.split(separator: " ").contains(where: { unitsOfThousands.contains(String($0)) }) { return 3 }
         if name.text.contains("千円") || name.text.contains("千元") { return 3 }
-        // Match `Umsatz (in Tsd.)`, but not `Price (per thousand)`.
+        // A word for "thousand" counts only if it opens the parentheses, optionally after "in". This matches
+        // `Umsatz (in Tsd.)`, but not `Price (per thousand)`.
         let inside = name.text.split(separator: "(").dropFirst().first?.prefix { $0 != ")" }
         let words = ColumnName.normalised(String(inside ?? "")).split(separator: " ").filter { $0 != "in" }
         if let first = words.first, wordsForThousand.contains(String(first)),
@@ -88,14 +89,14 @@ final class MoneyParser {
         }
         func ambiguity(_ column: Int, _ codes: [String]) -> Refusal {
             Refusal(
-                "\(cell(column)) may be \(codes.joined(separator: " or ")): say which, as in --currency \(codes[0])",
+                "\(cell(column)) may be \(codes.joined(separator: " or ")): specify which, for example with --currency \(codes[0])",
                 asking: [.currency(suggestion: codes[0])])
         }
         if let column, lastCurrency < 0, !row[column].isEmpty, !StatusWords.isPlaceholder(row.text(column)) {
             guard let codes = CellCurrency.codes(row.text(column)) else {
                 throw Refusal(
-                    "\(cell(column)) is not a known currency: write its code there, such as EUR. If the column does not give "
-                        + "the currency of the amounts, rename it")
+                    "\(cell(column)) is not a known currency: replace it with a currency code, such as EUR. If the column "
+                        + "does not contain the currency of the amounts, rename the column")
             }
             if usesFallback { throw ambiguity(column, codes) }
         }

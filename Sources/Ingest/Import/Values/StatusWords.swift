@@ -74,8 +74,8 @@ package enum StatusWords {
         let words = normalised.split(separator: " ")
         if words.isEmpty { return nil }
         if let known = exactMatches[normalised] { return known }
-        // In `Paid by bank transfer` or `Bezahlt (Anzahlung)`, the words after the first only matter if they reverse
-        // the payment.
+        // A status that starts with a word for "paid" is a sale, unless a later word reverses the payment. Examples are
+        // `Paid by bank transfer` and `Bezahlt (Anzahlung)`.
         if let first = words.first, paidWords.contains(String(first)), !words.dropFirst().contains(where: isReversal) {
             return .sale
         }
@@ -223,7 +223,7 @@ package enum StatusWords {
 
     /// The stems for each status. The first matching entry wins.
     private static let meanings: [(OrderStatus, [Vocabulary.Stem])] = [
-        // A PayPal statement lists the shop's own spending as well as its sales.
+        // These are not sales: deleted rows, and the shop's own card spending, which a PayPal statement also lists.
         (.gone, stems("删除, pal debit card, card cash back")),
         // These documents are refunds, although their names contain a word for "invoice".
         (

@@ -67,7 +67,7 @@ final class TimeParser {
                 refusals.add(
                     Refusal(
                         "\(table.name): the times in '\(table.columns[column].text)', such as '\(String(decoding: bytes, as: UTF8.self))' in row \(row.number), have no "
-                            + "time zone: add --zone, such as --zone Europe/Berlin",
+                            + "time zone: specify one with --zone, such as --zone Europe/Berlin",
                         asking: [.zone]), about: .zone)
             }
             return dateOnly(of: local, .utc)
@@ -109,8 +109,8 @@ final class TimeParser {
         if zone == nil && self.zone == nil {
             refusals.add(
                 Refusal(
-                    "\(table.name): '\(text)' in '\(table.columns[column].text)', row \(row.number), is not a known time zone: say which "
-                        + "one it is with --zone, such as --zone Europe/Berlin",
+                    "\(table.name): '\(text)' in '\(table.columns[column].text)', row \(row.number), is not a known time zone: specify "
+                        + "the zone with --zone, such as --zone Europe/Berlin",
                     asking: [.zone]), about: .zone)
         }
         zoneCache[text] = zone

@@ -288,7 +288,7 @@ extension AvroDecoder {
         cursor -= encoded.count
         let number = try readLengthPrefixed()
         let scale = try readLong()
-        if cursor != end { throw AvroFailure("its length is wrong") }
+        if cursor != end { throw AvroFailure("the big-decimal's length does not match its contents") }
         decimal(number, Int(scale))
     }
 

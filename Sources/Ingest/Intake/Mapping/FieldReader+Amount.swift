@@ -293,7 +293,8 @@ extension FieldReader {
             guard let total = sum.adding(part) else { throw Rejection(.amountOutOfRange, field: field.name) }
             sum = total
         }
-        // Round to the minor unit. A quarter of a metre may cost a fraction of a cent, but nobody pays that.
+        // Round to the minor unit, because a fractional quantity (such as a quarter of a metre) can produce a fraction
+        // of a cent.
         return quantityMembers.isEmpty ? sum : sum.rounded(to: currency.exponent(money) ?? 0)
     }
 }

@@ -119,14 +119,14 @@ final class FieldReader {
         return condition.patterns.contains { $0.matchesAbsent }
     }
 
-    private static let setFlags = ["true", "t", "yes", "y", "deleted", "是", "AQ=="].map { TextPattern($0) }
+    private static let trueFlagValues = ["true", "t", "yes", "y", "deleted", "是", "AQ=="].map { TextPattern($0) }
 
     /// Returns true if the path holds a true flag or a past timestamp. Tables mark their live rows with `false`, `0`,
     /// or a time far in the past or in the future.
     func isFlagSet(at path: RecordPath) -> Bool {
         guard let text = scalar(path)?.bytes.trimmed.withoutZeroFraction else { return false }
         if text.count == 1 && (0x31...0x39).contains(text[0]) { return true }
-        if FieldReader.setFlags.contains(where: { $0.matches(text) }) { return true }
+        if FieldReader.trueFlagValues.contains(where: { $0.matches(text) }) { return true }
         // A local time that is read as UTC may be up to a day ahead.
         let day = CivilTime.millisecondsPerDay
         return anyTime(at: path).map { $0 > 30 * 365 * day && $0 - day < view.record.timestamp } ?? false
@@ -160,7 +160,8 @@ final class FieldReader {
                     defaultStatus = defaultStatus ?? options.statuses.name(of: \.matchesAbsent)
                     continue
                 }
-                // With several payments, one may have failed before another succeeded.
+                // If the path has several values, the status with the highest precedence wins. For example, one payment
+                // may have failed before another succeeded.
                 if !path.isSingleValued, let name = highestPrecedenceStatus(path, options.statuses) {
                     return (name, path)
                 }
@@ -180,7 +181,7 @@ final class FieldReader {
             throw Rejection(
                 .wrongField, field: Field.status.name,
                 expected:
-                    "a status that is in 'counts', 'gone' or 'pending', but found '\(excerpt)': add it to one of them in the input's fields, for example "
+                    "a status listed under 'counts', 'gone' or 'pending', but found '\(excerpt)': add it to one of these lists in the input's fields, for example "
                     + "status: { at: \(unmatched.path.text), counts: ['\(excerpt)'] }")
         }
         guard let defaultStatus else { throw missing(rule, .status) }
@@ -287,7 +288,7 @@ final class FieldReader {
         field == .customerID ? id.isPlaceholderCustomer || isMasked(id) : id.isPlaceholderID
     }
 
-    /// Returns true for a masked name such as 碎**, which many customers may share.
+    /// Returns true for a masked name (one that contains `**`), such as 碎**, which many customers may share.
     private func isMasked(_ text: UnsafeRawBufferPointer) -> Bool {
         text.indices.dropFirst().contains { text[$0] == 0x2A && text[$0 - 1] == 0x2A }
     }
@@ -309,7 +310,7 @@ final class FieldReader {
             }
             buffer.appendDecimal(integer)
         } else if scalar.kind == .number, text.contains(where: { $0 == 0x2E || $0 | 0x20 == 0x65 }) {
-            // A number such as 7.4e12 is an integer too.
+            // A number with a decimal point or an exponent, such as 7.4e12, is accepted if its value is an integer.
             guard let number = try? Decimal(text), let integer = try? number.minorUnits(exponent: 0) else {
                 throw invalid(rule, field, "a string or an integer")
             }
@@ -392,7 +393,8 @@ final class FieldReader {
         if text.allSatisfy({ $0 == 0x30 || $0 == 0x2D || $0 == 0x3A || $0 == 0x2E || $0 == 0x20 }) { return nil }
         var (unit, isLocal) = (options.timeUnit, options.isLocal)
         if options.infersTimeUnit { unit = TimeScale.inferred(fromDigitsOf: text) }
-        // 20250901 is a date, even if it is written as a number.
+        // Eight digits that start with 20 and form a valid date, such as 20250901, are a date even if written as a
+        // number.
         if options.infersTimeUnit, text.count == 8, text[0] == 0x32, text[1] == 0x30, let day = TimeText(text) {
             return try timestamp(day, options, rule, field)
         }
@@ -404,7 +406,7 @@ final class FieldReader {
         case .decimal: break
         }
         if scalar.kind != .text && unit == nil {
-            throw invalid(rule, field, "a time as a string; for a number, set its unit: { at: …, unit: ms }")
+            throw invalid(rule, field, "a time as a string; to read a numeric time, set its unit: { at: …, unit: ms }")
         }
         let day = CivilTime.millisecondsPerDay
         if let unit, let milliseconds = unit.timestamp(text) {
@@ -442,7 +444,8 @@ final class FieldReader {
             // Debezium uses this form for columns without a time zone, and treats them as UTC.
             guard let zone = options.zone ?? (view.encoding != .plain || type == .localTimeText ? .utc : nil) else {
                 throw invalid(
-                    rule, field, "a time with a time zone, or a zone in the mapping, such as zone: Europe/Berlin")
+                    rule, field,
+                    "a time with a time zone; otherwise set one in the mapping, such as zone: Europe/Berlin")
             }
             return zone.timestamp(ofLocal: local)
         }

@@ -98,7 +98,7 @@ extension RecordPath {
                 throw Problem(
                     offset: 0,
                     message:
-                        "'\(text)' is not a valid path: it must start with '/', or be record/…, header/NAME, key or timestamp"
+                        "'\(text)' is not a valid path: it must start with '/' or have the form record/…, header/NAME, key or timestamp"
                 )
             }
         }
