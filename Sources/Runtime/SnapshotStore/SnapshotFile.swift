@@ -73,7 +73,9 @@ struct ChunkIterator {
     private let footer: SnapshotFooter?
     private let end: Int
     private var offset: Int
+    /// The index of the next chunk.
     private var index: UInt64 = 0
+    /// The uncompressed size of the chunks read so far.
     private var contentBytes: UInt64 = 0
     private var digest: Digest
 

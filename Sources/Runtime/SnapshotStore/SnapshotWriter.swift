@@ -27,6 +27,7 @@ final class SnapshotWriter: @unchecked Sendable {
     private let executor: any BackgroundExecutor
     private let lock = ConditionLock()
     private var queue: [ByteBuffer] = []
+    /// The size of the chunks that have been queued but not yet written.
     private var pendingBytes = 0
     private var finalFileBytes = 0
     private var requestedStage = Stage.writing
@@ -202,7 +203,9 @@ private final class SnapshotOutput: @unchecked Sendable {
     private var isPublished = false
 
     fileprivate private(set) var fileBytes = 0
+    /// The uncompressed size of the chunks written so far.
     private var contentBytes: UInt64 = 0
+    /// The number of chunks written so far.
     private var chunks: UInt64 = 0
     private var digest = Digest.zero
 

@@ -49,7 +49,7 @@ package final class Worker: Sendable {
     /// Tells the operator how to reset all state. A journal topic belongs to one consumer group, so a new group also
     /// needs new output topics.
     static let resetInstructions =
-        "stop every rfmd of the group, run 'rfmd recount', which deletes all state, and start again; or use a new kafka.group with new "
+        "stop every rfmd instance in the group, run 'rfmd recount' (which deletes all state) and start rfmd again; or use a new kafka.group with new "
         + "outputs.topics"
     /// Tells the operator how to continue after data was lost.
     static let rebuildInstructions =

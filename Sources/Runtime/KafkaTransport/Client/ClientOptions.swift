@@ -38,19 +38,22 @@ package struct ClientOptions: Sendable {
         "enable.auto.commit": "offsets are committed in the same transaction as the events",
         "enable.auto.offset.store": "offsets are committed in the same transaction as the events",
         "auto.commit.enable": "offsets are committed in the same transaction as the events",
-        "isolation.level": "aborted records must not be counted", "enable.idempotence": "transactions need it",
-        "acks": "transactions need acks=all", "request.required.acks": "transactions need acks=all",
-        "max.in.flight": "transactions need at most 5",
-        "max.in.flight.requests.per.connection": "transactions need at most 5",
+        "isolation.level": "aborted records must not be counted",
+        "enable.idempotence": "transactions require idempotence",
+        "acks": "transactions require acks=all", "request.required.acks": "transactions require acks=all",
+        "max.in.flight": "transactions allow at most 5 requests in flight",
+        "max.in.flight.requests.per.connection": "transactions allow at most 5 requests in flight",
         "auto.offset.reset": "an out-of-range offset must be reported, not skipped",
         "partition.assignment.strategy": "a worker must get the same partition of every input topic",
         "enable.partition.eof": "rfmd needs it to detect that it has caught up",
         "check.crcs": "corrupt records must be detected",
-        "log.queue": "rfmd polls the log queue itself", "enable.gapless.guarantee": "transactions need it off",
-        "delivery.report.only.error": "every delivery is checked",
+        "log.queue": "rfmd polls the log queue itself",
+        "enable.gapless.guarantee": "it is incompatible with transactions",
+        "delivery.report.only.error": "rfmd checks every delivery report",
         "max.poll.records": "librdkafka has no such property",
-        "allow.auto.create.topics": "rfmd creates its topics itself, with the right partition count",
-        "test.mock.num.brokers": "it would replace the brokers", "plugin.library.paths": "plugins could change records",
+        "allow.auto.create.topics": "rfmd creates its own topics with the correct partition count",
+        "test.mock.num.brokers": "it would replace the real brokers with mock ones",
+        "plugin.library.paths": "plugins could change records",
     ]
 
     /// Returns an error for each property that is protected, is unknown or has an invalid value.
@@ -151,7 +154,7 @@ package struct ClientOptions: Sendable {
     private static func longTimeoutWarning(_ value: String) -> String? {
         guard let limit = Int(value), limit > defaultMaxTransactionTimeout else { return nil }
         return
-            "more than \(defaultMaxTransactionTimeout): brokers reject it unless their transaction.max.timeout.ms was raised"
+            "more than \(defaultMaxTransactionTimeout): the brokers will reject this timeout unless you raise their transaction.max.timeout.ms"
     }
 
     /// Before 2.6.1, librdkafka sends a wrong SCRAM nonce. Older brokers do not check it, but Kafka 4 does

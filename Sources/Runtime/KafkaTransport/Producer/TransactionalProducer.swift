@@ -21,6 +21,7 @@ package final class TransactionalProducer: TransactionSink {
     private struct OpenTransaction {
         /// The names of the topics that the transaction writes to.
         var topics: [String] = []
+        /// The number of messages in the transaction so far.
         var messages = 0
         /// The offsets of tracked messages, by message index. An offset is -1 until the message is delivered.
         var offsets: [Int: Int64] = [:]
@@ -151,7 +152,7 @@ package final class TransactionalProducer: TransactionSink {
                 "transaction.timeout.ms (\(options.transactionTimeoutMilliseconds)) is higher than the brokers allow. Lower it in kafka.properties, or raise their "
                 + "transaction.max.timeout.ms",
             RD_KAFKA_RESP_ERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED.rawValue:
-                "The user that rfmd logs in as needs WRITE and DESCRIBE on transactional ids that begin with '\(options.group)/'",
+                "rfmd's Kafka user needs WRITE and DESCRIBE permissions on transactional ids that begin with '\(options.group)/'",
         ]
     }
 

@@ -34,6 +34,7 @@ final class FollowedShard {
     private var retryMilliseconds = FollowedShard.minRetryMilliseconds
     /// When replay last caught up with the journal, in monotonic ms.
     private(set) var caughtUpAt: Int64 = .min
+    /// The number of replayed batches that matched the journal.
     private(set) var verifiedBatches: UInt64 = 0
     /// Set when the consumer's assignment must be updated for this shard.
     var needsAssignment = false
@@ -63,7 +64,8 @@ final class FollowedShard {
                 journal, of: context.group, context.reader, progress: context.progress)
         } catch { throw FollowedShard.followError(error) }
         guard let last = history.last?.record else {
-            throw FollowError(reason: "its journal is empty: rfmd has not run in the group '\(context.group)' yet")
+            throw FollowError(
+                reason: "its journal is empty: rfmd has not yet run with the consumer group '\(context.group)'")
         }
         do throws(TransportFailure) { try readVersions() } catch { throw FollowError(reason: error.text) }
         var restore = ShardRestore(context, shard: index, history, listing)
@@ -158,7 +160,9 @@ final class FollowedShard {
 
     private func accept(_ raw: RawRecord) throws(FollowError) {
         guard let value = raw.value, let record = JournalRecord(value), record.shard == index, let last else {
-            throw FollowError(reason: "\(journal), offset \(raw.offset): not a journal record that this rfmd can read")
+            throw FollowError(
+                reason:
+                    "\(journal), offset \(raw.offset): this version of rfmd cannot read the record as a journal record")
         }
         // Two groups that start at the same time both write a genesis. Skip the other group's genesis.
         if record.genesis.group != context.group && record.batch == 0 { return }
@@ -236,7 +240,7 @@ final class FollowedShard {
                 if first > range.lowerBound {
                     return FollowError(
                         reason:
-                            "batch \(committed.batch), slice \(number): records before \(first) of \(partition) were deleted"
+                            "batch \(committed.batch), slice \(number): the records before offset \(first) in \(partition) were deleted"
                     )
                 }
             }

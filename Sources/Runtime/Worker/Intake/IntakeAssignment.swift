@@ -128,7 +128,7 @@ final class IntakeAssignment {
         }
         if let direct = options.directInputs.first(where: { state.positions[$0] != nil }) {
             throw .refused(
-                "the input '\(direct)' went through the intake before, so reading it directly would count its records twice: set intake: true"
+                "the input '\(direct)' went through the intake before, so reading it directly would count its records twice: set intake: true on it"
             )
         }
         if state.partitioner == nil { return }
@@ -142,7 +142,7 @@ final class IntakeAssignment {
         } catch { throw .transport(error) }
         throw .refused(
             "the topic '\(events)' was deleted, but '\(stateTopic)' shows that the intake wrote events to it. To read all sources again, "
-                + "delete '\(stateTopic)' too, or configure other topics (outputs.topics: events, intake)")
+                + "delete '\(stateTopic)' too, or configure different topics (outputs.topics: events, intake)")
     }
 
     private static func begin(
@@ -194,7 +194,7 @@ final class IntakeAssignment {
             } else if let count = counts[name] {
                 offsets = try formerDirectOffsets(of: name, count)
             } else {
-                throw .transport(.retriable("the brokers do not know the topic '\(name)'"))
+                throw .transport(.retriable("the topic '\(name)' was not found on the brokers"))
             }
             // A recreated topic may have fewer partitions.
             if options.allowsRebuild && !control.hasRecovered, let count = counts[name], Int(count) < offsets.count {
@@ -258,8 +258,8 @@ final class IntakeAssignment {
         }
         let lost =
             position < range.first
-            ? "the records \(position) to \(range.first - 1) of \(partition) were deleted before the intake had read them: raise its retention.ms"
-            : "\(partition) ends at \(range.end), but was read up to \(position): it was deleted and recreated, or lost records"
+            ? "records \(position) to \(range.first - 1) of \(partition) were deleted before the intake had read them: raise the topic's retention.ms"
+            : "\(partition) ends at offset \(range.end), but was read up to \(position): it was deleted and recreated, or has lost records"
         throw .refused("\(lost). 'rfmd run --rebuild' accepts the loss and continues with the remaining records")
     }
 

@@ -34,14 +34,14 @@ final class IntakeIdentity {
     init?(_ options: IntakeOptions, _ state: IntakeState, _ erased: ErasedList, isRebuild: Bool) throws(WorkerFailure) {
         if !state.aliases.isEmpty && options.identity == nil {
             throw .refused(
-                "customers have been merged, and their old ids would become customers again: add 'identity' to the configuration, or undo all merges with 'rfmd recount'"
+                "customers have been merged, and without 'identity' their old ids would become separate customers again: add it to the configuration, or undo all merges with 'rfmd recount'"
             )
         }
         if state.hasErased && erased.isEmpty {
             throw .refused(
                 options.erasure == nil
-                    ? "customers have been erased, and could come back: add 'erasure' to the configuration"
-                    : "the topic '\(options.topics.erased)' has lost its records, so erased customers could come back. Restore it, or run 'rfmd recount' and erase them again"
+                    ? "customers have been erased, and their data could reappear: add 'erasure' to the configuration"
+                    : "the topic '\(options.topics.erased)' has lost its records, so erased customers could reappear. Restore the topic, or run 'rfmd recount' and erase those customers again"
             )
         }
         if options.identity == nil && options.erasure == nil { return nil }

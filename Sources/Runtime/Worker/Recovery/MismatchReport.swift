@@ -20,12 +20,12 @@ enum MismatchReport {
             """
         let bytes = Array(text.utf8) + shard.pending.effects.array
         var message =
-            "shard \(expected.shard): the replay of batch \(expected.batch) differs from what was committed (effects digest "
-            + "\(replayed.effects), committed \(expected.effects)). This is a bug in rfmd; nothing was sent. Keep the snapshots and report it"
+            "shard \(expected.shard): the replay of batch \(expected.batch) differs from what was committed (effects digest: replayed "
+            + "\(replayed.effects), committed \(expected.effects)). This is a bug in rfmd; nothing was sent. Keep the snapshots and report the bug"
         do throws(SnapshotFailure) {
             let path = try storage.saveDiagnostics(
                 group: group, shard: expected.shard, batch: expected.batch, bytes: bytes)
-            message += " with \(path)"
+            message += ", attaching \(path)"
         } catch { message += " (the diagnostic file could not be written: \(error.text))" }
         return message
     }

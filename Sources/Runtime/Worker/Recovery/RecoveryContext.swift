@@ -87,7 +87,7 @@ struct RecoveryContext {
             if clock.elapsed() > until {
                 throw .failure(
                     .refused(
-                        "\(partition) ends at offset \(range.end), but was read up to \(offset): it was deleted and recreated, or lost records. "
+                        "\(partition) ends at offset \(range.end), but was read up to \(offset): it was deleted and recreated, or has lost records. "
                             + "Continuing would mix its new records with the old ones. To rebuild the state from the inputs, \(Worker.resetInstructions)"
                     ))
             }

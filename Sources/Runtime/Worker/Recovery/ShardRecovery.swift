@@ -119,8 +119,8 @@ struct ShardRecovery {
             throw .failure(
                 .refused(
                     "\(partition): the group's committed offset is \(committedOffset), but the journal's is \(offset) (batch \(last.batch)). Someone "
-                        + "may have moved the offset. If it is ahead, the brokers may instead have lost the end of the journal, and the output "
-                        + "for the records in between will be sent again. Stop every rfmd of this group, wait until its members are gone "
+                        + "may have changed the offset. If it is ahead of the journal, the brokers may instead have lost the latest journal records, and the output "
+                        + "for the records in between will be sent again. Stop every rfmd instance in this group, wait until the group is empty "
                         + "(session.timeout.ms, 45 s by default), and reset the offset: "
                         + "kafka-consumer-groups.sh --bootstrap-server \(options.bootstrap) --group \(options.group) "
                         + "--topic \(topic):\(last.shard) --reset-offsets --to-offset \(offset) --execute"))

@@ -100,7 +100,7 @@ struct ShardRestore {
             let first = try context.range(of: partition, readUpTo: last.offsets[topic] ?? offset).first
             if first > offset {
                 throw .lost(
-                    "records \(offset) to \(first - 1) of \(partition) were deleted, and the batches after \(batch) need them"
+                    "records \(offset) to \(first - 1) of \(partition) were deleted, but are needed to replay the batches after batch \(batch)"
                 )
             }
         }

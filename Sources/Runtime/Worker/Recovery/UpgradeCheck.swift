@@ -110,17 +110,19 @@ package struct UpgradeCheck {
         }
         try shard.checkCompatible(context.versions.configured, context.versions)
         guard replaying else { return }
-        let differing: UInt64?
-        do throws(TransportFailure) { differing = try firstDifferingBatch(of: shard) } catch { throw .transport(error) }
-        guard let differing else { return }
+        let differingBatch: UInt64?
+        do throws(TransportFailure) { differingBatch = try firstDifferingBatch(of: shard) } catch {
+            throw .transport(error)
+        }
+        guard let differingBatch else { return }
         let engine = context.versions[shard.versionDigest]?.version.engineDescription ?? "another engine"
         throw .refused(
-            "shard \(shard.index): no snapshot covers batch \(differing), which was committed by an rfmd with \(engine), and this rfmd "
+            "shard \(shard.index): no snapshot covers batch \(differingBatch), which was committed by a build of rfmd with \(engine), and this build "
                 + "gets different results when replaying it. Nothing has been written. To upgrade without differences: "
                 + "(1) install the previous release again and start it; (2) wait until 'systemctl status rfmd' shows a lag of 0; "
                 + "(3) run 'systemctl stop rfmd' on every instance, which writes the snapshots; (4) install this release and start it. "
-                + "If instances have separate snapshot folders, first copy the others' snapshots into this one and try again. "
-                + "Or accept the differences: 'rfmd run --rebuild' keeps the state, and does not correct events that were already sent"
+                + "If the instances have separate snapshot folders, first copy the other instances' snapshots into this instance's folder and try again. "
+                + "Alternatively, accept the differences: 'rfmd run --rebuild' keeps the state, but does not correct events that were already sent"
         )
     }
 

@@ -11,7 +11,7 @@ package enum VersionCompatibility {
     /// In such state, each shard hashes order ids with its own key.
     package static let identityNeedsRecount =
         "'identity' needs a recount. An earlier release created this state and hashed order ids differently in each shard, so an "
-        + "order that two merged customers share would count twice. Run 'rfmd recount', or remove 'identity'"
+        + "order shared by two merged customers would be counted twice. Run 'rfmd recount', or remove 'identity'"
 
     /// Returns a message that explains the incompatibility and how to resolve it, or nil if the versions are
     /// compatible.

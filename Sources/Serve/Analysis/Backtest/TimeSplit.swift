@@ -20,26 +20,26 @@ package struct TimeSplit: Sendable, Equatable {
     /// Creates a split, using defaults for nil arguments. The default horizon is the one that the churn model would
     /// derive at the cut. The default cut is the latest day that leaves a full horizon. If the history is too short,
     /// that day falls before `firstDay`.
-    package init(_ history: ShopHistory, cut given: Int64?, horizon: Int64?) throws(Refusal) {
-        guard let lastDay = history.lastDay else { throw Refusal(message: "there are no orders to learn from") }
+    package init(_ history: ShopHistory, cut givenCut: Int64?, horizon: Int64?) throws(Refusal) {
+        guard let lastDay = history.lastDay else { throw Refusal(message: "there are no orders to train on") }
         let all = history.population(on: lastDay)
         // The sample drops events that are long after the cut. If that leaves no customers, the date of the first order
         // is unknown, so the message cannot include it.
-        if let given, all.customerCount == 0, given < lastDay {
+        if let givenCut, all.customerCount == 0, givenCut < lastDay {
             throw Refusal(
                 message:
-                    "the cut \(CivilTime.text(day: given)) is long before the first order: choose a later one, or omit --cut. The orders end on \(CivilTime.text(day: lastDay))"
+                    "the cut \(CivilTime.text(day: givenCut)) is long before the first order: choose a later cut, or omit --cut. The order history ends on \(CivilTime.text(day: lastDay))"
             )
         }
         (firstDay, self.lastDay) = (all.firstDay, lastDay)
-        var latest: Int64 { lastDay - (horizon ?? TimeSplit.derivedHorizon(history, all)) }
-        let cut = given ?? latest
+        var latestCut: Int64 { lastDay - (horizon ?? TimeSplit.derivedHorizon(history, all)) }
+        let cut = givenCut ?? latestCut
         let days = horizon ?? history.population(on: cut).defaultHorizon
         (self.cut, self.horizon) = (cut, days)
-        if given != nil && (cut < firstDay || cut + days > lastDay) {
+        if givenCut != nil && (cut < firstDay || cut + days > lastDay) {
             // A derived horizon would change with the cut, so the suggested cuts assume the horizon stated in the
             // message.
-            let lastCut = cut < firstDay ? latest : lastDay - days
+            let lastCut = cut < firstDay ? latestCut : lastDay - days
             let condition = horizon == nil && cut >= firstDay ? " with a horizon of \(days)d" : ""
             let problem =
                 cut < firstDay
@@ -53,8 +53,8 @@ package struct TimeSplit: Sendable, Equatable {
             throw Refusal(message: "the cut \(CivilTime.text(day: cut)) \(problem): \(advice)")
         }
         if !history.isKnown(on: cut) {
-            let known = (cut...lastDay - days).first(where: history.isKnown)
-            let advice = known.map { "a cut from \(CivilTime.text(day: $0)) onwards" } ?? "a shorter horizon"
+            let firstKnownDay = (cut...lastDay - days).first(where: history.isKnown)
+            let advice = firstKnownDay.map { "a cut from \(CivilTime.text(day: $0)) onwards" } ?? "a shorter horizon"
             throw Refusal(
                 message:
                     "the state has rolled up the orders around \(CivilTime.text(day: cut)): use event files, or choose \(advice)"

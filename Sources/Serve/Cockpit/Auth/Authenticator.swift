@@ -115,7 +115,7 @@ package final class Authenticator: Sendable {
         }
         guard request.method == "POST" || request.method == "DELETE" else { return nil }
         guard let origin = request.headers["origin"], origin.lowercased().hasSuffix("://" + host) else {
-            return Problem(403, "a \(request.method) request must send this server's own address as its Origin")
+            return Problem(403, "a \(request.method) request must send this server's own address in its Origin header")
         }
         return nil
     }

@@ -54,7 +54,7 @@ package final class UserStore: Sendable {
         while getline(&line, &capacity, file) > 0, let line {
             let parts = String(cString: line).split(separator: "\t").map { $0.filter { !$0.isNewline } }
             guard parts.count == 3 else {
-                throw Failure(text: "\(path) is damaged: move it aside and create its users again")
+                throw Failure(text: "\(path) is damaged: move it aside and recreate the users")
             }
             state.withLock { $0.users[parts[0]] = User(hash: parts[2], canEdit: parts[1] == "work") }
         }
@@ -77,7 +77,8 @@ package final class UserStore: Sendable {
             name.first != " ", name.last != " "
         else {
             throw Failure(
-                text: "a name must be 1 to \(UserStore.maxNameBytes) bytes long and must not start or end with a space"
+                text:
+                    "a user name must be 1 to \(UserStore.maxNameBytes) bytes long and must not start or end with a space"
             )
         }
         guard password.count >= UserStore.minPasswordLength else {

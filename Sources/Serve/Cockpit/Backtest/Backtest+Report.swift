@@ -88,11 +88,12 @@ extension Backtest: HistoricalReportContent {
                 isBetterThanRecency
                     ? "The model ranks customers better than recency does."
                     : "The model is no better than recency"
-                        + (riskAUC ?? 0 > recencyAUC ?? 0 ? ": its lead may be chance." : "."))
+                        + (riskAUC ?? 0 > recencyAUC ?? 0 ? ": its higher score may be due to chance." : "."))
         }
         if fit.isProvisional {
             sentences.append(
-                "The model was provisional, because it had too few days to learn from its own predictions.")
+                "The model was provisional, because the order history was too short for it to learn from its own past predictions."
+            )
         }
         let rows = [("churn_risk", riskAUC), ("recency", recencyAUC), ("frequency", frequencyAUC)].filter {
             $0.1 != nil
@@ -117,7 +118,7 @@ extension Backtest: HistoricalReportContent {
     private var warningLines: [String] {
         guard let warnings else {
             return [
-                "No warning was checked: the rules have none, or none was raised a full horizon before the data ends."
+                "No warnings were tested: either the rules define none, or none was raised at least one full horizon before the end of the data."
             ]
         }
         let (first, last) = (warnings.days.lowerBound, warnings.days.upperBound)
@@ -134,7 +135,9 @@ extension Backtest: HistoricalReportContent {
     private var ladderLines: [String] {
         if ladders.isEmpty { return [] }
         return ladders.flatMap { ladder in
-            let value = ladder.separation.value.map(ReportText.number) ?? "none, because all customers spent the same"
+            let value =
+                ladder.separation.value.map(ReportText.number)
+                ?? "not available, because all customers spent the same amount"
             return ["Ladder \(ladder.name) at the cut. Separation: \(value)\(ReportText.estimateLabel(ladder.gaps))."]
                 + ReportText.table(ladder.separation) + [""]
         } + [ReportText.separationNote]

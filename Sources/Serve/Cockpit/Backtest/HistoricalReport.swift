@@ -37,7 +37,7 @@ package enum HistoricalReport: String, Sendable {
         let split = content.split
         if content.customers == 0 {
             return [
-                "There is nothing to test yet: the orders cover \(max(0, split.lastDay - split.firstDay).counted("day")), and no customer had ordered at least \(split.horizon.counted("day")) before the data ends. Wait for more orders, or choose a shorter horizon."
+                "There is nothing to test yet: the orders cover \(max(0, split.lastDay - split.firstDay).counted("day")), and no order was placed at least \(split.horizon.counted("day")) before the end of the data. Wait for more orders, or choose a shorter horizon."
             ]
         }
         let sample =
@@ -46,7 +46,8 @@ package enum HistoricalReport: String, Sendable {
             "Cut: \(CivilTime.text(day: split.cut)). Horizon: \(split.horizon.counted("day")), to \(CivilTime.text(day: split.cut + split.horizon)). Customers with an order by the cut: \(content.customers)\(sample)."
         let notes = [ShopHistory.Gap.clicks, .portraits, .refundDates, .rolledUpOrders].filter(content.allGaps.contains)
             .map(\.note)
-        let footer = notes.isEmpty ? [] : ["", (notes + ["Event files give exact results."]).joined(separator: " ")]
+        let footer =
+            notes.isEmpty ? [] : ["", (notes + ["For exact results, use event files."]).joined(separator: " ")]
         return [heading, ""] + content.lines + footer
     }
 }
@@ -81,7 +82,7 @@ enum ReportText {
     }
 
     static let separationNote =
-        "Separation is 0 if the rungs say nothing about later revenue, and 1 if they say everything."
+        "Separation is 0 if the rungs do not predict later revenue at all, and 1 if they predict it perfectly."
 
     private static func fixed(_ value: Double, places: Int) -> String {
         let scaled = (0..<places).reduce(value) { value, _ in value * 10 }
@@ -101,11 +102,12 @@ extension ShopHistory.Gap {
 
     fileprivate var note: String {
         switch self {
-        case .clicks: "The state keeps no past clicks, so the rules ran without them."
+        case .clicks: "The state does not store past clicks, so the rules were evaluated without them."
         case .portraits:
-            "The state keeps no history of portraits, so the rules ran with today's attributes and without actions."
-        case .refundDates: "The state keeps no refund dates, so each refund counted from the day of its order."
-        case .rolledUpOrders: "The state keeps only the totals of old orders, so rules saw them evenly spread."
+            "The state does not store portrait history, so the rules were evaluated with today's attributes and without actions."
+        case .refundDates: "The state does not store refund dates, so each refund was dated to the day of its order."
+        case .rolledUpOrders:
+            "The state stores only the totals of old orders, so the rules treated those orders as evenly spaced."
         }
     }
 }

@@ -25,7 +25,7 @@ extension Suggestions: HistoricalReportContent {
     var lines: [String] {
         let sections = Method.allCases.flatMap { method in
             guard let proposal = proposals[method] else {
-                return ["\(method.title): none, because \(method.requirement).", ""]
+                return ["\(method.title): no ladder is proposed, because \(method.requirement).", ""]
             }
             let approximation = proposal.agreement.map {
                 " Rules can only approximate clusters: these rules put \(ReportText.percent($0)) of the customers on the rung that matches their cluster. The results shown are for the rules."
@@ -37,7 +37,7 @@ extension Suggestions: HistoricalReportContent {
         if proposals.isEmpty { return sections.dropLast() }
         return sections + [
             ReportText.separationNote
-                + " Stability is 1 if the customers are grouped in the same way when the ladder is proposed again a month later, and about 0 if the groups are unrelated. Preview a ladder with 'rfmd whatif' before you use it."
+                + " Stability is 1 if the customers are grouped in the same way when the method is run again a month later, and about 0 if the groups are unrelated. Preview a ladder with 'rfmd whatif' before you use it."
         ]
     }
 }
@@ -53,11 +53,11 @@ extension Suggestions.Method {
 
     /// A description of the data that the method needs in order to propose a ladder.
     fileprivate var requirement: String {
-        let customers = "it needs \(Suggestions.minCustomers) customers with an order"
+        let customers = "the method needs at least \(Suggestions.minCustomers) customers who ordered"
         return switch self {
         case .percentiles: "\(customers) in the year before the cut, some of whom spent more than the median"
-        case .kmeans: "\(customers) in the year before the cut, who are not all alike"
-        case .tree: "\(customers) one horizon before the cut, whose revenue since then differs"
+        case .kmeans: "\(customers) in the year before the cut, with some variation in their buying patterns"
+        case .tree: "\(customers) one horizon or more before the cut, with some variation in their spend since then"
         }
     }
 }

@@ -15,8 +15,10 @@ struct CampaignRequest {
 
     /// Checks that a campaign name is usable in a URL path. `.` and `..` are not, because browsers remove them.
     static func check(name: String) throws(Problem) {
-        let hasControls = name.unicodeScalars.contains { $0.properties.generalCategory == .control }
-        if (1...Limits.campaignNameBytes).contains(name.utf8.count), !hasControls, name != ".", name != ".." { return }
+        let hasControlCharacters = name.unicodeScalars.contains { $0.properties.generalCategory == .control }
+        if (1...Limits.campaignNameBytes).contains(name.utf8.count), !hasControlCharacters, name != ".", name != ".." {
+            return
+        }
         throw .invalidParameter("name", name, "give the campaign a name of at most \(Limits.campaignNameBytes) bytes")
     }
 
@@ -38,22 +40,23 @@ struct CampaignRequest {
 
     /// Returns the size of the holdout (the control group) in buckets, out of a total of `Assignment.buckets`.
     func holdout() throws(Problem) -> Int {
-        let most = Double(PlaybookSource.holdouts.upperBound) / Double(Assignment.buckets)
+        let maxShare = Double(PlaybookSource.holdouts.upperBound) / Double(Assignment.buckets)
         let share =
-            try number("holdout", in: 0...most, "expected a share of at least 0 and less than 1, such as 0.2") ?? 0.2
+            try number("holdout", in: 0...maxShare, "expected a fraction of at least 0 and less than 1, such as 0.2")
+            ?? 0.2
         return Int((share * Double(Assignment.buckets)).rounded())
     }
 
     func changes(currencyExponent: Int) throws(Problem) -> CampaignChanges {
         var changes = CampaignChanges()
         if let text = request.parameters["days"], !text.isEmpty {
-            let most = PlaybookSource.lifetimes.upperBound / CivilTime.millisecondsPerDay
-            guard let days = Int64(text), (1...most).contains(days) else {
-                throw .invalidParameter("days", text, "expected a whole number from 1 to \(most)")
+            let maxDays = PlaybookSource.lifetimes.upperBound / CivilTime.millisecondsPerDay
+            guard let days = Int64(text), (1...maxDays).contains(days) else {
+                throw .invalidParameter("days", text, "expected a whole number from 1 to \(maxDays)")
             }
             changes.window = days * CivilTime.millisecondsPerDay
         }
-        changes.margin = try number("margin", in: 0...1, "expected a share from 0 to 1, such as 0.4")
+        changes.margin = try number("margin", in: 0...1, "expected a fraction from 0 to 1, such as 0.4")
         let minorUnits = (0..<currencyExponent).reduce(1.0) { units, _ in units * 10 }
         func cost(_ name: String) throws(Problem) -> Double? {
             try number(name, in: 0...CampaignRequest.maxCost, "expected an amount such as 0.02").map { $0 * minorUnits }
@@ -90,18 +93,20 @@ struct CampaignRequest {
 
     private static func member(_ row: Intake.Node) -> Result<CampaignMember, RecipientError> {
         let cells = row.isArray ? Array(row.children) : []
-        guard cells.count == 3 else { return .failure(.init(text: "expected a customer id, an arm and a time")) }
+        guard cells.count == 3 else {
+            return .failure(.init(text: "expected a customer id, a variant and a send time"))
+        }
         let (id, arm, time) = (cells[0], cells[1], cells[2])
         guard id.isString || id.isNumber, (1...Limits.customerIDBytes).contains(id.bytes.count) else {
             return .failure(.init(text: "the customer id must be a string of 1 to \(Limits.customerIDBytes) bytes"))
         }
         guard arm.isNull || arm.isString && arm.bytes.count <= Limits.campaignNameBytes else {
             return .failure(
-                .init(text: "the arm must be null or a string of at most \(Limits.campaignNameBytes) bytes"))
+                .init(text: "the variant must be null or a string of at most \(Limits.campaignNameBytes) bytes"))
         }
         guard time.isNumber, let sentAt = Int64(String(decoding: time.bytes, as: UTF8.self)),
             validSendTimes.contains(sentAt)
-        else { return .failure(.init(text: "the time must be a whole number of milliseconds since 1970")) }
+        else { return .failure(.init(text: "the send time must be a whole number of milliseconds since 1970")) }
         let name =
             arm.isNull || arm.bytes.isEmpty
             ? PlaybookSource.Arm.defaultName : String(decoding: arm.bytes, as: UTF8.self)

@@ -77,7 +77,8 @@ extension Cockpit {
         if heldOut == drawn.members.count {
             throw Problem(
                 422, "the campaign would have no recipients",
-                "of the selected customers, \(drawn.leftOut) may not be contacted and \(heldOut) would be held out")
+                "of the selected customers, \(drawn.leftOut) may not be contacted and \(heldOut) would be in the holdout"
+            )
         }
         let shares = Assignment.shares(
             holdout: Double(holdout) / Double(Assignment.buckets), weights: [(PlaybookSource.Arm.defaultName, 1)])
@@ -97,12 +98,15 @@ extension Cockpit {
         let (parameters, movement) = (request.parameters, try MovementQuery(request.parameters))
         guard let list = parameters["list"] else {
             for name in ["reason", "due"] {
-                if let value = parameters[name] { throw .invalidParameter(name, value, "it requires list=follow-up") }
+                if let value = parameters[name] {
+                    throw .invalidParameter(name, value, "this parameter requires list=follow-up")
+                }
             }
             return try candidates(movement)
         }
         guard list == "follow-up", movement == nil else {
-            throw .invalidParameter("list", list, "expected follow-up, without 'moved'")
+            throw .invalidParameter(
+                "list", list, "the only valid value is 'follow-up', and it cannot be combined with 'moved'")
         }
         let followUps = try FollowUpSearch(
             try FollowUpQuery(parameters, principal), options.followUpRule, try displayFit(), .json,
@@ -127,7 +131,7 @@ extension Cockpit {
             let isOneOff = try recorder.store.kind(of: name) == .oneOff
             count = isOneOff ? try recorder.store.memberCount(of: name, arm: PlaybookSource.Arm.defaultName) : nil
         } catch { throw .campaignStore(error) }
-        guard let count else { throw Problem(404, "there is no one-off campaign '\(name)'") }
+        guard let count else { throw Problem(404, "there is no one-off campaign named '\(name)'") }
         try shards.query { _ in }.requireCurrentConsents()
         let stream = RecipientStream(name, recorder.store, shards, try displayFit(), format)
         reportExport(request, principal, rows: count)
@@ -171,15 +175,17 @@ extension Cockpit {
     /// campaign's results, so its members must be measured again.
     private func requireOrders(toMeasure name: String, for window: Int64, _ recorder: CampaignRecorder) throws(Problem)
     {
-        let needed: Int64?
-        do throws(DatabaseFailure) { needed = try recorder.store.startOfOrders(toMeasure: name, for: window) } catch {
+        let neededFrom: Int64?
+        do throws(DatabaseFailure) { neededFrom = try recorder.store.startOfOrders(toMeasure: name, for: window) } catch
+        {
             throw .campaignStore(error)
         }
-        guard let needed, try AllShards(shards).scan(CampaignMeasurer.keptFrom).contains(where: { $0 > needed })
+        guard let neededFrom, try AllShards(shards).scan(CampaignMeasurer.keptFrom).contains(where: { $0 > neededFrom })
         else { return }
         throw Problem(
             409, "the window of '\(name)' can no longer be changed",
-            "its orders are no longer kept: measure an export with 'rfmd campaigns measure'", parameter: "days")
+            "the orders that it needs are no longer stored: run 'rfmd campaigns measure' on an order export instead",
+            parameter: "days")
     }
 
     func deleteCampaign(_ name: String) throws(Problem) -> HTTPResponse {
@@ -226,7 +232,7 @@ extension Problem {
     }
 
     fileprivate static func campaignNameTaken(_ name: String) -> Problem {
-        Problem(409, "there is already a campaign '\(name)'", "choose another name", parameter: "name")
+        Problem(409, "a campaign named '\(name)' already exists", "choose another name", parameter: "name")
     }
 
     fileprivate static func unknownCampaign(_ name: String) -> Problem {

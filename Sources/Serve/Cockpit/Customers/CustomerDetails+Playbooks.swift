@@ -25,7 +25,7 @@ extension CustomerDetails {
 
         var text: String {
             switch event {
-            case .entered: "enters \(CustomerDetails.text(ofArm: arm))"
+            case .entered: "the customer enters \(CustomerDetails.text(ofArm: arm))"
             case .actionDue: "the action is due"
             case .skipped: "is skipped (\(reason ?? ""))"
             case .withdrawn: "the action is withdrawn (\(reason ?? ""))"
@@ -47,7 +47,7 @@ extension CustomerDetails {
     }
 
     private static func text(ofArm arm: String?) -> String {
-        arm == Assignment.holdoutName ? "the holdout" : "the arm \(arm ?? "")"
+        arm == Assignment.holdoutName ? "the holdout" : "variant \(arm ?? "")"
     }
 
     /// Returns the arm that the running configuration assigns to the customer. The arm is not stored with the entry.
@@ -116,13 +116,13 @@ extension CustomerDetails {
             let condition = source.condition.map { ": \($0)" } ?? ""
             lines.append("\(mark) \(source.name), in \(CustomerDetails.text(ofArm: arm(in: source)))\(condition)")
             if let rule = playbook.condition { lines += conditions(rule.code, rule.conditionTexts, features) }
-            if statuses.isEmpty { lines.append("    has not entered") }
+            if statuses.isEmpty { lines.append("    has not entered this playbook") }
             lines += statuses.map { status in
                 let (since, until) = (day(status.since), status.until.map(day))
                 return switch status.state {
-                case .waiting: "    triggered on \(since), and waiting until \(until ?? "")"
-                case .actionDue: "    entered on \(since); the action is due, and expires on \(until ?? "")"
-                case .entered: "    entered on \(since)" + (until.map { ", and cannot enter again before \($0)" } ?? "")
+                case .waiting: "    triggered on \(since); waiting until \(until ?? "")"
+                case .actionDue: "    entered on \(since); the action is due and expires on \(until ?? "")"
+                case .entered: "    entered on \(since)" + (until.map { "; cannot re-enter before \($0)" } ?? "")
                 }
             }
         }

@@ -16,14 +16,14 @@ extension CustomerDetails {
             lines.append("\(String(decoding: customer.id, as: UTF8.self)): \(rungs)")
             if !formerIDs.isEmpty { lines.append("former ids: \(formerIDs.joined(separator: ", "))") }
             if reader.isBeingMerged(ordinal) {
-                lines.append("a merge is under way, so nothing is decided until it ends")
+                lines.append("a merge is in progress, so the rules are not applied to this customer until it completes")
             }
             if let recency = customer.recency, let last = customer.lastOrder {
                 lines.append(
                     "last order \(day(last)), \(recency.counted("day")) ago; \(customer.ordersTotal.counted("order")), \(money(customer.spendTotal)) in total"
                 )
             } else {
-                lines.append("no order yet; last seen \(day(customer.lastEvent))")
+                lines.append("no orders yet; last seen \(day(customer.lastEvent))")
             }
         }
         if let tenths = metrics.typicalGapTenths {
@@ -31,15 +31,15 @@ extension CustomerDetails {
             lines.append(
                 tenths < 10
                     ? "ordered in quick succession"
-                    : "usually \(gap) between orders; spend in 90 days at that pace: \(money(metrics.valueAtRisk ?? 0))"
+                    : "usually \(gap) between orders; 90-day spend at that pace: \(money(metrics.valueAtRisk ?? 0))"
             )
         }
         lines += scoreLines() + caveats.sentences + portraitLines()
         for (ladderIndex, ladder) in rules.ladders.enumerated() {
             lines += ["", ladder.source.name]
-            let actual = features.rungStringIDs[ladderIndex]
+            let currentRungID = features.rungStringIDs[ladderIndex]
             for (rungIndex, rung) in ladder.source.rungs.enumerated() {
-                let mark = actual >= 0 && rules.texts[Int(actual)] == rung.name ? "*" : " "
+                let mark = currentRungID >= 0 && rules.texts[Int(currentRungID)] == rung.name ? "*" : " "
                 lines.append("\(mark) \(rung.name)\(rung.rule.map { ": \($0)" } ?? ": everybody else")")
                 if let rule = ladder.rule(of: rungIndex) {
                     lines += conditions(rule.code, rule.conditionTexts, features)
@@ -55,7 +55,7 @@ extension CustomerDetails {
             )
             lines += conditions(warning.compiled.code, warning.compiled.conditionTexts, features)
             if since == nil, let end = holdEnd(ofWarning: index, features) {
-                lines.append("    an unpaid or refunded order holds this warning back until \(day(end))")
+                lines.append("    an unpaid or refunded order delays this warning until \(day(end))")
             }
         }
         if !rules.tags.isEmpty { lines += ["", "tags"] }
@@ -87,7 +87,7 @@ extension CustomerDetails {
             let orders = JSONWriter.decimal(
                 Int128(((features.score(.expectedOrders) ?? 0) + 5_000) / 10_000), digits: 2)
             lines += [
-                "risk of no order within \(horizon) days: \(percent(.churnRisk)), and \(percent(.baseRisk)) on the day of the last order",
+                "risk of no order within \(horizon) days: \(percent(.churnRisk)) (it was \(percent(.baseRisk)) on the day of the last order)",
                 "p_alive \(percent(.pAlive)), expected_orders \(orders), expected_spend \(money(features.score(.expectedSpend) ?? 0))",
             ]
         }
@@ -108,11 +108,11 @@ extension CustomerDetails {
             ] + conditions(downgrade.code, downgrade.conditionTexts, features, isLoosened: downgrade.mustHold)
         }
         if let end = holdEnd(on: ladderIndex, features) {
-            return ["  an unpaid or refunded order holds back a downgrade until \(day(end))"]
+            return ["  an unpaid or refunded order delays a downgrade until \(day(end))"]
         }
         let ladder = rules.ladders[ladderIndex]
-        let selected = ladder.code.stringID(ofRung: ladder.code.decide(features, rules.constants).rung)
-        if ladder.source.margin == LadderSource.noMargin || selected == features.rungStringIDs[ladderIndex] {
+        let selectedRungID = ladder.code.stringID(ofRung: ladder.code.decide(features, rules.constants).rung)
+        if ladder.source.margin == LadderSource.noMargin || selectedRungID == features.rungStringIDs[ladderIndex] {
             return []
         }
         return [
@@ -132,7 +132,7 @@ extension CustomerDetails {
             }
             if condition.unit == .boolean {
                 guard attributes.count == 1 else { return line }
-                return "\(line), actual \(CustomerDetails.printable(fields.text(attributes[0], portrait) ?? "nothing"))"
+                return "\(line), actual \(CustomerDetails.printable(fields.text(attributes[0], portrait) ?? "(none)"))"
             }
             let comparesDates =
                 !names.contains("years") && attributes.contains { rules.schema.attributes[$0].type == .date }
@@ -154,12 +154,12 @@ extension CustomerDetails {
     }
 
     private func format(_ value: Int64?, _ unit: ValueType) -> String {
-        guard let value else { return "nothing" }
+        guard let value else { return "(none)" }
         switch unit {
         case .number: return JSONWriter.decimal(Int128(value), digits: 6)
         case .money: return money(value)
         case .duration: return JSONWriter.decimal(Int128(value * 10 / CivilTime.millisecondsPerDay), digits: 1) + "d"
-        case .text: return value < 0 ? "nothing" : rules.texts[Int(value)]
+        case .text: return value < 0 ? "(none)" : rules.texts[Int(value)]
         case .boolean: return ""
         }
     }
