@@ -70,13 +70,13 @@ extension CampaignStore {
             try database.enableSecureDelete()
             var numbers: [[UInt8]: Int64] = [:]
             for table in CustomerTable.allCases {
-                let measured = table == .members ? ", measured_at = coalesce(measured_at, 0)" : ""
+                let measuredAtClause = table == .members ? ", measured_at = coalesce(measured_at, 0)" : ""
                 for (key, customer, erasure) in try database.rows(of: table, matching: lookup) {
                     let number = numbers[customer] ?? Int64.random(in: Int64.min..<0)
                     numbers[customer] = number
                     try database.run(
                         """
-                        UPDATE \(table.rawValue) SET customer = ?\(measured)
+                        UPDATE \(table.rawValue) SET customer = ?\(measuredAtClause)
                         WHERE \(table.key) = ? AND customer = ? AND \(table.time) <= ?
                         """, .number(number), key, .bytes(customer), .number(erasure.through))
                 }

@@ -174,7 +174,9 @@ extension HistoryStore {
 
     package struct Traffic: Sendable, Equatable {
         package var name: String
+        /// The number of records or dead letters.
         package var count: Int64
+        /// The time of the latest one, in milliseconds.
         package var last: Int64
     }
 

@@ -56,13 +56,16 @@ extension HistoryStore.State {
     fileprivate mutating func anonymise(_ id: Int64, _ name: [UInt8], _ erasure: CustomerErasure)
         throws(DatabaseFailure)
     {
-        let covered = "customer = ?1 AND at <= ?2"
+        let erasedRowsClause = "customer = ?1 AND at <= ?2"
         let (customer, through) = (Database.Value.number(id), Database.Value.number(erasure.through))
-        try database.run("DELETE FROM changes INDEXED BY trails WHERE \(covered) AND kind > 0", customer, through)
-        if try database.number("SELECT 1 FROM changes INDEXED BY trails WHERE \(covered)", customer, through) != nil {
+        try database.run(
+            "DELETE FROM changes INDEXED BY trails WHERE \(erasedRowsClause) AND kind > 0", customer, through)
+        if try database.number("SELECT 1 FROM changes INDEXED BY trails WHERE \(erasedRowsClause)", customer, through)
+            != nil
+        {
             let anonymous = try anonymousID(of: name, erasure)
             try database.run(
-                "UPDATE changes INDEXED BY trails SET customer = ?3 WHERE \(covered)", customer, through,
+                "UPDATE changes INDEXED BY trails SET customer = ?3 WHERE \(erasedRowsClause)", customer, through,
                 .number(anonymous))
             try recordDeparture(of: anonymous, erasure)
         }

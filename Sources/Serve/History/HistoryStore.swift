@@ -257,16 +257,16 @@ extension HistoryStore.State {
                 .number(change.kind.rawValue), .number(subject), .number(from), .number(to),
                 .number(change.cause.rawValue), .number(customer))
             nextSequence += 1
-            let moved: Int64
+            let movesCausedByVersion: Int64
             switch change.kind {
             case .rung:
                 flows[Flow(day: change.day, ladder: subject, from: from, to: to), default: 0] += 1
-                moved = change.cause == .version ? 1 : 0
+                movesCausedByVersion = change.cause == .version ? 1 : 0
             case .raised, .resolved:
-                moved = 0
+                movesCausedByVersion = 0
             }
             let known = versions[change.version] ?? (change.at, 0)
-            versions[change.version] = (min(known.at, change.at), known.customers + moved)
+            versions[change.version] = (min(known.at, change.at), known.customers + movesCausedByVersion)
         }
         for (customer, erasure) in erased { try recordDeparture(of: customer, erasure) }
         for (rulesVersion, totals) in versions {

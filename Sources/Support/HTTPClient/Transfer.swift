@@ -82,7 +82,9 @@ final class Transfer {
         for (name, value) in request.headers {
             guard !name.isEmpty, name.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F && $0 != UInt8(ascii: ":") }),
                 value.utf8.allSatisfy({ $0 >= 0x20 && $0 != 0x7F })
-            else { return .forbidden("a header contains a line break or another forbidden character; check the key") }
+            else {
+                return .forbidden("a header contains a line break or another forbidden character; check the API key")
+            }
             headerLine.removeAll()
             headerLine.append(text: name)
             // libcurl sends `NAME;` as a header with an empty value.

@@ -33,7 +33,7 @@ struct MovementQuery: Hashable, Sendable {
         guard let text = parameter("moved") else {
             if let name = ["on", "from", "to"].first(where: { parameter($0) != nil }) {
                 throw Problem(
-                    400, "missing parameter", "'\(name)' requires 'moved', a number of days such as 30d",
+                    400, "missing parameter", "'\(name)' requires the 'moved' parameter, as in moved=30d",
                     parameter: name)
             }
             return nil
@@ -88,14 +88,15 @@ struct MovementQuery: Hashable, Sendable {
         switch span {
         case .recent(let days): (after, until) = (aggregates.rules.zone.end(of: aggregates.today - days), .max)
         case .range(let days):
-            let known: Int64?
-            do throws(DatabaseFailure) { known = try history.firstDayWithMoves(on: ladder) } catch {
+            let firstDay: Int64?
+            do throws(DatabaseFailure) { firstDay = try history.firstDayWithMoves(on: ladder) } catch {
                 throw .history(error)
             }
-            guard let known, known < days.lowerBound else {
+            guard let firstDay, firstDay < days.lowerBound else {
                 throw .invalidParameter(
                     "moved", days.text,
-                    known.map { "moves are known only from \(dayText($0 + 1)) onwards" } ?? "no moves are known yet")
+                    firstDay.map { "rung changes are only available from \(dayText($0 + 1)) onwards" }
+                        ?? "no rung changes are available yet")
             }
             (after, until) = aggregates.rules.zone.bounds(of: days)
         }

@@ -21,16 +21,21 @@ final class WhatIfSearch: @unchecked Sendable {
     private let isDisconnected: @Sendable () -> Bool
     // The lock guards the properties below.
     private let lock = ConditionLock()
+    /// The number of customers who would make each move.
     private var moves: [Move: Int] = [:]
     /// For each move, its customers' total spend in the last year, in minor units.
     private var yearlySpend: [Move: Int128] = [:]
     /// The moves for which a margin, a hold or a grace period changed the outcome for at least one customer. No rule
     /// can select the customers who make such a move.
     private var delayedMoves: Set<Move> = []
+    /// The number of customers whose longest window is missing orders that were rolled up early.
     private var incompleteCustomers = 0
     private var samples: [Move: [[UInt8]]] = [:]
+    /// The number of customers who were evaluated.
     private var customers = 0
-    private var moved = 0
+    /// The number of customers who would change rung on at least one ladder.
+    private var movedCustomers = 0
+    /// The number of events that the new rules would emit.
     private var events = 0
     private var portraitChanges = PortraitChanges()
     private var failure: Problem?
@@ -54,7 +59,7 @@ final class WhatIfSearch: @unchecked Sendable {
         let currentCurrency = shard.version.money.currency
         let reason =
             currency.map { $0 == currentCurrency } == false
-            ? "money.currency cannot change while the stored totals are in \(currentCurrency)"
+            ? "money.currency cannot change, because the stored totals are in \(currentCurrency)"
             : reader.refusal.map(WhatIfSearch.text)
         if let reason {
             let problem = Problem(422, "these rules cannot be applied", reason)
@@ -102,7 +107,7 @@ final class WhatIfSearch: @unchecked Sendable {
             incompleteCustomers += incompleteCount
             samples.merge(shardSamples) { Array(($0 + $1).prefix(WhatIfSearch.maxSamples)) }
             customers += customerCount
-            moved += movedCount
+            movedCustomers += movedCount
             events += eventCount + shardPortraits.events
             portraitChanges.merge(shardPortraits)
         }
@@ -112,7 +117,7 @@ final class WhatIfSearch: @unchecked Sendable {
         switch failure {
         case .longerWindow(let kept, let rules):
             "\(rules.joined(separator: ", ")) \(rules.count == 1 ? "needs" : "need") a window longer than the \(kept) days of orders that are retained"
-        case .otherHalfLives: "activity.half_lives cannot change while the stored click counts use the old values"
+        case .otherHalfLives: "activity.half_lives cannot change, because the stored click counts use the old values"
         }
     }
 
@@ -129,11 +134,11 @@ final class WhatIfSearch: @unchecked Sendable {
     /// a fitted model or statistics, the selecting rule is written only if `usesFitInForce` is also true, because a
     /// query always reads the active fit.
     func write(to json: JSONWriter, includesConditions: Bool = false, usesFitInForce: Bool = false) {
-        let (customers, moved, events, samples) = lock.withLock {
-            (self.customers, self.moved, self.events, self.samples)
+        let (customers, movedCustomers, events, samples) = lock.withLock {
+            (self.customers, self.movedCustomers, self.events, self.samples)
         }
         json.number("customers", Int64(customers))
-        json.number("moved", Int64(moved))
+        json.number("moved", Int64(movedCustomers))
         json.number("events", Int64(events))
         let (yearlySpend, incompleteCustomers) = lock.withLock { (self.yearlySpend, self.incompleteCustomers) }
         json.number("incomplete_customers", Int64(incompleteCustomers))
@@ -179,7 +184,7 @@ final class WhatIfSearch: @unchecked Sendable {
 
     /// Returns the result for a terminal: one tab-separated line per move, and a summary line.
     func text() -> String {
-        let (customers, moved, events) = lock.withLock { (self.customers, self.moved, self.events) }
+        let (customers, movedCustomers, events) = lock.withLock { (self.customers, self.movedCustomers, self.events) }
         let lines = sortedMoves.map { move, count in
             let ladder = query.rules.ladders[move.ladder].source.name
             return "\(ladder)\t\(move.before ?? "none") -> \(move.after)\t\(count)\n"
@@ -187,7 +192,7 @@ final class WhatIfSearch: @unchecked Sendable {
         let caveat =
             Caveats.sentence(incompleteCustomers: lock.withLock { incompleteCustomers }).map { $0 + "\n" } ?? ""
         return (lines + lock.withLock { portraitChanges }.lines).joined() + caveat
-            + "\(moved) of \(customers.counted("customer")) would move, and \(events.counted("event")) would be sent\n"
+            + "\(movedCustomers) of \(customers.counted("customer")) would move, and \(events.counted("event")) would be sent\n"
     }
 }
 

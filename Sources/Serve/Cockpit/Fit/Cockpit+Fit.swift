@@ -83,9 +83,9 @@ struct PreviewFit {
         }
         let source =
             isPreviewOnly
-            ? "this preview uses a new fit that is not in force, because the daemon has none that suits these rules"
+            ? "this preview uses a new, unpublished fit, because the daemon has none that covers these rules"
             : "this preview uses the fit in force, \(fit.id)"
-        return source + (fit.missingModelReason.map { "; it has no model, because \($0)" } ?? "")
+        return source + (fit.missingModelReason.map { "; the fit has no model, because \($0)" } ?? "")
     }
 
     func write(to json: JSONWriter) {

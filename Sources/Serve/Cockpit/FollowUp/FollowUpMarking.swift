@@ -28,7 +28,7 @@ private struct MarkRequest {
         }
         withExtendedLifetime(document) {}
         guard let done = members["done"].flatMap({ Bool($0.text) }) else {
-            throw Problem(400, "the field 'done' is required", "{\"done\": true} or {\"done\": false}")
+            throw Problem(400, "the field 'done' is required", "expected {\"done\": true} or {\"done\": false}")
         }
         isDone = done
         if let (text, isString) = members["outcome"], !(isString && text.isEmpty) {
@@ -116,7 +116,9 @@ extension Cockpit {
 /// warning but were not marked. The result is only indicative and does not prove causation.
 struct FollowUpEffect: Sendable {
     struct Group: Sendable, Equatable {
+        /// The number of customers in the group.
         var customers = 0
+        /// The number of those customers who ordered within `observationDays` of their mark or warning.
         var ordered = 0
     }
 
@@ -141,13 +143,13 @@ struct FollowUpEffect: Sendable {
         let day = CivilTime.millisecondsPerDay
         let span = (now - FollowUpEffect.maxAgeDays * day)...(now - FollowUpEffect.minAgeDays * day)
         let marksByCustomer = followUpStore.marks
-        let marked = marksByCustomer.flatMap { customer, marks in
+        let markedCustomers = marksByCustomer.flatMap { customer, marks in
             marks.filter { span.contains($0.at) }.map { (customer: customer, at: $0.at) }
         }
-        guard marked.count >= FollowUpEffect.minMarks else { return nil }
-        let warned = try history.raisedWarnings(
+        guard markedCustomers.count >= FollowUpEffect.minMarks else { return nil }
+        let warnedCustomers = try history.raisedWarnings(
             from: span.lowerBound, to: span.upperBound, limit: FollowUpEffect.maxComparisonGroup)
-        let unmarked = warned.filter { entry in
+        let unmarkedCustomers = warnedCustomers.filter { entry in
             // A customer who was marked as done for this warning does not belong to the comparison group.
             !(marksByCustomer[entry.customer] ?? []).contains { $0.episode == entry.at }
         }
@@ -167,12 +169,12 @@ struct FollowUpEffect: Sendable {
                 return group
             }
             // Also exclude customers who were marked as done under a different id.
-            let comparable = unmarked.filter { entry in
+            let comparisonCustomers = unmarkedCustomers.filter { entry in
                 guard let ordinal = reader.ordinal(ofAnyID: entry.customer) else { return false }
                 let ids = [reader.id(of: ordinal)] + reader.formerIDs(of: ordinal)
                 return !ids.contains { $0 != entry.customer && marksByCustomer[$0] != nil }
             }
-            let (done, others) = (group(marked), group(comparable))
+            let (done, others) = (group(markedCustomers), group(comparisonCustomers))
             totals.groups.withLock { groups in
                 groups.done.customers += done.customers
                 groups.done.ordered += done.ordered

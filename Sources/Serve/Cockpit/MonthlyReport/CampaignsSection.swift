@@ -27,8 +27,9 @@ struct CampaignsSection {
                 "\(english): \(names.joined(separator: ", ")).", "\(chinese)：\(names.joined(separator: "、"))。")
         }
         let text = words.sentences([
-            sentence(.pays, "Campaigns that pay", "有收益的活动"), sentence(.costs, "Campaigns that lose money", "亏损的活动"),
-            sentence(.broken, "Broken campaigns", "异常的活动"), sentence(.tooEarly, "Too early to judge", "尚无结论的活动"),
+            sentence(.pays, "Campaigns that pay", "有收益的活动"), sentence(.costs, "Loss-making campaigns", "亏损的活动"),
+            sentence(.broken, "Campaigns that cannot be evaluated", "异常的活动"),
+            sentence(.tooEarly, "Too early to judge", "尚无结论的活动"),
         ])
         return text.isEmpty ? nil : text
     }
@@ -38,7 +39,7 @@ struct CampaignsSection {
     var definitions: [(String, String)] {
         if results.isEmpty { return [] }
         let text = words.pick(
-            "Results run from a campaign’s start until today. The holdout is a group that was not contacted. Extra profit is the margin on what an arm’s customers spent beyond the holdout, less the costs. Its range contains the true value with 95% confidence, and a campaign pays only if a whole range is above zero. ROI is extra profit divided by costs.",
+            "Results are cumulative from the start of each campaign to today. The holdout is a control group that was not contacted. Extra profit is the margin earned on the additional revenue from contacted customers, compared with the holdout, minus costs. The range below it contains the true value with 95% confidence. A campaign counts as profitable only if the entire range is above zero for at least one variant. ROI is extra profit divided by costs.",
             "结果从活动开始累计到今天。对照组是没有被触达的客户。增量利润是方案组比对照组多消费部分的毛利，再减去成本。其区间有 95% 的把握包含真实值，整个区间高于零才算有收益。ROI 是增量利润除以成本。")
         return [(words.pick("Campaigns", "营销活动"), text)]
     }
@@ -49,15 +50,15 @@ struct CampaignsSection {
         guard results.count(where: { $0.campaign.name == result.campaign.name }) > 1,
             let start = result.campaign.firstEntryAt.map({ words.date(zone.day(of: $0)) })
         else { return "" }
-        return words.pick(" (from \(start))", "（\(start)起）")
+        return words.pick(" (started \(start))", "（\(start)起）")
     }
 
     private func label(_ verdict: CampaignResult.Verdict?) -> Markup {
         switch verdict {
-        case .pays: "<span class=\"good\">\(words.pick("pays", "有收益"))</span>"
-        case .costs: "<span class=\"bad\">\(words.pick("loses money", "亏损"))</span>"
-        case .broken: "<span class=\"bad\">\(words.pick("broken", "异常"))</span>"
-        case .tooEarly: .text(words.pick("too early", "尚无结论"))
+        case .pays: "<span class=\"good\">\(words.pick("profitable", "有收益"))</span>"
+        case .costs: "<span class=\"bad\">\(words.pick("loss-making", "亏损"))</span>"
+        case .broken: "<span class=\"bad\">\(words.pick("cannot be evaluated", "异常"))</span>"
+        case .tooEarly: .text(words.pick("too early to judge", "尚无结论"))
         case nil: .text(words.pick("before and after, not an effect", "前后对比，并非效果"))
         }
     }
@@ -68,15 +69,15 @@ struct CampaignsSection {
         var rows = [cells(baseline, result.baseline) + [nil, nil, nil]]
         for arm in result.arms {
             let name = result.arms.count == 1 ? words.pick("Contacted", "触达组") : arm.group.name
-            let isEffect = hasHoldout && arm.verdict != .broken
-            let profit: Markup? = isEffect ? self.profit(arm) : nil
-            let roi: Markup? = isEffect ? arm.roi.map { .text(words.percent($0)) } : nil
+            let hasValidComparison = hasHoldout && arm.verdict != .broken
+            let profit: Markup? = hasValidComparison ? self.profit(arm) : nil
+            let roi: Markup? = hasValidComparison ? arm.roi.map { .text(words.percent($0)) } : nil
             let verdict: Markup? = hasHoldout && result.arms.count > 1 ? label(arm.verdict) : nil
             rows.append(cells(name, arm.group) + [profit, roi, verdict])
         }
         let headings = [
             words.pick("Group", "分组"), words.pick("Entered", "进入"), words.pick("Measured", "已统计"),
-            words.pick("Ordered", "下单比例"), words.pick("Revenue per customer", "人均收入"),
+            words.pick("Conversion", "下单比例"), words.pick("Revenue per customer", "人均收入"),
             words.pick("Extra profit", "增量利润"), "ROI", words.pick("Verdict", "结论"),
         ]
         let title = result.campaign.name + phase(of: result)
@@ -109,28 +110,31 @@ struct CampaignsSection {
         let start = campaign.firstEntryAt.map { words.date(zone.day(of: $0)) } ?? ""
         var sentences: [String?] = [
             words.pick(
-                "It began on \(start), and counts each customer’s orders for \(days.counted("day")).",
+                "This campaign started on \(start). Each customer’s orders are counted for \(days.counted("day")) after they enter it.",
                 "活动从 \(start)开始，统计每位客户进入后 \(days) 天内的订单。"),
             result.comparison == .holdout
                 ? words.pick("Profit assumes a margin of \(margin).", "利润按 \(margin) 的毛利率计算。")
                 : words.pick(
-                    "It had no holdout, so these customers might have ordered anyway.", "没有对照组，这些客户可能本来就会下单。"),
+                    "There was no holdout, so these customers might have ordered anyway.", "没有对照组，这些客户可能本来就会下单。"),
             campaign.economics.spendLimit.map { words.money(Double($0)) }.map {
-                words.pick("A customer’s spend counts up to \($0).", "每位客户的消费最多计入 \($0)。")
+                words.pick("In these results, each customer’s spend is capped at \($0).", "每位客户的消费最多计入 \($0)。")
             },
             result.customersNeeded.map { words.count($0) }.map {
-                words.pick("Customers still needed for a verdict: about \($0).", "还需要约 \($0) 位客户才能得出结论。")
+                words.pick("Additional customers needed for a verdict: about \($0).", "还需要约 \($0) 位客户才能得出结论。")
             },
         ]
         switch result.problem {
         case .sampleRatio:
             sentences.append(
                 words.pick(
-                    "The groups do not have their planned sizes, so they cannot be compared.", "各组的人数与计划不符，无法比较。"))
+                    "The group sizes do not match the planned split, so the groups cannot be compared.",
+                    "各组的人数与计划不符，无法比较。"))
         case .notDelivered:
-            sentences.append(words.pick("Almost none of an arm’s actions were delivered.", "有方案的消息几乎都没有送达。"))
+            sentences.append(
+                words.pick("For at least one variant, almost no messages were delivered.", "有方案的消息几乎都没有送达。"))
         case .unknownCosts:
-            sentences.append(words.pick("Its costs are missing from the cockpit’s configuration.", "驾驶舱的配置中没有它的成本。"))
+            sentences.append(
+                words.pick("This campaign’s costs are missing from the cockpit’s configuration.", "驾驶舱的配置中没有它的成本。"))
         case nil: break
         }
         return words.sentences(sentences)

@@ -71,33 +71,33 @@ extension MonthlyReportPage {
         switch finding {
         case .emptyRung(let ladder, let rung):
             return words.pick(
-                "\(subject(ladder, rung)) has no customers today. Its rule may be too strict, or an earlier rule may match them all first.",
+                "\(subject(ladder, rung)) has no customers at present. Its rule may be too strict, or every customer who qualifies may match an earlier rule first.",
                 "\(subject(ladder, rung))目前没有客户。它的规则可能过严，或者客户都被前面的规则选走了。")
         case .crowdedRung(let ladder, let rung, let share):
             return words.pick(
-                "\(subject(ladder, rung)) holds \(words.percent(share)) of the customers today, so it does little to tell them apart. Consider adjusting the thresholds.",
+                "\(subject(ladder, rung)) holds \(words.percent(share)) of all customers at present, so it says little about any of them. Consider adjusting the thresholds.",
                 "\(subject(ladder, rung))目前占全部客户的 \(words.percent(share))，几乎起不到区分作用。建议调整门槛。")
         case .flappingRung(let ladder, let rung, let departures, let returns):
             let (left, back, limit) = (words.count(departures), words.count(returns), RuleFinding.flappingDays)
             return words.pick(
-                "\(subject(ladder, rung)) is unstable: customers left it \(left) times, and in \(back) of those cases returned within \(limit) days. A grace period or a margin would steady it.",
+                "\(subject(ladder, rung)) is unstable: customers left it \(left) times, and in \(back) of those cases returned within \(limit) days. A grace period or a margin would make it more stable.",
                 "\(subject(ladder, rung))不稳定：客户离开 \(left) 次，其中 \(back) 次在 \(limit) 天内又回来了。可以设置宽限期或缓冲幅度。")
         case .weakWarning(let name, let precision, let chance):
             let (name, precision, chance) = (words.warning(name), words.percent(precision), words.percent(chance))
             return words.pick(
-                "The warning “\(name)” was no better than chance: it was right in \(precision) of cases, against \(chance) for a buyer picked at random. Tighten its rule, unless it is meant as an early reminder.",
+                "The warning “\(name)” was no better than chance: it was correct in \(precision) of cases, compared with \(chance) for a buyer picked at random. Tighten its rule, unless it is meant as an early reminder.",
                 "预警“\(name)”不比随机挑选更准：准确率为 \(precision)，随机挑选为 \(chance)。如果它不是用作提前提醒，建议收紧规则。")
         case .missingFit:
             return words.pick(
-                "The rules use values that are fitted to the shop’s orders, but there is no fit yet, so they use their fallbacks.",
+                "The rules depend on values estimated from the shop’s order history (a fit). There is no fit yet, so fallback values are being used.",
                 "规则用到根据本店订单拟合的数值，但还没有生效的拟合，所以用的是备用值。")
         case .staleFit(let days):
             return words.pick(
-                "The values fitted to the shop’s orders are \(days) days old. An administrator can refresh them with rfmd fit --apply.",
+                "The values estimated from the shop’s order history (the fit) are \(days) days old. An administrator can refresh them by running rfmd fit --apply.",
                 "根据本店订单拟合的数值已有 \(days) 天没有更新。管理员可以运行 rfmd fit --apply。")
         case .heldBackRefit(let share):
             return words.pick(
-                "A new fit is held back, because it would move \(words.percent(share)) of the customers. An administrator can review it with rfmd fit --list.",
+                "A new fit has been held back because it would move \(words.percent(share)) of customers to another tier. An administrator can review it by running rfmd fit --list.",
                 "新的拟合会改变 \(words.percent(share)) 客户的分层，所以暂缓生效。管理员可以运行 rfmd fit --list 查看。")
         }
     }
@@ -123,14 +123,15 @@ extension MonthlyReportPage {
                 "What the month’s orders brought in after refunds. A later refund lowers it.",
                 "本月订单扣除退款后的金额。之后发生的退款也会扣除。")
         case .orders: words.pick("The month’s orders, excluding fully refunded ones.", "本月的订单，不含全额退款的订单。")
-        case .buyers: words.pick("The customers who ordered in the month.", "本月下过单的客户。")
-        case .newCustomers: words.pick("The customers whose first known order was in the month.", "已知的第一单在本月的客户。")
+        case .buyers: words.pick("Customers who ordered during the month.", "本月下过单的客户。")
+        case .newCustomers:
+            words.pick("Customers who placed their first known order during the month.", "已知的第一单在本月的客户。")
         case .repeatRate:
             words.pick(
                 "The share of the month’s buyers who ordered at least twice that month.", "本月下单客户中，在本月至少下过两单的比例。")
         case .conversionRate:
             words.pick(
-                "The share of the previous month’s new customers who ordered again in this month.",
+                "The share of the previous month’s new customers who ordered again this month.",
                 "上月的新客户中，在本月再次下单的比例。")
         case .churnRate:
             words.pick(
@@ -143,7 +144,7 @@ extension MonthlyReportPage {
         var terms = knownMetrics.map { (name(of: $0), definition(of: $0)) }
         if !report.ladders.isEmpty {
             let moves = words.pick(
-                "Moves compare each customer’s tier at the start and end of the month. New customers count as entering.",
+                "Moves are found by comparing each customer’s tier at the start and end of the month. New customers are counted as entering their tier.",
                 "变动比较的是客户在月初和月末所在的分层，新客户计为进入。")
             let revenue = words.pick(
                 "A tier’s revenue is what its current customers spent during the month.",

@@ -150,10 +150,10 @@ struct MonthlyReportPage {
         }
         if rows.isEmpty { return [] }
         let headings = [words.pick("Metric", "指标")] + columns.map { words.month(of: $0.lowerBound) }
-        var content = [Markup.table(headings + [words.pick("13 months", "近 13 个月")], rows)]
+        var content = [Markup.table(headings + [words.pick("13-month trend", "近 13 个月")], rows)]
         if rows.contains(where: { $0[2] != nil || $0[3] != nil }) {
             content.append(
-                .note(words.pick("Brackets show the change from that month to this one.", "括号内是本月相对该月的变化。")))
+                .note(words.pick("Figures in brackets show the change from that month to this one.", "括号内是本月相对该月的变化。")))
         }
         return ["<div class=\"block\">\(content)</div>\n"]
     }
@@ -225,7 +225,7 @@ struct MonthlyReportPage {
             ]
         }
         let headings = [
-            words.pick("Warning", "预警"), words.pick("Raised", "触发"), words.pick("Right", "应验"),
+            words.pick("Warning", "预警"), words.pick("Raised", "触发"), words.pick("Correct", "应验"),
             words.pick("Accuracy", "准确率"),
         ]
         let (first, last) = (words.date(accuracy.days.lowerBound), words.date(accuracy.days.upperBound))
@@ -236,7 +236,7 @@ struct MonthlyReportPage {
         let note = words.sentences([
             accuracy.days.lowerBound > days.upperBound ? laterPeriodNote : nil,
             words.pick(
-                "A warning was right if no order followed within \(horizon.counted("day")), so recent ones cannot be judged yet. These figures replay today’s rules from \(first) to \(last). A warning for a buyer picked at random would have been right in \(chance) of cases.",
+                "A warning counts as correct if the customer did not order within \(horizon.counted("day")), so recent warnings cannot be judged yet. These figures come from applying the current rules to the period from \(first) to \(last). A warning about a buyer picked at random would have been correct in \(chance) of cases.",
                 "预警后 \(horizon) 天内没有下单即为应验，所以最近的预警还无法评判。这里用现行规则重放了 \(first)至 \(last)的数据。如果随机挑选下过单的客户发出预警，准确率是 \(chance)。"
             ), accuracy.isSample ? words.pick("The figures are based on a sample of customers.", "数据来自部分客户的抽样。") : nil,
         ])

@@ -52,9 +52,9 @@ extension PlaybookReach.Counts {
                 + (reasons.isEmpty ? "" : " (\(reasons))"),
         ]
         let window = playbook.window.quotientAndRemainder(dividingBy: CivilTime.millisecondsPerDay)
-        let within = window.remainder == 0 ? window.quotient.counted("day") : "the window of measure.for"
+        let windowText = window.remainder == 0 ? window.quotient.counted("day") : "the 'measure.for' window"
         if let conversion {
-            lines.append("  \(percent(conversion)) ordered within \(within) anyway")
+            lines.append("  \(percent(conversion)) ordered within \(windowText) anyway")
             if playbook.holdout == 0 {
                 lines.append("  without a holdout, its effect cannot be measured")
             } else if playbook.holdout != Assignment.buckets / 2 {
@@ -63,7 +63,7 @@ extension PlaybookReach.Counts {
             }
             lines.append(liftLine("half", holdout: 0.5))
         } else if entered > 0 {
-            lines.append("  no entry is old enough to show how many customers order within \(within) anyway")
+            lines.append("  all entries are too recent to show how many customers order within \(windowText) anyway")
         }
         return lines + estimates.map { "  this is an estimate, because \($0.explanation)" }
     }
@@ -80,10 +80,10 @@ extension PlaybookReach.Estimate {
     fileprivate var explanation: String {
         switch self {
         case .sample: "it is extrapolated from a sample of the customers"
-        case .clicks: "the state does not keep past clicks; 'rfmd replay' of the events counts them"
-        case .portraits: "its rules read portraits, whose attributes are as of today"
-        case .consents: "consents are as of today"
-        case .fit: "it uses today's fit for the past"
+        case .clicks: "the state does not keep past clicks; to include them, run 'rfmd replay' on the events"
+        case .portraits: "the playbook's rules read portraits, and only the current attribute values are known"
+        case .consents: "only the customers' current consents are known"
+        case .fit: "it applies the current fit to past dates"
         case .refundDates: "the state does not keep the dates of refunds"
         case .rolledUpOrders: "the state keeps only the totals of old orders"
         }

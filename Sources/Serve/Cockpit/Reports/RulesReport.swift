@@ -161,7 +161,7 @@ struct RuleDraft {
                 let rungName = text(rung.key)
                 guard let rungIndex = version.ladders[index].rungs.firstIndex(where: { $0.name == rungName }),
                     version.ladders[index].rungs[rungIndex].rule != nil
-                else { throw Problem(422, "the ladder '\(name)' has no rule for '\(rungName)'") }
+                else { throw Problem(422, "the ladder '\(name)' has no rung '\(rungName)' with a rule") }
                 self.version.ladders[index].rungs[rungIndex].rule = text(rung.bytes)
             }
             ladders.append(name)
@@ -216,9 +216,9 @@ struct RuleDraft {
     /// The complete definitions of the changed ladders, warnings and tags, as YAML for the configuration file.
     var configuration: String {
         var lines: [String] = []
-        let changed = version.ladders.filter { ladders.contains($0.name) }
-        if !changed.isEmpty { lines.append("ladders:") }
-        for ladder in changed {
+        let changedLadders = version.ladders.filter { ladders.contains($0.name) }
+        if !changedLadders.isEmpty { lines.append("ladders:") }
+        for ladder in changedLadders {
             lines.append("  - name: \(RuleDraft.quoted(ladder.name))")
             if ladder.grace > 0 { lines.append("    grace: \(RuleDraft.duration(ladder.grace))") }
             if ladder.hold > 0 { lines.append("    hold: \(RuleDraft.duration(ladder.hold))") }

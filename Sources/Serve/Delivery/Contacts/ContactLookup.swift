@@ -56,7 +56,8 @@ struct ContactLookup {
                         $0.key.elementsEqual(attribute.utf8)
                     })
                 else {
-                    return .failure(Failure(text: "the cockpit has no contact '\(attribute)': reload the daemon"))
+                    return .failure(
+                        Failure(text: "the cockpit has no contact '\(attribute)' defined; reload the daemon"))
                 }
                 let value = contact.isString ? Secret(String(decoding: contact.bytes, as: UTF8.self)) : nil
                 answer.customers[Array(id.bytes)] = (value, customer.hasRefusedConsent)
@@ -78,7 +79,7 @@ extension ContactLookup {
                     to: "http://localhost/v1/contacts", post: body, header: nil, options, clock: TrustedClock.monotonic)
                 return (response.status, response.body)
             } catch {
-                throw Failure(text: "no cockpit answers at \(contact.socket) (\(error.text))")
+                throw Failure(text: "cannot reach the cockpit at \(contact.socket) (\(error.text))")
             }
         }
     }

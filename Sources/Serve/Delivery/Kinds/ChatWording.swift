@@ -13,7 +13,9 @@ struct ChatWording {
     }
 
     var testNotice: String {
-        pick("This is a test from rfmd deliver test. No customer has changed.", "这是 rfmd deliver test 发出的测试，没有客户发生变动。")
+        pick(
+            "This is a test message from rfmd deliver test. It does not reflect any real customer changes.",
+            "这是 rfmd deliver test 发出的测试，没有客户发生变动。")
     }
     var shortened: String { pick("… (shortened to fit)", "…（内容过长，其余从略）") }
     var linkLabel: String { pick("Open the cockpit", "打开驾驶舱") }
@@ -95,8 +97,8 @@ struct ChatWording {
     /// Describes a customer, listing at most `limit` of their changes.
     func customer(_ customer: ChatDigest.Customer, name: Secret?, _ changes: [ChatDigest.Change], limit: Int) -> String
     {
-        let happened = changes.prefix(limit).map(change) + (changes.count > limit ? ["…"] : [])
-        var parts = [happened.joined(separator: pick(", ", "，"))]
+        let changeTexts = changes.prefix(limit).map(change) + (changes.count > limit ? ["…"] : [])
+        var parts = [changeTexts.joined(separator: pick(", ", "，"))]
         if let (amount, days) = customer.spend {
             let money = "\(grouped(amount.chatLabel)) \(destination.currency)"
             parts.append(pick("\(money) in \(days) day\(days == 1 ? "" : "s")", "近 \(days) 天消费 \(money)"))

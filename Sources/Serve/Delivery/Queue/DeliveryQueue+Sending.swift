@@ -53,11 +53,11 @@ extension DeliveryQueue {
         now: Int64, limit: Int, except held: [Int64: Int64], prefersUntried: Bool = false
     ) throws(DatabaseFailure) -> [Claimed] {
         // Untried messages have `due` 0. They normally come last, because they would otherwise starve the retries.
-        let failed = 1...max(1, now)
-        var found = prefersUntried ? [] : try ready(due: failed, limit: limit, except: held)
+        let dueRetryTimes = 1...max(1, now)
+        var found = prefersUntried ? [] : try ready(due: dueRetryTimes, limit: limit, except: held)
         found += try ready(due: 0...0, limit: limit - found.count, except: held)
         found += try newMessages(limit: limit - found.count, except: held)
-        if prefersUntried { found += try ready(due: failed, limit: limit - found.count, except: held) }
+        if prefersUntried { found += try ready(due: dueRetryTimes, limit: limit - found.count, except: held) }
         return found
     }
 
@@ -82,16 +82,17 @@ extension DeliveryQueue {
         var (found, blocked, busyCustomers) = ([Claimed](), [Int64](), Set(held.values))
         var (last, hasMore) = (Int64(0), true)
         while hasMore && found.count < limit && blocked.count < DeliveryQueue.maxBlockedPerCall {
-            var unseen = max(limit - found.count + held.count, 64)
+            // The number of rows that the query may still return. If it reaches 0, there may be more messages.
+            var remainingRows = max(limit - found.count + held.count, 64)
             try reading { database throws(DatabaseFailure) in
                 try database.run(
                     """
                     SELECT \(DeliveryQueue.claimColumns), EXISTS (SELECT 1 FROM messages INDEXED BY customers
                         WHERE customer_hash = m.customer_hash AND state >= 0 AND state < 3 AND number < m.number)
                     FROM messages m INDEXED BY new WHERE state = -1 AND number > ? ORDER BY number LIMIT ?
-                    """, .number(last), .number(Int64(unseen))
+                    """, .number(last), .number(Int64(remainingRows))
                 ) { row in
-                    (last, unseen) = (row.number(0), unseen - 1)
+                    (last, remainingRows) = (row.number(0), remainingRows - 1)
                     guard found.count < limit, held[last] == nil else { return }
                     if row.number(10) == 0 && busyCustomers.insert(row.number(1)).inserted {
                         found.append(DeliveryQueue.claimed(row))
@@ -100,7 +101,7 @@ extension DeliveryQueue {
                     }
                 }
             }
-            hasMore = unseen == 0
+            hasMore = remainingRows == 0
         }
         if blocked.isEmpty { return found }
         try writing { database, _ throws(DatabaseFailure) in

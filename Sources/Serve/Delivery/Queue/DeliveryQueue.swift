@@ -130,9 +130,9 @@ package final class DeliveryQueue: Sendable {
     /// Records that the profiles about to be queued reflect every event below `offsets`. Topics that the destination
     /// has not read before start at those offsets.
     package func beginSync(at offsets: [TopicPartition: Int64], now: Int64) throws(DatabaseFailure) {
-        let known = Set(try self.offsets().keys.map(\.topic))
+        let knownTopics = Set(try self.offsets().keys.map(\.topic))
         try writing { database, _ throws(DatabaseFailure) in
-            try database.store(offsets.filter { !known.contains($0.key.topic) }, in: "offsets")
+            try database.store(offsets.filter { !knownTopics.contains($0.key.topic) }, in: "offsets")
             try database.store(offsets, in: "synced_offsets")
             try database.run("REPLACE INTO facts VALUES (?, ?)", .text(Fact.syncedAt.rawValue), .number(now))
         }
@@ -159,7 +159,7 @@ package final class DeliveryQueue: Sendable {
         _ entries: [Entry], skipped: Int = 0, lost: Int64 = 0, offsets: [TopicPartition: Int64] = [:], now: Int64
     ) throws(DatabaseFailure) {
         try writing { database, counts throws(DatabaseFailure) in
-            var queued = 0
+            var queuedCount = 0
             for entry in entries {
                 if let action = entry.action, try !database.admit(entry, action) { continue }
                 let (message, customerHash) = (entry.message, entry.customerHash)
@@ -170,12 +170,12 @@ package final class DeliveryQueue: Sendable {
                     .text(entry.customer),
                     .bytes(message.body))
                 if let action = entry.action { try database.remember(action) }
-                queued += 1
+                queuedCount += 1
             }
             try database.store(offsets, in: "offsets")
             counts.read += Int64(entries.count + skipped)
-            counts.skipped += Int64(entries.count - queued + skipped)
-            counts.waiting += Int64(queued)
+            counts.skipped += Int64(entries.count - queuedCount + skipped)
+            counts.waiting += Int64(queuedCount)
             counts.lost += lost
         }
     }
