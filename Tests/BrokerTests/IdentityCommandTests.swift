@@ -160,7 +160,7 @@ extension BrokerTests {
             daemon = try shop.start()
             #expect(try shop.rfmd("erase", marker, "--yes").status == 0)
 
-            #expect(try shop.rfmd("dlq", "show", "0:0").errorText.contains("names an erased customer"))
+            #expect(try shop.rfmd("dlq", "show", "0:0").errorText.contains("refers to an erased customer"))
             #expect(try shop.rfmd("dlq", "replay", "--all").outputText.contains("1 skipped: it names an erased"))
             #expect(try shop.rfmd("dlq", "replay", "--all", "--force").status == 0)
             try shop.order(2, of: marker, at: yesterday)
@@ -217,7 +217,7 @@ extension BrokerTests {
             try shop.awaitCustomer("new", orders: 1)
             let preview = try shop.rfmd("merge", "old", "new", "--dry-run")
             #expect(
-                preview.outputText.contains("21.00") && preview.outputText.contains("no unmerge"),
+                preview.outputText.contains("21.00") && preview.outputText.contains("A merge cannot be undone"),
                 "\(preview.errorText)")
             #expect(try shop.rfmd("merge", "old", "new").status == 64)
             #expect(try shop.rfmd("merge", "old", "new", "--yes").outputText.contains("merged: old into new"))

@@ -82,7 +82,7 @@ extension BrokerTests {
             #expect(
                 (30...90).contains(Int(query.outputText.filter(\.isNumber)) ?? 0),
                 "\(query.outputText)\(query.errorText)")
-            #expect(try send(orders, config, "--fit").outputText.contains("already have the fit"))
+            #expect(try send(orders, config, "--fit").outputText.contains("already have a fit"))
             try fixture.awaitDrained(daemon)
             try daemon.stop()
             #expect(try fixture.events().isEmpty)

@@ -44,7 +44,7 @@ extension BrokerTests {
             try wrongPartitions.cluster.create([wrongPartitions.outputs.warnings], partitions: 3)
             try expectRefusal(
                 try wrongPartitions.startDaemon(),
-                mentioning: [wrongPartitions.outputs.warnings, "has 3 partitions and must have 2"])
+                mentioning: [wrongPartitions.outputs.warnings, "has 3 partitions, but must have 2"])
 
             let compactedJournal = try DaemonFixture("compacted")
             try compactedJournal.cluster.create(

@@ -97,7 +97,7 @@ import Testing
     @Test(arguments: [
         "  name: Zoë Marker", "  category: shoes (2 orders), hats (1 order), socks (1 order)",
         "    yes  customer.region == \"华东\", actual 华东", "    yes  customer.born < 1990-01-01, actual 1980-05-17",
-        "* regular: tier == \"top\"", "  2026-05-06  leaves the tag regular",
+        "* regular: tier == \"top\"", "  2026-05-06  loses the tag regular",
     ])
     func theExplanationCoversThePortrait(line: String) throws {
         #expect(try shop.text("/v1/customer", ["id": "007", "as": "text"]).contains("\n\(line)\n"))

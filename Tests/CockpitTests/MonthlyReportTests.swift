@@ -142,7 +142,8 @@ import Testing
 
     @Test func aShopInItsFirstMonthGetsThatMonth() throws {
         let html = try TestShop(["a": [(3, 10)]], ladders: [Self.ladder]).text("/v1/report")
-        #expect(html.contains("Revenue so far is 10.00 USD.") && html.contains("The orders begin on 22 Feb 2026"))
+        #expect(
+            html.contains("Revenue so far is 10.00 USD.") && html.contains("The order history starts on 22 Feb 2026"))
     }
 
     @Test func reconstructedDaysAndEstimatesAreMarked() throws {
@@ -236,11 +237,11 @@ import Testing
             campaign("too old", on: "2025-12-01", buyers: ["action": 1]),
             campaign("too new", on: "2026-02-01", buyers: ["action": 1]),
         ])
-        #expect(html.contains("Campaigns that pay: “&lt;img&gt;”. Too early to judge: “arms”."))
+        #expect(html.contains("Profitable campaigns: “&lt;img&gt;”. Too early to judge: “arms”."))
         // The 200 extra buyers spend 100 each, which earns 10,000 at a 50% margin. Contacting the group costs 1,000.
         let paying = try #require(rows(html).first { $0.hasPrefix("Contacted|1,000|1,000|30.0%|30.00|+9,000.00") })
         #expect(paying.hasSuffix("|900.0%") && rows(html).contains { $0.hasPrefix("&lt;a&gt;|") })
-        #expect(html.contains("letter: before and after, not an effect"))
+        #expect(html.contains("letter: before-and-after comparison only, not proof of an effect"))
         #expect(rows(html).contains("Contacted|1,000|1,000|5.0%|5.00"))
         for text in ["<img>", "<a>", "too old", "too new"] { #expect(!html.contains(text), "\(text)") }
     }
@@ -260,7 +261,7 @@ import Testing
         }
         try addHistory(to: shop, changes, counts: ["best": 16, "other": 84])
         let html = try shop.text("/v1/report")
-        #expect(html.contains("3 points about the rules need review."))
+        #expect(html.contains("3 issues with the rules need review."))
         #expect(html.contains("“Lost” (Tier) has no customers") && html.contains("“Other” (Tier) holds 95.0% of"))
         #expect(html.contains("customers left it 16 times, and in 12 of those cases returned within 7 days"))
         #expect(try smallShop().text("/v1/report").contains("The checks found no rule that needs review."))

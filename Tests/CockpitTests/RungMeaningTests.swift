@@ -59,7 +59,7 @@ import Testing
         // The second downgrade also begins with a grace period, which is not a move.
         #expect(customer.objects("ahead").map { $0.string("to") } == ["lost", "gone"])
         let text = try shop.text("/v1/customers/pending", ["as": "text"])
-        #expect(text.contains("a downgrade to lost is pending for 2026-03-02, unless the rule of gold holds again"))
+        #expect(text.contains("a downgrade to lost takes effect on 2026-03-02, unless the rule for gold is met again"))
         #expect(text.contains("orders(100d) >= 5, actual 3 against 4"))
         #expect(try shop.text("/v1/customers/margin", ["as": "text"]).contains("the margin of 1.25 keeps"))
         #expect(try shop.text("/v1/customers.csv", ["q": "pending"]).hasSuffix(",2026-03-02 00:00\r\n"))

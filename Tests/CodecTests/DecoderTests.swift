@@ -79,8 +79,12 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
 
     /// Checks how a rejection describes the expected value. Users see this text in dead letters and in replay output.
     @Test(arguments: [
-        ("occurred_at", "\"2026-11-23T10:00:00\"", "an RFC 3339 time with its zone, such as \"2026-11-23T10:00:00Z\""),
-        ("amount", "\"12,50\"", "a decimal such as \"12.50\""), ("amount", "[1]", "a decimal such as \"12.50\""),
+        (
+            "occurred_at", "\"2026-11-23T10:00:00\"",
+            "an RFC 3339 time with a time zone, such as \"2026-11-23T10:00:00Z\""
+        ),
+        ("amount", "\"12,50\"", "a decimal number such as \"12.50\""),
+        ("amount", "[1]", "a decimal number such as \"12.50\""),
         ("customer_id", "1.5", "a string, or an integer without a fraction or exponent"),
         ("currency", "978", "a currency code as a string"),
         ("type", "7", "a string"),

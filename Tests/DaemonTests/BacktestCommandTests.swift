@@ -53,7 +53,7 @@ import Testing
         let early = try runs.rfmd(["backtest", events, "-c", adaptive, "--cut", "1998-01-01"], status: 1)
         #expect(early.errorText.contains("the cut 1998-01-01 is long before the first order"))
         let state = try runs.rfmd(["backtest", runs.state(events, adaptive), "-c", adaptive], status: 1)
-        #expect(state.errorText.contains("is a state file, not events"))
+        #expect(state.errorText.contains("is a state file, not an event file"))
     }
 
     @Test func laterEventsChangeNoPrediction() throws {
@@ -100,7 +100,7 @@ import Testing
     @Test(arguments: [
         (
             "2024-10-03", 1,
-            "leaves 89 of the horizon's 90 days, because the orders end on 2024-12-31: choose a cut from 2024-01-01 to 2024-10-02, or a horizon of at most 89d"
+            "leaves 89 of the horizon's 90 days, because the order history ends on 2024-12-31: choose a cut from 2024-01-01 to 2024-10-02, or a horizon of at most 89d"
         ),
         ("2023-12-31", 1, "is before the first order on 2024-01-01"),
         ("2024-02-30", 64, "--cut cannot be '2024-02-30': expected a date"),

@@ -73,7 +73,9 @@ import Testing
 
     @Test func aWindowThatTheFilesDoNotCoverIsNotMeasured() throws {
         let run = try measure("id,group\nc1,a\nc2,control\n", orders: orders, ["--sent", "2021-08-25", "--json"])
-        #expect(run.errorText.contains("The files end on 2021-09-01, inside the window of 2 recipients"))
+        #expect(
+            run.errorText.contains("The files end on 2021-09-01, before the measurement window closes for 2 recipients")
+        )
         #expect(run.outputText.contains(#""entered":2,"measured":0"#) && run.outputText.contains(#""conversion":null"#))
         _ = try JSONSerialization.jsonObject(with: run.output)
     }
@@ -104,7 +106,9 @@ import Testing
         defer { withExtendedLifetime(server) {} }
         let config = ["-c", try runs.configuration("cockpit: { socket: \(socket) }")]
         let text = words(try runs.rfmd(["campaigns"] + config))
-        #expect(text.contains("can never be measured here") && text.contains("are being measured now"), "\(text)")
+        #expect(
+            text.contains("cannot be measured from the stored orders") && text.contains("are being measured now"),
+            "\(text)")
         let list = try runs.write("id,group\nc1,mail\n")
         let added = try runs.rfmd(["campaigns", "add", "old", list, "--sent", "2020-01-01"] + config)
         #expect(added.errorText.contains("has individual orders only since 2021-05-05"))
@@ -153,8 +157,12 @@ import Testing
 
         let text = words(try runs.rfmd(["campaigns", "win_back"] + config))
         #expect(text.hasPrefix("win_back (playbook, phase 1a2b3c4d): pays"))
-        #expect(text.contains("up to 3.00, which hides 0.00 in holdout, 20.00 in mail. Skipped: 3 (cap)."), "\(text)")
-        #expect(text.contains("This is exploratory") && text.hasSuffix("gold mail 20 20 +2.0000 (+2.0000 to +2.0000)"))
+        #expect(
+            text.contains("capped at 3.00, which excludes 0.00 in holdout, 20.00 in mail. Skipped: 3 (cap)."), "\(text)"
+        )
+        #expect(
+            text.contains("These results are exploratory")
+                && text.hasSuffix("gold mail 20 20 +2.0000 (+2.0000 to +2.0000)"))
         #expect(try runs.rfmd(["campaigns", "--json"] + config).output == Data(json + [0x0A]))
         #expect(try runs.rfmd(["campaigns", "nope"] + config, status: 1).errorText.contains("no campaign 'nope'"))
 

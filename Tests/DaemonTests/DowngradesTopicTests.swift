@@ -53,7 +53,7 @@ import Worker
 
     @Test func theDefaultTopicCannotHaveASecondPurpose() {
         let outputs = "outputs: { topics: { tier: rfm.pending-downgrades } }"
-        #expect(problem(ladders: Self.grace, outputs).contains("is already the topic of downgrades"))
+        #expect(problem(ladders: Self.grace, outputs).contains("is already the downgrades topic"))
         #expect(problem(ladders: "", outputs) == "")
     }
 }

@@ -29,7 +29,7 @@ import Worker
 
     @Test(arguments: [
         ("identity: { max_ids: 1 }", "", "from 2 to"), ("identity: { ignore: ['*'] }", "", "expected an id"),
-        ("erasure: { within: 10m }", "", "raise it to 30m, or lower snapshots.every to 100s"),
+        ("erasure: { within: 10m }", "", "raise erasure.within to 30m, or lower snapshots.every to 100s"),
         ("erasure:\nsnapshots: { keep: 27 }", "", "lower snapshots.keep"),
         ("identity:", ", intake: false", "every input goes through the intake"),
         ("identity:\nladders: [{ name: relay, rungs: [{ name: a }] }]", "", "is taken"),

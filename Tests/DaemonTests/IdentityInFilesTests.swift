@@ -72,7 +72,7 @@ import Testing
         let export = try explore("orders.csv")
         #expect(export.counts == ["71": 2, "72": 1] && export.log.contains("1 guest was linked"))
         let events = try explore("events.ndjson")
-        #expect(events.counts["ann"] == 2 && events.log.contains("as with 'identity'"))
+        #expect(events.counts["ann"] == 2 && events.log.contains("as if 'identity' were configured"))
     }
 
     @Test func importLinksIDsOnlyWithTheLinkFlagOrIdentity() throws {

@@ -92,6 +92,6 @@ import Testing
         let result = try Command.run("python3", ["-c", script, try Repository.binary(), command, file, "-c", config])
         #expect(result.status == 1 && result.outputText.contains("rfmd \(command): 2 problems must be resolved first"))
         #expect(result.outputText.contains("What time zone are the times in?") == (command == "explore"))
-        #expect(result.outputText.contains("answer questions instead: rfmd explore ") == (command == "import"))
+        #expect(result.outputText.contains("choose them interactively: rfmd explore ") == (command == "import"))
     }
 }

@@ -68,7 +68,7 @@ import Testing
             (["--brokers", "a b"], 64, "--brokers: 'a b' is not"), (["--topic", "a/b"], 64, "--topic: 'a/b' contains"),
             (["--zone", "London"], 64, "--zone: unknown time zone"),
             (["--currency", "pound"], 64, "--currency: 'POUND'"),
-            (["--create-topic"], 64, "needs --brokers"), (["--schema"], 64, "takes no file"),
+            (["--create-topic"], 64, "needs --brokers"), (["--schema"], 64, "cannot be combined with a file"),
         ] as [([String], Int32, String)])
     func aMistakeLeavesNoFile(options: [String], status: Int32, message: String) throws {
         let path = folder.url("rfmd.yaml").path

@@ -140,7 +140,7 @@ import Testing
 
     @Test(.disabled(if: NextStepTests.hasDefaultConfiguration, "the default file would apply"))
     func whatIfAsksForTheRunningConfiguration() throws {
-        #expect(try rfmd(["whatif", configuration]).errorText.contains("names the running configuration"))
+        #expect(try rfmd(["whatif", configuration]).errorText.contains("specifies the running configuration"))
         #expect(try !rfmd(["status", "-c", "/etc/rfmd/rfmd.yaml"]).errorText.contains("no --config was given"))
     }
 

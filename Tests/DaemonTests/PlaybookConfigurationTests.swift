@@ -128,7 +128,7 @@ import Testing
         ("favourite: categroy", "favourite", "did you mean 'category'"),
         ("consent: region", "consent", "no consent 'region'; known: marketing"),
         ("to: crm, arms: [{ name: a }, { name: b }]", "to", "no destination 'crm'"),
-        ("arms: [{ name: holdout }]", "arms[0].name", "is taken"),
+        ("arms: [{ name: holdout }]", "arms[0].name", "is reserved"),
         ("arms: [{ name: a }, { name: a }]", "arms[1].name", "already has an arm"),
         ("arms: [{ name: a, weight: 0 }]", "arms[0].weight", "from 1 to 10000"),
         ("with: { a: [b] }", "with.a", "expected a string"),
@@ -143,8 +143,8 @@ import Testing
         ("overdue", "expected { warning: NAME }"), ("{}", "exactly one"),
         ("{ warning: overdue, tag: recent }", "exactly one"), ("{ warning: overdu }", "did you mean 'overdue'"),
         ("{ tag: recnet }", "did you mean 'recent'"), ("{ ladder: teir, to: lost }", "did you mean 'tier'"),
-        ("{ ladder: tier, to: [lost, ordinry] }", "did you mean 'ordinary'"), ("{ ladder: tier }", "name a rung"),
-        ("{ warning: overdue, to: crm }", "beside 'trigger'"),
+        ("{ ladder: tier, to: [lost, ordinry] }", "did you mean 'ordinary'"), ("{ ladder: tier }", "specify a rung"),
+        ("{ warning: overdue, to: crm }", "at the same level as 'trigger'"),
         ("{ ladder: tier, from: lost, to: [lost, ordinary] }", "can never fire"),
     ])
     func aWrongTriggerIsExplained(trigger: String, message: String) {

@@ -130,7 +130,7 @@ import Testing
         #expect(previewed.map { NSDictionary(dictionary: $0) } == counts.map { NSDictionary(dictionary: $0) })
         let text = try rfmd("whatif", "--state", state, proposed).outputText
         let sentence =
-            "with half held out, a quarter could reveal a lift in conversion of \(Int((lift * 100).rounded())) %"
+            "with half held out, a 90-day test could detect a lift in conversion of \(Int((lift * 100).rounded())) %"
         #expect(text.contains("  without a holdout, its effect cannot be measured\n  \(sentence)\n"), "\(text)")
     }
 
@@ -159,7 +159,7 @@ import Testing
             playbook win_back would have reached 3 customers in the last 90 days
               6 triggers: 3 actions, 1 held out, 2 skipped (1 ordered, 1 condition)
               50 % ordered within 30 days anyway
-              with 25 % held out, a quarter is too short to reveal a lift
+              with 25 % held out, a 90-day test is too short to detect a lift
             """
         #expect(text.contains(expected), "\(text)")
     }
@@ -192,7 +192,7 @@ import Testing
         let held = try rfmd("explain", "--state", state, "c7").outputText
         #expect(held.contains("  win_back, in the holdout: spend_total >= 50\n"), "\(held)")
         let last = try rfmd("explain", "--state", state, "last").outputText
-        #expect(last.contains("  2025-08-11  playbook win_back: is skipped (condition)\n"), "\(last)")
+        #expect(last.contains("  2025-08-11  playbook win_back: the customer is skipped (condition)\n"), "\(last)")
     }
 
     /// Playbook triggers refer to ladders and warnings. `rfmd suggest` replaces the ladders and drops the warnings, so

@@ -64,7 +64,7 @@ import Worker
         let outputs = try load(ladder + "outputs: { topics: { \(name): mine } }").outputs
         #expect(outputs.topic(ofLadder: name) == "mine")
         #expect(outputs.actions == "rfm.actions" && outputs.trials == "rfm.trials")
-        #expect(problem(ladder + Self.playbook).contains("the name '\(name)' is taken by the topic of \(name)"))
+        #expect(problem(ladder + Self.playbook).contains("the name '\(name)' is taken by the \(name) topic"))
         #expect(problem(ladder + Self.feedback).isEmpty == (name == "actions"))
     }
 

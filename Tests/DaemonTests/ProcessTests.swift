@@ -34,11 +34,11 @@ import Testing
         let files = try shell("ulimit -n 20; exec RFMD \(command)")
         #expect(files.status == 1)
         #expect(
-            files.errorText.contains("only 20 files may be open, and at least 256 are needed"), "\(files.errorText)")
+            files.errorText.contains("the open file limit is 20, but rfmd needs at least 256"), "\(files.errorText)")
         let memory = try shell("ulimit -v 400000; exec RFMD \(command)")
         #expect(memory.status == 1)
         #expect(
-            memory.errorText.contains("the address space is limited to 390 MiB, and at least 2048 MiB"),
+            memory.errorText.contains("the address space is limited to 390 MiB, but rfmd needs at least 2048 MiB"),
             "\(memory.errorText)")
     }
 

@@ -43,7 +43,7 @@ import Testing
         let (otherDaemon, cockpit) = (try other.start("run", log: "run"), try shop.start("cockpit", log: "cockpit"))
         let none = try shop.reload()
         #expect(none.status == 1 && none.errorText.contains("found no daemon"), "\(none.errorText)")
-        #expect(try shop.reload(String(otherDaemon.pid)).errorText.contains("is not a daemon that runs with"))
+        #expect(try shop.reload(String(otherDaemon.pid)).errorText.contains("is not a daemon running with"))
         let daemon = try shop.start("run", log: "run")
         #expect(try shop.reload().errorText.contains("rfmd is still starting"))
         #expect(shop.log("run").contains("code=config_rejected"))
@@ -56,7 +56,7 @@ import Testing
         let shop = try Shop()
         let daemons = [try shop.start("run", log: "one"), try shop.start("run", log: "two")]
         let run = try shop.reload()
-        #expect(run.status == 1 && run.errorText.contains("2 daemons run with"), "\(run.errorText)")
+        #expect(run.status == 1 && run.errorText.contains("2 daemons are running with"), "\(run.errorText)")
         #expect(!(shop.log("one") + shop.log("two")).contains("code=config_rejected"))
         for daemon in daemons {
             #expect(run.errorText.contains(" \(daemon.pid)\n"))

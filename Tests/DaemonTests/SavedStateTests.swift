@@ -119,7 +119,9 @@ import Testing
             #expect(run.status != 0 && run.errorText.contains("add --state FILE"), "\(run)")
         }
         let validation = try rfmd("validate", configuration)
-        #expect(validation.status != 0 && validation.errorText.contains("is enough for commands on files"))
+        #expect(
+            validation.status != 0 && validation.errorText.contains("is sufficient for the commands that work on files")
+        )
     }
 
     @Test func invalidStateFileIsReported() throws {

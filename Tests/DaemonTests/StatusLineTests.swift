@@ -38,7 +38,7 @@ import Testing
         #expect(
             StatusLine.text([unhealthy])
                 == "running; 2 shards (1 catching up), 100 customers, lag unknown; records 15, events 5, "
-                + "dead letters 2, recoveries 1, limit_bytes 3 in 2 shards, waits for a slow snapshot 9")
+                + "dead letters 2, recoveries 1, limit_bytes 3 in 2 shards, snapshot waits 9")
         unhealthy.connectionProblem = "refused"
         #expect(StatusLine.text([worker(), unhealthy]) == "waiting for a broker: refused")
     }

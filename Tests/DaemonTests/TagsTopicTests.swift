@@ -60,12 +60,12 @@ import Worker
     @Test func aLadderNamedTagsWorksUntilThereAreTags() throws {
         let outputs = try load(Self.ladder + Self.renamed).outputs
         #expect(outputs.topic(ofLadder: "tags") == "mine" && outputs.tags == "rfm.tags")
-        #expect(problem(Self.ladder + Self.tag).contains("the name 'tags' is taken by the topic of tags"))
+        #expect(problem(Self.ladder + Self.tag).contains("the name 'tags' is taken by the tags topic"))
     }
 
     @Test func theDefaultTopicCannotHaveASecondPurpose() {
         let outputs = "outputs: { topics: { tier: rfm.tags } }"
-        #expect(problem(Self.tag + outputs).contains("is already the topic of tags"))
+        #expect(problem(Self.tag + outputs).contains("is already the tags topic"))
         #expect(problem(outputs) == "")
     }
 
@@ -79,10 +79,10 @@ import Worker
         #expect(result.status == 0)
         #expect(
             warnings.map { String($0.dropFirst(path.count)) } == [
-                ":1:1: warning: attributes: the consent attribute 'marketing' is removed, which deletes its stored values for good, including every opt-out",
-                ":1:1: warning: attributes: the text attribute 'born' becomes a date, which deletes its stored values for good",
+                ":1:1: warning: attributes: the consent attribute 'marketing' is removed, which permanently deletes its stored values, including every opt-out",
+                ":1:1: warning: attributes: the text attribute 'born' changes type to date, which permanently deletes its stored values",
             ])
-        #expect(result.outputText.contains("the tag 'recent' is removed, so its customers leave it"))
+        #expect(result.outputText.contains("the tag 'recent' is removed, so all customers lose it"))
         #expect(result.outputText.contains("the action 'cart' is added") && !result.outputText.contains("'region'"))
     }
 

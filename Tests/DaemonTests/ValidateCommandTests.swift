@@ -59,7 +59,8 @@ import Testing
             other.outputText.contains("  key       c7                                matches the customer id\n"))
         #expect(other.outputText.contains("  skipped   it has no value\n"))
         #expect(
-            other.outputText.contains("1 have a key that is not the customer id. For example, the key is 'order-1'")
+            other.outputText.contains(
+                "1 record has a key that is not the customer id. For example, the key is 'order-1'")
                 && other.outputText.contains("rfmd.yaml:4") && other.outputText.hasSuffix("\n\n    intake: true\n"),
             "\(other.outputText)")
         // There is no advice if the intake is already enabled, or if all keys are correct.
@@ -67,7 +68,7 @@ import Testing
         #expect(fixed.status == 0 && !fixed.outputText.contains("intake"), "\(fixed.outputText)")
         #expect(!(try validate("  - topic: t", "c7\t\(click)\n").outputText.contains("intake")))
         // Keys cannot be checked in a file that has none.
-        #expect(try validate("  - topic: t", click).outputText.contains("The file has no keys."))
+        #expect(try validate("  - topic: t", click).outputText.contains("The file has no record keys."))
     }
 
     @Test func unmappedTableColumnsAreListed() throws {
@@ -243,9 +244,9 @@ import Testing
         let result = try Command.run(try Repository.binary(), ["validate", "--config", path])
         #expect(result.status == 0 && result.outputText.hasPrefix("\(path): ok\n"), "\(result.errorText)")
         for line in [
-            "  shop.journal           as orders   cleanup.policy=delete retention.ms=-1\n",
-            "  shop.tiers             as orders   cleanup.policy=delete\n",
-            "  rfm.versions           1           cleanup.policy=compact\n",
+            "  shop.journal           same as orders  cleanup.policy=delete retention.ms=-1\n",
+            "  shop.tiers             same as orders  cleanup.policy=delete\n",
+            "  rfm.versions           1               cleanup.policy=compact\n",
         ] { #expect(result.outputText.contains(line), "\(result.outputText)") }
         // Runs the printed commands in a shell, with kafka-acls.sh replaced by a function that prints its arguments.
         let start = try #require(result.outputText.range(of: "  acls"))
@@ -274,11 +275,12 @@ import Testing
         }
         #expect(
             try usageError(path, "--config", "other.yaml")
-                == "rfmd validate: '\(path)' and --config 'other.yaml' name different configurations; give only one")
+                == "rfmd validate: '\(path)' and --config 'other.yaml' are different configuration files; pass only one"
+        )
         #expect(try Command.run(try Repository.binary(), ["validate", path, "--config", path]).status == 0)
         #expect(
             try usageError(path, "--sample", "-", "--topic", "t")
-                == "rfmd validate: either --sample FILE or --topic TOPIC, not both")
+                == "rfmd validate: use either --sample FILE or --topic TOPIC, not both")
         #expect(
             try usageError(path, "--topic", "u")
                 == "rfmd validate: --topic: 'u' is not a configured input; the inputs are t. Name one of them with --input to read the topic with that input's mapping"

@@ -112,7 +112,7 @@ import Worker
             ("name: a, kind: braze, key: k", "url: is required"),
             ("name: a, kind: customerio, key: k", "site_id: is required"),
             ("name: a, kind: klaviyo, key: k, id_is: zzz", "is not one of"),
-            ("name: a, kind: klaviyo, key: k, events: alerts", "only events about one customer"),
+            ("name: a, kind: klaviyo, key: k, events: alerts", "only events about individual customers"),
             ("name: a, kind: klaviyo, key: \"a\\nb\"", "control character"),
             ("name: a, kind: webhook, url: 'https://erp.example', secrets: short", "expected whsec_"),
             ("name: a, kind: slack, url: 'ftp://chat.example'", "destinations[0].url: "),

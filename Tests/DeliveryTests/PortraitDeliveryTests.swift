@@ -147,7 +147,7 @@ import Testing
         }
         #expect(
             try text("raised", .en)
-                == "• Customers in High value click more but order less: 31 orders in 14 days (usually about 80)"
+                == "• Customers in High value are clicking more but ordering less: 31 orders in 14 days (usually about 80)"
                 + "• Orders from ＠华东 fell: 31 orders in 14 days (usually about 80)")
         #expect(
             try text("raised", .zh)

@@ -86,7 +86,7 @@ import Testing
         let port = try #require(URL(string: link)?.port)
         let second = try Command.run(try Repository.binary(), ["demo", "--listen", "localhost:\(port)"])
         #expect(second.status == 1 && second.outputText.isEmpty)
-        #expect(second.errorText.contains("cannot listen at 127.0.0.1:\(port)"), "\(second.errorText)")
+        #expect(second.errorText.contains("cannot listen on 127.0.0.1:\(port)"), "\(second.errorText)")
     }
 
     @Test(arguments: [["--listen", "shop:80"], ["--listen", "70000"], ["--listen", "0", "--json"]])

@@ -165,7 +165,9 @@ import Testing
         choices.columns[.amount] = "Xyzzy"
         let importer = try Importer.read(files.map { MemoryFile($0) }, choices, currency: "EUR")
         #expect(ImportResults.orders(importer.events) == ["ann 5.00", "bo 4.00"])
-        #expect(importer.report.contains("such as 5.00; by --amount") && importer.report.contains("4.00; by its name"))
+        #expect(
+            importer.report.contains("such as 5.00; chosen with --amount")
+                && importer.report.contains("4.00; detected from its name"))
         choices.columns[.time] = "Dat"
         let refusal = #expect(throws: Refusal.self) { try Importer.read(files.map { MemoryFile($0) }, choices) }
         #expect(refusal?.message.contains("no table has a column 'Dat' for --time; did you mean 'Date'?") == true)

@@ -85,6 +85,6 @@ struct ChangedOrderTests {
             """
         let importer = try importer(text)
         #expect(ImportResults.orders(importer.events) == ["u1 10.00"])
-        #expect(importer.report.contains("left out, a test: row 3\n"))
+        #expect(importer.report.contains("left out, a test order: row 3\n"))
     }
 }

@@ -60,6 +60,8 @@ import Testing
     @Test(arguments: [("+491701234567", "0170 1234567"), ("00482211", "482211"), ("Ann_W", "ann_w")])
     func differentSpellingOfAnIdIsDetected(live: String, imported: String) throws {
         let message = try #require(CustomerNames.mismatch([live, "zoe"], [imported, "bo"]))
-        #expect(message.hasPrefix("one customer is '\(imported)' in the files and '\(live)' in the live records"))
+        #expect(
+            message.hasPrefix(
+                "the same customer appears as '\(imported)' in the files and '\(live)' in the live records"))
     }
 }

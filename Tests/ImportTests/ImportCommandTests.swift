@@ -89,7 +89,7 @@ import Testing
         _ = try folder.write("older orders", to: name)
         let result = try run([folder.url.path, "--currency", "EUR"])
         #expect(result.status == 0, "\(result.errorText)")
-        #expect(result.outputText.contains("/\(name): not read in this format"), "\(result.outputText)")
+        #expect(result.outputText.contains("/\(name): unsupported file format"), "\(result.outputText)")
     }
 
     @Test func unreadZipEntriesAreListed() throws {
@@ -106,7 +106,7 @@ import Testing
         try #require(try Command.run("python3", ["-c", script, path, orders]).status == 0)
         let report = try run([path, "--currency", "EUR"]).outputText
         #expect(report.contains("all.zip: b.csv: 2 rows, no header row with order columns. It is left out\n"))
-        #expect(report.contains("all.zip: c.xlsx: not read inside a zip archive"))
+        #expect(report.contains("all.zip: c.xlsx: cannot be read inside a zip archive"))
         #expect(report.contains("2 orders of 2 customers") && !report.contains("logo.png"))
     }
 
@@ -139,7 +139,8 @@ import Testing
     }
 
     @Test(arguments: [
-        ("content.xml", "XLSX or CSV"), ("Index/Document.iwa", "XLSX or CSV"), ("a.png", "a zip without"),
+        ("content.xml", "XLSX or CSV"), ("Index/Document.iwa", "XLSX or CSV"),
+        ("a.png", "a zip archive with no workbook"),
     ])
     func unsupportedZipFormatsAreExplained(part: String, advice: String) throws {
         let folder = try TemporaryFolder()

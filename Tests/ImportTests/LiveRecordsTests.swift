@@ -57,7 +57,7 @@ struct LiveRecordsTests {
             ])
         #expect(
             summary
-                == "1 customer gets the id that the live records use; for example, 'ann@x.de' in the files is imported as '7402118864129'\n"
+                == "1 customer is given the id that the live records use; for example, 'ann@x.de' in the files is imported as '7402118864129'\n"
         )
     }
 

@@ -239,7 +239,7 @@ import Testing
             "ID;Client;Total;État;Date\n12;J. DUPONT;50,00;Paiement accepté;14/11/2025\n13;M. ROUX;20,00;Livré;15/11/2025\n14;M. ROUX;9,00;Xyzzy;15/12/2025\n"
         #expect(
             ImportResults.refusal(table).contains(
-                "--no-sales 'Xyzzy'. If they count, list them with the others: --sales 'Livré,Paiement accepté,Xyzzy'"
+                "--no-sales 'Xyzzy'. If they are sales, list them with the other sale statuses, as in --sales 'Livré,Paiement accepté,Xyzzy'"
             ))
         #expect(
             ImportResults.orders(try ImportResults.events(table) { $0.nonSaleStatuses = ["Xyzzy"] }) == [

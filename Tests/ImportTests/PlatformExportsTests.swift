@@ -230,7 +230,10 @@ import Testing
     @Test(arguments: [
         ("SalesOrderNo,OrderDate,EmailAddress\n100000006,2025-01-14,a@x.com\n", "the amount (use --amount"),
         ("Order no,Date,Customer,Total\n", "has a header but no rows"),
-        (table("Type", "Payment", "Withdrawal", "Xa", "Xb", "Xc"), "'Type' says 'Xa', 'Xb', 'Xc'"),
+        (
+            table("Type", "Payment", "Withdrawal", "Xa", "Xb", "Xc"),
+            "'Type' has values that are not recognised: 'Xa', 'Xb', 'Xc'"
+        ),
         (table("订单状态", "未付款", "甲", "乙"), "which orders count?"),
         (table("Status", "paid", "paid", "paid", "Xa", "Xb"), "--sales 'paid,Xa,Xb'"),
     ]) func missingDataAndUnknownStatusesAreRefused(table: String, reason: String) {

@@ -44,13 +44,13 @@ import Testing
         ("id,sent\n", "list.csv has no recipients"),
         ("id\nc1\n", "list.csv does not say when the campaign was sent: add --sent DATE"),
         ("id,sent\nc1,2026-01-02\nc2,soon\n", "list.csv, row 3: 'soon' in 'sent' is not a date"),
-        ("id,sent\nc1,03/04/2026\n", "list.csv, row 2: '03/04/2026' can be read both ways"),
+        ("id,sent\nc1,03/04/2026\n", "list.csv, row 2: the date '03/04/2026' is ambiguous"),
         ("id,sent\nc1,2062-01-02\n", "list.csv, row 2: the campaign cannot have been sent on 2062-01-02"),
         ("id,sent\nc1,2026-01-02\nc2,2026-02-02\nc3,\n", "list.csv, row 4: the date is empty"),
         ("id,group,sent\nc1,a,2026-01-02\nc2,,2026-01-02\n", "list.csv, row 3: the group is empty"),
         (
             "id,arm,sent\nc1,a,2026-01-02\nc1,b,2026-01-02\n",
-            "list.csv, row 3: this customer is in the group 'b', but in 'a' in row 2"
+            "list.csv, row 3: this customer is in group 'b' here, but in group 'a' in row 2"
         ),
         ("id,sent\n2.31085E+18,2026-01-02\n", "list.csv, row 2: a spreadsheet has truncated the id"),
     ])
@@ -75,7 +75,7 @@ import Testing
 
     @Test func onlyTheControlGroupCanBeCalledControl() {
         let message = problem("id,group,sent\nc1,Control,2026-01-02\nc2,b,2026-01-02\n") { $0.control = "b" }
-        #expect(message.hasSuffix("rename that group"))
+        #expect(message.hasSuffix("rename the other group"))
     }
 
     @Test func aMisspeltControlGroupIsAnError() {

@@ -26,7 +26,7 @@ struct ReconciliationTests {
                 Reconciliation
                   rows     EUR
                      6  215.00  in the files
-                        -10.00  less refunds from a refund column, a status or a list
+                        -10.00  less refunds found in a refund column, status or refund list
                      6  205.00  in all
                      2  150.00  imported as orders
                      1  -30.00  imported as refunds
@@ -64,7 +64,7 @@ struct ReconciliationTests {
         #expect(
             importer.reconciliation.dropFirst() == [
                 "4 68.00 in the files", "3 34.00 imported as orders",
-                "25.00 left out, already in the total of its order: 0.csv, row 2",
+                "25.00 left out, already included in the order total: 0.csv, row 2",
                 "1 9.00 left out, also in another table: 1.csv, row 2",
             ])
     }
@@ -82,7 +82,7 @@ struct ReconciliationTests {
         #expect(
             importer.reconciliation == [
                 "rows EUR JPY", "4 -10.00 2700 in the files", "2 30.00 2000 imported as orders",
-                "-30.00 imported as refunds", "1 700 left out, currency differs from its order: row 3",
+                "-30.00 imported as refunds", "1 700 left out, not in the same currency as its order: row 3",
                 "1 -10.00 left out, refund exceeds the amount purchased: row 5",
             ])
     }

@@ -354,7 +354,8 @@ struct TablePitfallTests {
             #expect(report.contains("\(name): ") && report.contains("It is left out\n"), "\(report)")
             #expect(
                 report.contains(
-                    "the numbers of 1 customer whom the orders identify differently: --customers 'exports/\(name)'")
+                    "customer numbers for 1 customer identified differently in the orders: pass --customers 'exports/\(name)'"
+                )
                     == (name != "p.csv"), "\(report)")
             // The dates are in the shop's local time.
             #expect(report.contains("from 2025-09-14 to 2025-10-01\n"))

@@ -117,7 +117,7 @@ struct UnreadableValueTests {
     ])
     func allMissingOptionsAreNamedAtOnce(table: String, options: [String]) throws {
         let refusal = try #require(throws: Refusal.self) { try Importer.read([MemoryFile(table), MemoryFile(table)]) }
-        #expect(refusal.message.hasPrefix("\(options.count) things"), "\(refusal.message)")
+        #expect(refusal.message.hasPrefix("\(options.count) problems"), "\(refusal.message)")
         for option in options { #expect(refusal.message.contains(option), "\(refusal.message)") }
     }
 }

@@ -122,7 +122,7 @@ import Testing
     @Test(
         arguments: [
             ("\"string\"", [6, 0x61], "the value is truncated"),
-            ("\"string\"", [1], "its length is negative"),
+            ("\"string\"", [1], "the length prefix is negative"),
             (
                 "\"string\"", [0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x20],
                 "the value is truncated"
@@ -146,11 +146,11 @@ import Testing
             ),
             (
                 list, [UInt8](repeating: 2, count: 100),
-                String(repeating: "/next", count: 63) + ": it is nested deeper than 64"
+                String(repeating: "/next", count: 63) + ": the value is nested more than 64 levels deep"
             ),
             (
                 #"{"type":"record","name":"A","fields":[{"name":"a","type":"A"}]}"#, [],
-                String(repeating: "/a", count: 63) + ": it is nested deeper than 64"
+                String(repeating: "/a", count: 63) + ": the value is nested more than 64 levels deep"
             ),
         ] as [(String, [UInt8], String)])
     func invalidDataIsRejected(schema: String, bytes: [UInt8], expected: String) {

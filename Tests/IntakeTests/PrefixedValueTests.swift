@@ -93,7 +93,7 @@ import Testing
                 == "not_of_schema: schema 2: expected a valid Avro schema: a type in the schema has no 'type'")
         #expect(
             read(mapper, [0, 0, 0, 0, 3, 2])
-                == "unknown_schema: schema 3: the schema registry does not know the schema of the record")
+                == "unknown_schema: schema 3: the record's schema was not found in the schema registry")
         #expect(
             read(mapper, ann)
                 == "not_of_schema: schema 7: expected a value that matches this schema: 5 bytes remain after the value"
@@ -171,7 +171,7 @@ import Testing
         let (mapper, schemas) = try clickMapper(.number(7), firstField: #"["null","int"]"#)
         #expect(
             read(mapper, annAfterNull, headers: [("__value_schema_id", [1, 2, 3])])
-                .hasPrefix("unknown_schema: header __value_schema_id: expected a zero and"))
+                .hasPrefix("unknown_schema: header __value_schema_id: expected byte 0 followed by"))
         let apicurio: [(String, [UInt8])] = [("apicurio.value.globalId", [0, 0, 0, 0, 0, 0, 0, 7])]
         #expect(read(mapper, annAfterNull, headers: apicurio).contains("apicurio.registry.headers.enabled=false"))
         #expect(schemas.requests.isEmpty)

@@ -98,7 +98,7 @@ private func usageError(_ arguments: String...) -> String {
         #expect(try parse("validate").value("config") == nil)
         #expect(try parse("validate", "a.yaml").value("config") == "a.yaml")
         #expect(try parse("validate", "a.yaml", "-c", "a.yaml").value("config") == "a.yaml")
-        let conflict = "rfmd validate: 'a.yaml' and --config 'b.yaml' name different configurations; give only one"
+        let conflict = "rfmd validate: 'a.yaml' and --config 'b.yaml' are different configuration files; pass only one"
         #expect(usageError("validate", "a.yaml", "-c", "b.yaml") == conflict)
         #expect(usageError("validate", "--config=b.yaml", "a.yaml") == conflict)
         // The operand of `whatif` is a second configuration, so it may differ from `-c`.
@@ -129,7 +129,7 @@ private func usageError(_ arguments: String...) -> String {
         #expect(usageError("run", "--config") == "rfmd run: '--config' needs a value")
         #expect(usageError("run", "--rebuild=yes") == "rfmd run: '--rebuild=yes' is not a valid option")
         #expect(usageError("run", "-x") == "rfmd run: '-x' is not a valid option")
-        #expect(usageError("run", "extra") == "rfmd run: takes no operands, found 'extra'")
+        #expect(usageError("run", "extra") == "rfmd run: takes no operands, but got 'extra'")
         #expect(usageError("formats", "a", "b") == "rfmd formats: expected [NAME]")
         #expect(usageError("completion") == "rfmd completion: expected bash|zsh|fish")
         #expect(usageError("rnu") == "rfmd: there is no command 'rnu'; did you mean 'run'?")

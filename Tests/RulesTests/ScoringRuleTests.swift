@@ -93,7 +93,7 @@ import Testing
     }
 
     @Test func mistakesAreReportedWithTheirPosition() {
-        let date = "expected a date such as 2026-11-15, or 11-15 for every year"
+        let date = "expected a date such as 2026-11-15, or 11-15 for a date that recurs every year"
         for text in ["2026-02-29", "13-01", "04-31", "00-10", "11", "1899-01-01", "2026-11-15-1", "'soon'", "recency"] {
             expectProblem("today >= §\(text)", date)
         }
@@ -102,8 +102,8 @@ import Testing
         for rule in ["§today", "§today + 1 > 11-15", "1115 <= §today", "mean(§today) > 1"] {
             expectProblem(rule, misplaced)
         }
-        expectProblem("recency > mean §+ 1", "'mean' needs a value, as in mean(orders(365d))")
-        expectProblem("mean(§mean(recency)) > 1", "a statistic cannot contain another one")
+        expectProblem("recency > mean §+ 1", "'mean' needs an argument, as in mean(orders(365d))")
+        expectProblem("mean(§mean(recency)) > 1", "a statistic cannot contain another statistic")
         for value in ["tier", "r_score", "true"] {
             expectProblem(
                 "mean(§\(value)) > 1",

@@ -77,7 +77,7 @@ import Testing
         for section in sections {
             let properties = try #require(section.node["properties"] as? [String: Object])
             let found = try problems(section.document(example(section.node).merging(["zzz": 1]) { $1 }))
-            let known = names(after: "known here: ", in: found.filter { $0.key.hasSuffix("zzz") }.map(\.message))
+            let known = names(after: "valid keys: ", in: found.filter { $0.key.hasSuffix("zzz") }.map(\.message))
             #expect(known == Set(properties.keys), "\(section.path)")
             #expect(section.node["additionalProperties"] as? Bool == false, "\(section.path)")
             for (key, property) in properties { #expect(property["description"] is String, "\(section.path).\(key)") }

@@ -261,7 +261,7 @@ private let minimalConfiguration = "kafka: { bootstrap: \"localhost:9092\" }\nin
         let fromPrivateFile = try withFile("hunter2\n") { try password("{ file: \($0) }") }
         #expect(fromPrivateFile == "hunter2")
         let shared = try withFile("hunter2", mode: 0o640) { try password("{ file: \($0) }") }
-        #expect(shared.contains("is accessible to other users: chmod 600 it"))
+        #expect(shared.contains("is accessible to other users: restrict it with chmod 600"))
         #expect(try withFile("hunter2\r\n") { try password("{ file: \($0) }") } == "hunter2")
         for (content, problem) in [("", "is empty"), ("\n", "is empty"), ("a\0b", "is not UTF-8 text")] {
             let reported = try withFile(content) { try password("{ file: \($0) }") }
@@ -325,10 +325,10 @@ private let minimalConfiguration = "kafka: { bootstrap: \"localhost:9092\" }\nin
 
     /// A topic may have only one purpose, even if its name comes from a default.
     @Test(arguments: [
-        ("inputs: [ { topic: rfm.journal } ]", "inputs[0].topic: 'rfm.journal' is already the topic of journal"),
+        ("inputs: [ { topic: rfm.journal } ]", "inputs[0].topic: 'rfm.journal' is already the journal topic"),
         (
             "inputs: [ { topic: t } ]\noutputs: { topics: { tier: rfm.versions } }",
-            "outputs.topics.tier: 'rfm.versions' is already the topic of versions"
+            "outputs.topics.tier: 'rfm.versions' is already the versions topic"
         ),
         (
             "inputs: [ { topic: t } ]\noutputs: { topics: { journal: t } }",

@@ -75,7 +75,7 @@ import Testing
         ("attributes: [region]", "f:1:13: error: attributes: ", "a type for each name"),
         ("dimensions: [store, store]", "f:1:21: error: dimensions[1]: ", "already in the list"),
         ("dimensions: [status]", "f:1:14: error: dimensions[0]: ", "'order_status'"),
-        ("dimensions: [hour]", "f:1:14: error: dimensions[0]: ", "needs no declaration"),
+        ("dimensions: [hour]", "f:1:14: error: dimensions[0]: ", "does not need to be declared"),
         ("dimensions: [a, b, c, d, e, f, g, h, i, j]", "f:1:38: error: dimensions[8]: ", "there are 10 dimensions"),
         ("actions: [2nd]", "f:1:11: error: actions[0]: ", "must begin with a letter"),
         ("tags: [big]", "f:1:8: error: tags[0]: ", "expected a name and a rule"),

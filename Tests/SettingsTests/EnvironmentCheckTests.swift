@@ -51,7 +51,7 @@ import Testing
         #expect(
             errorText("inputs: [{ topic: t }]\ninstance: \(String(repeating: "a", count: 201))\n").hasPrefix(
                 "instance: is longer"))
-        #expect(errorText(kafka: "bootstrap: b, group: \"a\\tb\"") == "kafka.group: has a control character")
+        #expect(errorText(kafka: "bootstrap: b, group: \"a\\tb\"") == "kafka.group: contains a control character")
         #expect(errorText(kafka: "bootstrap: b, group: \"Läden 1\"") == "")
         #expect(KafkaNames.instance(ofHost: "bü ro.example") == "b--ro.example")
     }

@@ -54,7 +54,7 @@ import Testing
         do throws(SettingsProblems) { _ = try Configuration.load(text: text, file: "test") } catch {
             message = error.problems.map(\.description).first { $0.contains("there is no such key") }
         }
-        let keyList = try #require(message?.split(separator: "known here: ").last, "\(section)")
+        let keyList = try #require(message?.split(separator: "valid keys: ").last, "\(section)")
         return Set(keyList.split(separator: "\n")[0].split(separator: ", ").map { String($0) }).sorted()
     }
 

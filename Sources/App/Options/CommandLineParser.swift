@@ -120,12 +120,12 @@ package enum CommandLineParser {
             return usage(
                 command,
                 command.operands.isEmpty
-                    ? "takes no operands, found '\(invocation.operands[0])'" : "expected \(command.operands)")
+                    ? "takes no operands, but got '\(invocation.operands[0])'" : "expected \(command.operands)")
         }
         if command.operandIsConfig, let operand = invocation.operands.first {
             if let path = invocation.value("config"), path != operand {
                 return usage(
-                    command, "'\(operand)' and --config '\(path)' name different configurations; give only one")
+                    command, "'\(operand)' and --config '\(path)' are different configuration files; pass only one")
             }
             invocation.add(operand, of: "config")
         }

@@ -26,7 +26,7 @@ extension Importer {
         let columns = parsed.columns
         var reasons = columns.reasons
         for role in ImportChoices.Role.allCases {
-            if let column = choices.column(role, in: table) { reasons[column] = "by --\(role.rawValue)" }
+            if let column = choices.column(role, in: table) { reasons[column] = "chosen with --\(role.rawValue)" }
         }
         if let column = columns.salesOptionColumn { reasons[column] = "it contains the statuses listed in --sales" }
         let contacts = contactColumns(parsed)
@@ -42,7 +42,9 @@ extension Importer {
             guard let column else { return }
             add(
                 role, column,
-                reasons[column] ?? (table.columns[column].concepts.isEmpty ? "by its values" : "by its name"), note)
+                reasons[column]
+                    ?? (table.columns[column].concepts.isEmpty ? "detected from its values" : "detected from its name"),
+                note)
         }
         addWithReason(
             "order", columns.firstRowOrderID ?? columns.orderKey,
@@ -209,7 +211,7 @@ extension Importer {
             if skipped.kind == .unclear { text += "  If it should contain orders, note that \(skipped.reason)\n" }
             if skipped.matchCount == 0 { continue }
             text +=
-                "  It has the numbers of \(skipped.matchCount.counted("customer")) whom the orders identify differently: --customers \(skipped.path.shellQuoted) identifies them by number\n"
+                "  It has customer numbers for \(skipped.matchCount.counted("customer")) identified differently in the orders: pass --customers \(skipped.path.shellQuoted) to use those numbers\n"
         }
         return text.isEmpty ? "" : "\(text)\n"
     }

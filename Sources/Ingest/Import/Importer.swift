@@ -201,7 +201,7 @@ package final class Importer {
 
     /// Notes in the report that these files have an unsupported format.
     package func addUnreadFiles(_ paths: [String]) {
-        for path in paths { unreadParts.append("\(path): not read in this format, so unpack it or save it as XLSX") }
+        for path in paths { unreadParts.append("\(path): unsupported file format (unpack it or save it as XLSX)") }
     }
 
     package var isEmpty: Bool { finalOrders.orders.isEmpty && (!tables.isEmpty || profileCount == 0) }

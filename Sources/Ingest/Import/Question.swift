@@ -77,7 +77,7 @@ extension Question {
     static let zone = Question(option: "zone", text: "What time zone are the times in?")
 
     static func currency(suggestion: String? = nil) -> Question {
-        Question(option: "currency", text: "In which currency are the amounts?", suggestion: suggestion)
+        Question(option: "currency", text: "What currency are the amounts in?", suggestion: suggestion)
     }
 
     /// Returns a question whose choices are the values of one option.

@@ -276,7 +276,7 @@ package struct RecipientList {
             let reserved = ["control", Assignment.holdoutName]
             if arms.count(where: { reserved.contains($0.lowercased()) }) > 1 {
                 throw Refusal(
-                    "--control: only the control group can be called 'control' or '\(Assignment.holdoutName)': rename that group"
+                    "--control: only the control group can be called 'control' or '\(Assignment.holdoutName)': rename the other group"
                 )
             }
         } else {
@@ -329,7 +329,7 @@ package struct RecipientList {
         if CellTime.isDotted(ambiguousDate.text) { return .dayFirst }
         throw refusal(
             entries[ambiguousDate.entry],
-            "'\(ambiguousDate.text)' can be read both ways. Say which comes first: --dates dmy (the day) or --dates mdy (the month)"
+            "the date '\(ambiguousDate.text)' is ambiguous: pass --dates dmy if the day comes first, or --dates mdy if the month comes first"
         )
     }
 
@@ -346,7 +346,7 @@ package struct RecipientList {
                 let other = entries[first.entry]
                 throw refusal(
                     entry,
-                    "this customer is in the group '\(entry.group ?? "")', but in '\(other.group ?? "")' in row \(other.row): remove one of the two rows"
+                    "this customer is in group '\(entry.group ?? "")' here, but in group '\(other.group ?? "")' in row \(other.row): remove one of the two rows"
                 )
             }
             recipients[first.recipient].sentAt = min(recipients[first.recipient].sentAt, times[index])

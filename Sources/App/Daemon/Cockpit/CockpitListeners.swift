@@ -54,7 +54,7 @@ final class CockpitListeners {
                 health.respond(request) { server.handle(request) }
             }
         } catch {
-            throw HTTPFailure(text: "cockpit.listen: cannot listen at \(settings.listen.value): \(error.text)")
+            throw HTTPFailure(text: "cockpit.listen: cannot listen on \(settings.listen.value): \(error.text)")
         }
         logger.notice(
             .cockpitListening, "the cockpit is listening",

@@ -30,7 +30,7 @@ struct CockpitStores {
         lock = open("\(folder)/lock", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
         if lock < 0 {
             logger.warning(
-                .cockpitFolderUnwritable, "the cockpit is running without history and follow-up marks",
+                .cockpitFolderUnwritable, "the cockpit is running without history or follow-up marks",
                 [("reason", "\(folder): \(String(cString: strerror(errno)))")])
             (followUps, history, campaigns) = (nil, nil, nil)
         } else {
@@ -58,7 +58,7 @@ struct CockpitStores {
         do throws(DatabaseFailure) {
             return try FollowUpStore(path) { reason in
                 logger.warning(
-                    .followUpMarksRewritten, "the file of follow-up marks was damaged and has been written again",
+                    .followUpMarksRewritten, "the file of follow-up marks was damaged and has been rewritten",
                     [("file", path), ("reason", reason)])
             }
         } catch {

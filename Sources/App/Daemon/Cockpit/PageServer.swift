@@ -45,7 +45,7 @@ final class PageServer {
             }
         } catch {
             printError(
-                "rfmd \(invocation.command): cannot listen at \(address.text(port: address.port)): \(error.text). "
+                "rfmd \(invocation.command): cannot listen on \(address.text(port: address.port)): \(error.text). "
                     + "Choose another address with --listen.\n")
             throw CommandExit(code: ExitCode.failure)
         }

@@ -23,7 +23,7 @@ extension Invocation {
         let subject =
             command == "whatif" ? "the running configuration to compare against" : "your configuration"
         let hasLocalFile = access("rfmd.yaml", F_OK) == 0
-        var choices = [["--config \(hasLocalFile ? "./rfmd.yaml" : "FILE")", "names \(subject)"]]
+        var choices = [["--config \(hasLocalFile ? "./rfmd.yaml" : "FILE")", "specifies \(subject)"]]
         let options = OptionTable.commands.first { $0.name == command }?.options.map(\.name) ?? []
         // Suggest --state only where it can replace a configuration. Saved lists and published fits (churn models) need
         // a configuration, and for `rfmd replay` --state names an output file.

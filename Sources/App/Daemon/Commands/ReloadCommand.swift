@@ -59,7 +59,7 @@ enum ReloadCommand {
                     invocation, "'\(operand)' is not a process id; to specify a configuration file, use --config")
             }
             if invocation.value("config") != nil, RunningService(process)?.reads(path) != true {
-                throw CommandExit(code: fail("process \(process) is not a daemon that runs with \(path)"))
+                throw CommandExit(code: fail("process \(process) is not a daemon running with \(path)"))
             }
             return [process]
         }
@@ -78,7 +78,7 @@ enum ReloadCommand {
             throw CommandExit(code: code)
         }
         if processes.count > 1 {
-            let code = fail("\(processes.count) daemons run with \(path), so none was reloaded")
+            let code = fail("\(processes.count) daemons are running with \(path), so none was reloaded")
             let commands = processes.map { invocation.suggestedCommand(["reload"], operands: [String($0)]) }
             NextStep("reload each by its process id", commands.joined(separator: "\n  ")).show()
             throw CommandExit(code: code)

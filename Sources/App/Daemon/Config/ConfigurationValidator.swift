@@ -15,7 +15,7 @@ struct ConfigurationValidator {
         if let zone = ZoneLoader.load(name.value) { return zone }
         add(
             name.location, "time.zone",
-            "unknown time zone '\(name.value)': use a name such as Europe/Berlin (package tzdata)")
+            "unknown time zone '\(name.value)': use a name such as Europe/Berlin (requires the tzdata package)")
         return .utc
     }
 
@@ -47,7 +47,7 @@ struct ConfigurationValidator {
             guard let rate = try? Decimal(text.value), rate.coefficient > 0, abs(rate.scale) <= 18 else {
                 add(
                     text.location, name.key,
-                    "expected what 1 \(name.value) is worth in \(currency.value), such as \"7.10\"")
+                    "expected the value of 1 \(name.value) in \(currency.value), such as \"7.10\"")
                 continue
             }
             money.rates[name.value] = .init(rate: rate, exponent: foreign)
@@ -67,7 +67,7 @@ struct ConfigurationValidator {
             for value in input.kinds[name] ?? [] {
                 let normalised = mapping.normalisedKind(value.value)
                 if let other = kinds[normalised], other != name {
-                    add(value.location, "\(key).kind.\(name)", "'\(value.value)' already stands for a \(other)")
+                    add(value.location, "\(key).kind.\(name)", "'\(value.value)' is already mapped to '\(other)'")
                 }
                 kinds[normalised] = kinds[normalised] ?? name
             }
@@ -81,18 +81,18 @@ struct ConfigurationValidator {
         if mapping.readsOrders && mapping.fields[.status] == nil {
             add(
                 input.topic.location, "\(key).fields.status",
-                "is required for an input with orders: a JSON pointer such as /status, or { value: counts } if all of them count"
+                "is required for an input with orders: use a JSON pointer such as /status, or { value: counts } if every order counts"
             )
         }
         if case .constant(let status)? = input.fields["status"], !["counts", "gone"].contains(status.value) {
-            add(status.location, "\(key).fields.status", "'\(status.value)' is neither counts nor gone")
+            add(status.location, "\(key).fields.status", "'\(status.value)' is neither 'counts' nor 'gone'")
         }
         if input.format == .mapped && input.fields["amount"] != nil && input.fields["currency"] == nil
             && !money.rates.isEmpty
         {
             add(
                 input.topic.location, "\(key).fields.currency",
-                "is required with money.rates: a JSON pointer such as /currency, or { value: \(money.currency) } if all amounts are in that currency"
+                "is required when money.rates is set: use a JSON pointer such as /currency, or { value: \(money.currency) } if all amounts are in that currency"
             )
         }
         if case .constant(let currency)? = input.fields["currency"], currency.value != money.currency,
@@ -136,7 +136,7 @@ struct ConfigurationValidator {
         // Topics that are not configured get default names, and other topics must not collide with those either.
         let defaults = outputs.allOutputs(ladders: ladders, using: optional, hasIntake: hasIntake) + alerts
         for (key, topic) in defaults where settings.outputs.topics[key] == nil {
-            topicUses[topic] = "the topic of \(key)"
+            topicUses[topic] = "the \(key) topic"
         }
         for input in settings.inputs {
             if let other = topicUses[input.topic.value], other != "an input" {
@@ -148,7 +148,7 @@ struct ConfigurationValidator {
             if let other = topicUses[topic.value] {
                 add(topic.location, "outputs.topics.\(key)", "'\(topic.value)' is already \(other)")
             }
-            topicUses[topic.value] = "the topic of \(key)"
+            topicUses[topic.value] = "the \(key) topic"
         }
     }
 
@@ -161,9 +161,9 @@ struct ConfigurationValidator {
             owners["downgrades"] = "the topic for pending downgrades, because a ladder has a grace period"
             owners["pending_downgrades"] = "the pending downgrades in a customer's state"
         }
-        if !rules.tags.isEmpty { owners["tags"] = "the topic of tags" }
-        if !rules.playbooks.isEmpty { owners["actions"] = "the topic of actions" }
-        if !rules.playbooks.isEmpty || rules.contact.readsFeedback { owners["trials"] = "the topic of trials" }
+        if !rules.tags.isEmpty { owners["tags"] = "the tags topic" }
+        if !rules.playbooks.isEmpty { owners["actions"] = "the actions topic" }
+        if !rules.playbooks.isEmpty || rules.contact.readsFeedback { owners["trials"] = "the trials topic" }
         for name in settings.ladders.map(\.name) {
             guard let owner = owners[name.value] else { continue }
             add(name.location, name.key, "the name '\(name.value)' is taken by \(owner): rename this ladder")
@@ -236,7 +236,7 @@ struct ConfigurationValidator {
     private func add(_ when: Located<String>, _ problem: RuleProblem, of owner: String) {
         let advice =
             ". This rule belongs to a preset. Either provide what it uses, or replace the \(owner) with your own of "
-            + "that name; 'rfmd presets NAME' prints a preset to copy from"
+            + "the same name; 'rfmd presets NAME' prints a preset to copy from"
         add(
             when.location(atByte: problem.offset, of: when.value), when.key,
             problem.message + (when.location.file == 0 ? "" : advice))

@@ -113,7 +113,7 @@ struct DestinationCheck {
             if text.value == "alerts" && destination.kind.isMarketing {
                 add(
                     text,
-                    "\(destination.kind.rawValue) takes only events about one customer: send alerts to a chat or a webhook"
+                    "\(destination.kind.rawValue) accepts only events about individual customers: send alerts to a chat or a webhook"
                 )
             } else if text.value == "downgrades" && !settings.ladders.contains(where: { $0.grace ?? 0 > 0 }) {
                 add(text, "there are no pending downgrades, because no ladder has a grace period")

@@ -78,7 +78,9 @@ enum FitFile {
         let parameter = { number($0, in: ChurnModel.parameterRange) }
         let weight = { number($0, in: ChurnModel.weightRange) }
         let inactivityWeight = {
-            number($0, in: 0...ChurnModel.weightRange.upperBound, ": the risk must not fall while a customer is silent")
+            number(
+                $0, in: 0...ChurnModel.weightRange.upperBound,
+                ": the risk must not decrease while a customer is inactive")
         }
         return ChurnModel(
             horizon: Int64(document.horizon ?? 1), r: parameter("r"), alpha: parameter("alpha"), a: parameter("a"),
@@ -102,7 +104,7 @@ enum FitFile {
             }
             // Features are never negative, so a statistic can be negative only if its expression contains a minus sign.
             if let text, let value, value.coefficient < 0, !name.contains("-") {
-                problems.add(text.location, text.key, "expected 0 or more: no customer has a negative value")
+                problems.add(text.location, text.key, "expected 0 or more: this statistic cannot be negative")
             }
             statistics.updateValue(value, forKey: name)
         }
@@ -140,7 +142,7 @@ enum FitFile {
     }
 
     private static func decimalMarkHint(_ text: String) -> String? {
-        text.contains(",") ? ": the decimal mark is a point, and a number has no commas" : nil
+        text.contains(",") ? ": use a decimal point and no commas" : nil
     }
 
     /// Parses the output of `Decimal.text`. Unlike `Decimal.init`, it keeps the scale, which is part of the fit's id.

@@ -38,7 +38,7 @@ struct KafkaRequirements {
         // Settings that depend on the broker are not shown.
         let specifications = topics.specifications(partitions: 0, maxInputMessageBytes: 0, [:])
         let defaultPartitions = configuration.eventPartitions ?? TopicPreparation.defaultPartitions
-        let partitionsText = configuration.directInputs.first.map { "as \($0)" } ?? String(defaultPartitions)
+        let partitionsText = configuration.directInputs.first.map { "same as \($0)" } ?? String(defaultPartitions)
         let rows = specifications.map { topic in
             let settings = topic.configuration.filter { ["cleanup.policy", "retention.ms"].contains($0.0) }
             return [

@@ -74,7 +74,7 @@ final class MappingCompiler {
         }
         add(
             name.location, name.key,
-            "unknown time zone '\(name.value)': use a name such as Europe/Berlin (package tzdata)")
+            "unknown time zone '\(name.value)': use a name such as Europe/Berlin (requires the tzdata package)")
         return nil
     }
 

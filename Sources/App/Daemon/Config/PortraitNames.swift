@@ -53,7 +53,7 @@ struct PortraitNames: Equatable {
         }
         let removedOrChanged = old.entries.filter { !entries.contains($0) }.map { entry in
             if entry.kind == .tag {
-                return Change(kind: .tag, text: "\(entry.text) is removed, so its customers leave it")
+                return Change(kind: .tag, text: "\(entry.text) is removed, so all customers lose it")
             }
             if entry.kind == .playbook {
                 let change =
@@ -61,12 +61,12 @@ struct PortraitNames: Equatable {
                     ? "is removed, so its actions are withdrawn" : "begins a new phase, which is measured separately"
                 return Change(kind: .playbook, text: "\(entry.text) \(change)")
             }
-            let change = match(entry, in: self)?.type.map { "becomes a \($0)" } ?? "is removed"
+            let change = match(entry, in: self)?.type.map { "changes type to \($0)" } ?? "is removed"
             let optOutNote =
                 entry.type == PortraitSchema.AttributeType.consent.rawValue ? ", including every opt-out" : ""
             return Change(
                 kind: entry.kind,
-                text: "\(entry.text) \(change), which deletes its stored values for good\(optOutNote)",
+                text: "\(entry.text) \(change), which permanently deletes its stored values\(optOutNote)",
                 deletesValues: true)
         }
         return removedOrChanged

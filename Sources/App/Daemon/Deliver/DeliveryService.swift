@@ -85,7 +85,7 @@ final class DeliveryService: Sendable {
         let changed = DeliveryService.startupKeys(configuration).filter { startupKeys[$0.key] != $0.value }.keys
         guard changed.isEmpty else {
             throw CommandFailure(
-                message: "changing \(changed.sorted().joined(separator: ", ")) needs a restart of the sender")
+                message: "changing \(changed.sorted().joined(separator: ", ")) requires restarting the sender")
         }
         do throws(SettingsProblems) { apply(try configuration.destinations()) } catch {
             throw CommandFailure(message: error.problems.map(\.description).joined(separator: "\n"))

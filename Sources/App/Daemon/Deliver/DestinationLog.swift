@@ -29,7 +29,7 @@ final class DestinationLog: Sendable {
                 [destination, ("partition", "\(partition)"), ("offsets", String(count))], id: "lost \(name)")
         case .topicReplaced(let partition):
             logger.log(
-                .warning, .deliveryTopicReplaced, "a topic was replaced: reading it from its beginning",
+                .warning, .deliveryTopicReplaced, "a topic was replaced: reading it from the beginning",
                 [destination, ("partition", "\(partition)")], id: "replaced \(name)")
         case .unreadable(let topic, let offset):
             logger.log(

@@ -160,7 +160,8 @@ struct QueueReview {
             if !hasSelection { try forEachMatch(in: queue, includesOpen: false) { _ in waiting += 1 } }
             if waiting > 0 {
                 printOut(
-                    "It still has \(waiting.counted("message")) refused or in doubt. Add --all to queue them again.\n")
+                    "Its queue still has \(waiting.counted("refused or in-doubt message")). Add --all to requeue them.\n"
+                )
             }
         }
         guard isDryRun else { return command.senderStep.show() }

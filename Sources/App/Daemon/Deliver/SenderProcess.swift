@@ -46,7 +46,7 @@ final class SenderProcess {
             }
         } catch {
             service.stop()
-            return fail("deliver.listen: cannot listen at \(settings.listen.value): \(error.text)")
+            return fail("deliver.listen: cannot listen on \(settings.listen.value): \(error.text)")
         }
         serve(service, at: server.address, until: signals)
         notifier.stopping()

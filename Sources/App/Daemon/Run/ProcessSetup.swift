@@ -58,7 +58,7 @@ enum ProcessSetup {
             files.rlim_cur = files.rlim_max
             _ = setrlimit(kind, &files)
             if files.rlim_max < UInt(Limits.minOpenFiles) {
-                return "only \(files.rlim_max) files may be open, and at least \(Limits.minOpenFiles) are needed: "
+                return "the open file limit is \(files.rlim_max), but rfmd needs at least \(Limits.minOpenFiles): "
                     + "raise the service's LimitNOFILE=, or ulimit -n"
             }
         }
@@ -67,7 +67,7 @@ enum ProcessSetup {
             memory.rlim_cur < UInt(Limits.minAddressSpaceBytes)
         {
             return
-                "the address space is limited to \(memory.rlim_cur >> 20) MiB, and at least \(Limits.minAddressSpaceBytes >> 20) MiB are needed "
+                "the address space is limited to \(memory.rlim_cur >> 20) MiB, but rfmd needs at least \(Limits.minAddressSpaceBytes >> 20) MiB "
                 + "for threads and buffers: raise the service's LimitAS=, or ulimit -v. To limit memory usage, use MemoryMax="
         }
         return nil

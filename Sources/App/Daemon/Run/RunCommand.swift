@@ -128,7 +128,7 @@ struct RunCommand {
             logger.notice(
                 .httpListening, "serving metrics and health checks over HTTP", [("at", "\(server.address)/metrics")])
             return server
-        } catch { throw .failed("http.listen: cannot listen at \(listen.value): \(error.text)") }
+        } catch { throw .failed("http.listen: cannot listen on \(listen.value): \(error.text)") }
     }
 
     /// Opens the snapshot folder. This runs before anything is created in Kafka, so that an unwritable folder fails
@@ -201,7 +201,7 @@ struct RunCommand {
                 if stopRequested {
                     logger.warning(
                         .stopForced,
-                        "second stop signal: exiting immediately; uncommitted records are processed again at the next start"
+                        "second stop signal: exiting immediately; uncommitted records will be reprocessed at the next start"
                     )
                     return ExitCode.failure
                 }
@@ -263,7 +263,7 @@ struct RunCommand {
             case .stoppedUncommitted(let text):
                 logger.warning(
                     .stoppedUncommitted,
-                    "stopped without a final commit; nothing is lost, uncommitted records are processed again at the next start",
+                    "stopped without a final commit; nothing is lost, because uncommitted records will be reprocessed at the next start",
                     [("reason", text)])
             case .fenced(let text):
                 code = fail(

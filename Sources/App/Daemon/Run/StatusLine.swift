@@ -23,7 +23,7 @@ enum StatusLine {
             let fullShardCount = workers.flatMap(\.limitsReached).filter { $0.reason == reason }.count
             line += ", \(reason.name) \(counts[reason]) in \(fullShardCount) shards"
         }
-        if totals.snapshotWaits > 0 { line += ", waits for a slow snapshot \(totals.snapshotWaits)" }
+        if totals.snapshotWaits > 0 { line += ", snapshot waits \(totals.snapshotWaits)" }
         if let intake { line += "; \(text(intake: intake))" }
         return line
     }

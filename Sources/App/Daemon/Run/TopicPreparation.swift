@@ -143,7 +143,7 @@ struct TopicPreparation: Sendable {
             if partitions != topic.partitions {
                 return .failure(
                     .refused(
-                        "the topic '\(topic.name)' has \(partitions) partitions and must have \(topic.partitions)"
+                        "the topic '\(topic.name)' has \(partitions) partitions, but must have \(topic.partitions)"
                             + (topic.partitions == 1 ? "" : ", like the inputs")
                             + ": delete it, or choose another topic in outputs.topics"))
             }
@@ -247,7 +247,7 @@ struct TopicPreparation: Sendable {
             value("cleanup.policy") != "delete" || value("retention.ms") != "-1" || value("retention.bytes") != "-1"
         {
             return
-                "the journal '\(name)' must keep everything until rfmd trims it: set cleanup.policy=delete, retention.ms=-1, retention.bytes=-1 "
+                "the journal '\(name)' must retain all records until rfmd trims it: set cleanup.policy=delete, retention.ms=-1, retention.bytes=-1 "
                 + "(currently \(value("cleanup.policy")), \(value("retention.ms")), \(value("retention.bytes")))"
         }
         if name == outputs.events,

@@ -79,7 +79,7 @@ struct WorkerLog: WorkerObserver {
         case .hangingTransactions(let partitions):
             logger.warning(
                 .hangingTransaction,
-                "hanging transaction: aborting any that an earlier session of this worker left open",
+                "hanging transaction: aborting any transactions left open by an earlier session of this worker",
                 [
                     workerField,
                     (
@@ -150,7 +150,7 @@ struct WorkerLog: WorkerObserver {
                 [("topic", topic)])
         case .sourceWithoutEvents(let topic, let records):
             logger.warning(
-                .intakeNoEvents, "no record of this source maps to an event: check its format",
+                .intakeNoEvents, "no record from this source maps to an event: check its format",
                 [("topic", topic), ("records", String(records))])
         case .intakeBlocked(let partition, let offset, let reason):
             logger.log(
@@ -158,12 +158,13 @@ struct WorkerLog: WorkerObserver {
                 [("partition", "\(partition)"), ("offset", String(offset)), ("reason", reason)], id: "intake waits")
         case .mergesStalled(let count, let milliseconds):
             logger.log(
-                .warning, .mergesStalled, "merges are waiting for a shard, and their customers get no events meanwhile",
+                .warning, .mergesStalled,
+                "merges are waiting for a shard, and no events are emitted for their customers in the meantime",
                 [("merges", String(count)), ("seconds", String(milliseconds / 1_000))], id: "merges")
         case .mergeOverflowed(let shard):
             logger.log(
                 .warning, .mergeOverflowed,
-                "a merged customer has too many orders: the oldest count only in the totals. Check for a shared id",
+                "a merged customer has too many orders: the oldest are rolled up into totals. Check whether several people share an id",
                 [("shard", String(shard))], id: "overfull merge")
         case .sourceLost(let partition, let from, let to):
             logger.log(

@@ -80,7 +80,7 @@ struct MappingReader {
         if section.node("same_order") != nil && kind.value != "purchase" {
             problems.add(
                 section.locationOfKey("same_order"), section.fullKey("same_order"),
-                "applies only to events of type purchase")
+                "applies only to events of type 'purchase'")
         }
         var fields: [String: [MappingSettings.Source]] = [:]
         if var inner = section.section("fields") {

@@ -32,7 +32,7 @@ enum SecretFile {
             throw Failure(message: "'\(path)' is not a regular file of at most \(Limits.secretBytes) bytes")
         }
         guard status.st_mode & forbiddenBits == 0 else {
-            throw Failure(message: "'\(path)' is accessible to other users: chmod 600 it")
+            throw Failure(message: "'\(path)' is accessible to other users: restrict it with chmod 600")
         }
         var bytes = try content(descriptor, path)
         if bytes.last == 0x0A { bytes.removeLast() }

@@ -99,7 +99,7 @@ struct Section {
     func finish(planned: [String] = [], advice: [String: String] = [:]) {
         for name in orderedKeys where !knownKeys.contains(name) {
             if planned.contains(name) {
-                problems.add(locationOfKey(name), fullKey(name), "this version does not support it yet: remove it")
+                problems.add(locationOfKey(name), fullKey(name), "this key is not supported yet: remove it")
                 continue
             }
             if let advice = advice[name] {
@@ -109,7 +109,7 @@ struct Section {
             let hint = Spelling.hint(name, among: knownKeys.sorted())
             problems.add(
                 locationOfKey(name), fullKey(name),
-                "there is no such key\(hint); known here: \(knownKeys.sorted().joined(separator: ", "))")
+                "there is no such key\(hint); valid keys: \(knownKeys.sorted().joined(separator: ", "))")
         }
     }
 
@@ -227,7 +227,8 @@ struct Section {
         let day = CivilTime.millisecondsPerDay
         guard let value = Duration.parse(text.value), value % day == 0, range.contains(Int(value / day)) else {
             problems.add(
-                text.location, fullKey(key), "expected whole days from \(range.lowerBound)d to \(range.upperBound)d")
+                text.location, fullKey(key),
+                "expected a whole number of days from \(range.lowerBound)d to \(range.upperBound)d")
             return nil
         }
         return Int(value / day)

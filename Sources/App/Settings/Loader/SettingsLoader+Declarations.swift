@@ -72,7 +72,8 @@ extension SettingsLoader {
                 continue
             }
             if name.value == "hour" || name.value == "weekday", reserved.contains(name.value) {
-                file.problems.add(name.location, name.key, "'\(name.value)' needs no declaration: remove it")
+                file.problems.add(
+                    name.location, name.key, "'\(name.value)' is built in and does not need to be declared: remove it")
             } else if reserved.contains(name.value) {
                 file.problems.add(
                     name.location, name.key,

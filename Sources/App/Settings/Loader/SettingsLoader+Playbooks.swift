@@ -71,11 +71,12 @@ extension SettingsLoader {
         case (let warning?, nil, nil, nil): return .warning(warning)
         case (nil, let tag?, nil, nil): return .tag(tag)
         case (nil, nil, let ladder?, _?): return .ladder(ladder, from: from, to: to)
-        case (nil, nil, _?, nil): problems.add(node.location, key, "name a rung of the ladder in 'from', 'to' or both")
+        case (nil, nil, _?, nil):
+            problems.add(node.location, key, "specify a rung of the ladder in 'from', 'to' or both")
         case (_, _, nil, let rung?):
             problems.add(
                 rung.location, rung.key,
-                "inside 'trigger', 'from' and 'to' name rungs, and need 'ladder'; to name a destination, put 'to' beside 'trigger'"
+                "inside 'trigger', 'from' and 'to' refer to rungs and require 'ladder'; to set a destination, put 'to' at the same level as 'trigger'"
             )
         default: problems.add(node.location, key, "expected exactly one of \(forms)")
         }
@@ -101,7 +102,8 @@ extension SettingsLoader {
             if let name, name.value == Assignment.holdoutName {
                 problems.add(
                     name.location, name.key,
-                    "the name '\(name.value)' is taken: to hold customers out, write holdout: 20% beside 'arms'")
+                    "the name '\(name.value)' is reserved: to add a control group, set 'holdout: 20%' at the same level as 'arms'"
+                )
             }
             let arm = PlaybookSettings.Arm(
                 name: name?.value, weight: section.integer("weight", in: 1...10_000),

@@ -134,12 +134,13 @@ extension SettingsLoader {
         if input.kinds.values.allSatisfy(\.isEmpty) || input.kindSelector == nil {
             problems.add(
                 node.location, "\(path).kind",
-                "is required for format mapped: { at: /event, purchase: [sale], refund: [return], click: [view] }")
+                "is required for the 'mapped' format: { at: /event, purchase: [sale], refund: [return], click: [view] }"
+            )
         }
         for name in ["event_id", "customer_id", "occurred_at"] where input.fields[name] == nil {
             problems.add(
                 node.location, "\(path).fields.\(name)",
-                "is required for format mapped: a JSON pointer such as /\(name)")
+                "is required for the 'mapped' format: a JSON pointer such as /\(name)")
         }
         if hasKind("feedback") && input.fields["feedback"] == nil {
             problems.add(
@@ -226,14 +227,14 @@ extension SettingsLoader {
             if index == items.count - 1, let when {
                 problems.add(
                     when.location, when.key,
-                    "the last rung must not have a rule, because it takes all remaining customers: add one more rung after it"
+                    "the last rung must not have a rule, because it catches all remaining customers: add one more rung after it"
                 )
             } else if index < items.count - 1, when == nil {
                 problems.add(
-                    item.location, "\(path).rungs[\(index)].when", "is required: only the last rung has no rule")
+                    item.location, "\(path).rungs[\(index)].when", "is required: only the last rung may omit its rule")
             }
             if rungs.contains(where: { $0.name == rungName.value }) {
-                problems.add(rungName.location, rungName.key, "the ladder already has a rung '\(rungName.value)'")
+                problems.add(rungName.location, rungName.key, "the ladder already has a rung named '\(rungName.value)'")
             }
             rungs.append(
                 .init(
@@ -272,7 +273,8 @@ extension SettingsLoader {
         guard let text = ladder.text("margin") else { return nil }
         guard let margin = try? Decimal(text.value).minorUnits(exponent: 3), (1_000...10_000).contains(margin) else {
             ladder.problems.add(
-                text.location, text.key, "expected a factor from 1 to 10 with at most three decimals, such as 1.25")
+                text.location, text.key,
+                "expected a factor from 1 to 10 with at most three decimal places, such as 1.25")
             return nil
         }
         return margin

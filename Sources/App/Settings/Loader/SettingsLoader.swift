@@ -127,7 +127,7 @@ package enum SettingsLoader {
                 "alerts": "set 'cockpit.alerts: true' to publish alerts, and list their receivers under 'destinations'",
                 "webhooks": "list them under 'destinations', each with 'kind: webhook'",
                 "cut_points": "set 'cuts' under scores.recency, scores.frequency or scores.monetary",
-                "models": "'rfmd fit' makes the churn model, and the section 'fit' configures it",
+                "models": "run 'rfmd fit' to train the churn model, and configure it under 'fit'",
             ])
         return settings
     }

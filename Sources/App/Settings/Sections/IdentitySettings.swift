@@ -62,6 +62,6 @@ extension SettingsLoader {
         if intervals * snapshots.interval <= within { return nil }
         let (needed, allowed) = (intervals * snapshots.interval, within / intervals / 1_000 * 1_000)
         return "cannot be met, because an erased id may be retained for (snapshots.keep + 4) times snapshots.every: "
-            + "raise it to \(Duration.text(needed)), or lower snapshots.every to \(Duration.text(allowed))"
+            + "raise erasure.within to \(Duration.text(needed)), or lower snapshots.every to \(Duration.text(allowed))"
     }
 }

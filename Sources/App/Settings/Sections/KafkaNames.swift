@@ -36,7 +36,7 @@ package enum KafkaNames {
     /// character.
     static func groupProblem(_ name: String) -> String? {
         if name.unicodeScalars.contains(where: { $0.properties.generalCategory == .control }) {
-            return "has a control character"
+            return "contains a control character"
         }
         return name.utf8.count > maxLength ? "is longer than \(maxLength) bytes" : nil
     }

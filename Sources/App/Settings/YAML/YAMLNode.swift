@@ -87,7 +87,7 @@ struct YAMLReader {
         let isStreamEnd = event.type == YAML_STREAM_END_EVENT
         yaml_event_delete(&event)
         if !isStreamEnd {
-            throw Failure(location: location, message: "the file holds more than one document: keep only the first")
+            throw Failure(location: location, message: "the file contains more than one document: keep only the first")
         }
         return root
     }
@@ -150,7 +150,7 @@ struct YAMLReader {
             while let key = try element(depth + 1) { pairs.append((key, try node(depth: depth + 1))) }
             return YAMLNode(content: .mapping(pairs), location: location)
         case YAML_ALIAS_EVENT:
-            throw Failure(location: location, message: "aliases (*name) are not supported: write the value out")
+            throw Failure(location: location, message: "aliases (*name) are not supported: write out the value in full")
         default: return nil
         }
     }

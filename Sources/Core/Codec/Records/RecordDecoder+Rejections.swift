@@ -13,12 +13,12 @@ extension RecordDecoder {
         let expected =
             switch field {
             case .eventID, .customerID, .orderID: "a string, or an integer without a fraction or exponent"
-            case .amount, .returned: "a decimal such as \"12.50\""
+            case .amount, .returned: "a decimal number such as \"12.50\""
             case .status: "'counts', 'gone' or 'pending'"
             case .currency: "a currency code as a string"
             case .occurredAt, .updatedAt:
                 switch mapping.timeUnit {
-                case .rfc3339: "an RFC 3339 time with its zone, such as \"2026-11-23T10:00:00Z\""
+                case .rfc3339: "an RFC 3339 time with a time zone, such as \"2026-11-23T10:00:00Z\""
                 case .utc: "an RFC 3339 time, such as \"2026-11-23T10:00:00\""
                 case .seconds: "a number of seconds since 1970"
                 case .milliseconds: "a number of milliseconds since 1970"

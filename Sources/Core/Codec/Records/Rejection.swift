@@ -79,7 +79,7 @@ package enum RejectionReason: UInt8, CaseIterable, Sendable {
         case .limitEntries: "the customer has reached the maximum number of orders and refunds"
         case .limitSpend: "the customer's total spend would be larger than rfmd supports"
         case .limitBytes: "the shard's state has reached its maximum size (limits.bytes_per_shard)"
-        case .unknownSchema: "the schema registry does not know the schema of the record"
+        case .unknownSchema: "the record's schema was not found in the schema registry"
         case .notOfSchema: "the value does not match its schema"
         case .erasureOff:
             "the record asks to erase a customer, but erasure is not configured: add 'erasure: { within: 30d }', restart, and replay this dead letter"

@@ -16,7 +16,9 @@ extension Parser {
             reads.model = true
             return constant(scope.fit?.model.map { Exact($0.horizon) } ?? .absent, .number, offset: offset)
         case "percentile", "mean":
-            if isInStatistic { throw RuleProblem(offset: offset, message: "a statistic cannot contain another one") }
+            if isInStatistic {
+                throw RuleProblem(offset: offset, message: "a statistic cannot contain another statistic")
+            }
             let statistic = try parseStatistic(name, offset: offset)
             if let query = scope.query, !query.statistics.contains(statistic.name) {
                 throw RuleProblem(
@@ -42,7 +44,7 @@ extension Parser {
         let usage = name == "mean" ? "mean(orders(365d))" : "percentile(spend(365d), 80)"
         let opening = token.offset
         guard try consume("(") else {
-            throw RuleProblem(offset: opening, message: "'\(name)' needs a value, as in \(usage)")
+            throw RuleProblem(offset: opening, message: "'\(name)' needs an argument, as in \(usage)")
         }
         // The expression is evaluated separately, as a query, when the fit is computed. The parser's state is therefore
         // restored afterwards, including the list of windows.
@@ -93,7 +95,8 @@ extension Parser {
         if case .text(let quoted) = token.kind { text = quoted } else { text = lexer.takeDate(from: dateOffset) }
         guard let date = CalendarDate(text) else {
             throw RuleProblem(
-                offset: dateOffset, message: "expected a date such as 2026-11-15, or 11-15 for every year")
+                offset: dateOffset,
+                message: "expected a date such as 2026-11-15, or 11-15 for a date that recurs every year")
         }
         try advance()
         let today = try feature(.today, window: nil, offset: start)

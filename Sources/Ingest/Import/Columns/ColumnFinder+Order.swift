@@ -55,7 +55,7 @@ extension ColumnFinder {
             !names[key].has(.order)
             && (rowsArePayments || !names[key].has(.invoice) && profiles[key].filledRows * 5 < profiles[key].rows * 4)
         columns.rowsAreInstalments =
-            rowsArePayments && names[time].has(.paid) && grouping.conflicting > grouping.matching
+            rowsArePayments && names[time].has(.paid) && grouping.conflicting > grouping.matchingRows
             && !names[columns.amounts[0]].hasAny([.total, .order, .invoice])
     }
 
@@ -81,11 +81,11 @@ extension ColumnFinder {
             return false
         }
         if isClearlyOrderNumber(column) { return true }
-        if others.values.contains(where: { $0.conflicting == 0 && $0.matching >= max(1, grouping.matching) }) {
+        if others.values.contains(where: { $0.conflicting == 0 && $0.matchingRows >= max(1, grouping.matchingRows) }) {
             return false
         }
         return name.normalised == "id"
-            || !grouping.isPerCustomer && (grouping.isConsistent || grouping.conflicting <= grouping.matching)
+            || !grouping.isPerCustomer && (grouping.isConsistent || grouping.conflicting <= grouping.matchingRows)
     }
 
     /// Looks for order numbers among the columns with unrecognised names. A column qualifies if its values group the
@@ -108,8 +108,8 @@ extension ColumnFinder {
         }
         guard let first = found.first else { return nil }
         let grouping = visits.grouped(by: first)
-        if found.count == 1 && grouping.matching >= 2 && grouping.laterVisitsWithNewValue > 0
-            && grouping.newValuesWithinVisit <= grouping.matching
+        if found.count == 1 && grouping.matchingRows >= 2 && grouping.laterVisitsWithNewValue > 0
+            && grouping.newValuesWithinVisit <= grouping.matchingRows
         {
             return first
         }

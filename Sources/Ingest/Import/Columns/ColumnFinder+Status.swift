@@ -362,10 +362,11 @@ extension ColumnFinder {
         let nonSales = all.filter { [.open, .gone].contains(StatusWords.meaning($0)) }.sorted()
         func list(_ words: some Sequence<String>) -> String { words.joined(separator: ",").shellQuoted }
         return Refusal(
-            "\(table.name): which orders count? '\(table.columns[column].text)' says \(unknown.map { "'\($0)'" }.joined(separator: ", ")). "
-                + "List the statuses that are not sales, separated by commas: --no-sales \(list(unknown)). If they count, list them with the "
-                + "others: --sales \(list(sales + unknown))"
-                + (nonSales.isEmpty ? "" : ". \(list(nonSales)) count only if they are listed there too"),
+            "\(table.name): which orders count? '\(table.columns[column].text)' has values that are not recognised: \(unknown.map { "'\($0)'" }.joined(separator: ", ")). "
+                + "List those that are not sales, separated by commas, as in --no-sales \(list(unknown)). If they are sales, list them with the "
+                + "other sale statuses, as in --sales \(list(sales + unknown))"
+                + (nonSales.isEmpty
+                    ? "" : ". Orders marked \(list(nonSales)) count only if you list those statuses in --sales too"),
             asking: [
                 .values(
                     "no-sales", "Which values of '\(table.columns[column].text)' mean that an order is not a sale?",

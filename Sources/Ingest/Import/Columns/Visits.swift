@@ -7,7 +7,7 @@ struct Visits {
         /// The number of rows that have a value.
         var rows = 0
         /// The number of rows that repeat an earlier row's value, customer and day.
-        var matching = 0
+        var matchingRows = 0
         /// The number of rows that repeat an earlier row's value with a different customer or day.
         var conflicting = 0
         /// The number of `conflicting` rows that have a different customer.
@@ -25,7 +25,7 @@ struct Visits {
         var isScattered: Bool { conflicting * 2 > rows }
         /// True if the value repeats within a visit more often than by chance, and hardly ever across visits.
         var identifiesVisits: Bool {
-            matching > min(newValuesWithinVisit, 1) && conflicting * 20 <= matching
+            matchingRows > min(newValuesWithinVisit, 1) && conflicting * 20 <= matchingRows
                 && laterVisitsWithSameValue * 20 <= laterVisitsWithNewValue
         }
         /// True if the value belongs to the customer, as a phone number does.
@@ -66,7 +66,7 @@ struct Visits {
                 } else if visit.day != nil && previous.day != nil && visit.day != previous.day {
                     grouping.conflicting += 1
                 } else {
-                    grouping.matching += 1
+                    grouping.matchingRows += 1
                 }
             }
             guard !visit.customer.isEmpty, visit.day != nil,

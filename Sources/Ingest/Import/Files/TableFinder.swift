@@ -120,7 +120,7 @@ enum TableFinder {
         }
         if names.isEmpty {
             throw Refusal(
-                "\(file.shortName) is a zip without a workbook or any CSV files: unpack it, and import only the file with the orders"
+                "\(file.shortName) is a zip archive with no workbook or CSV files: unpack it and import only the file with the orders"
             )
         }
         for name in names.sorted() {
@@ -128,7 +128,7 @@ enum TableFinder {
             all.append(try delimitedContents(entry, name: "\(file.shortName): \(entry.shortName)", mayListCustomers))
         }
         for name in archive.names.sorted() where !name.hasPrefix("__MACOSX") && FileNames.isWorkbookOrArchive(name) {
-            all.unread.append("\(file.shortName): \(name): not read inside a zip archive, so unpack it first")
+            all.unread.append("\(file.shortName): \(name): cannot be read inside a zip archive, so unpack it first")
         }
         return all
     }

@@ -18,7 +18,7 @@ package enum CustomerNames {
             : "Of the \(imported.count) customers in the files, \(sharedCount) are in the live records, and each of the others would become two customers"
         if let (inFiles, inLive) = spellingMismatch(live, imported, unknown) {
             return
-                "one customer is '\(inFiles)' in the files and '\(inLive)' in the live records. \(overlap). Change the ids "
+                "the same customer appears as '\(inFiles)' in the files and '\(inLive)' in the live records. \(overlap). Change the ids "
                 + "in the files to match the live records, choose another column (--buyer COLUMN), \(mappingAdvice)"
         }
         guard let (inFiles, inLive) = kindMismatch(live, imported, matched) else { return nil }

@@ -266,7 +266,7 @@ package final class LiveRecords {
             ledger.customers[Int($0.key)] < ledger.customers[Int($1.key)]
         }) {
             text +=
-                "\(renamed.count.counted("customer gets the id", "customers get the ids")) that the live records use; for example, '\(ledger.customers[Int(fileCustomer)])' in the files is imported as '\(ledger.customers[Int(liveID)])'\n"
+                "\(renamed.count.counted("customer is given the id", "customers are given the ids")) that the live records use; for example, '\(ledger.customers[Int(fileCustomer)])' in the files is imported as '\(ledger.customers[Int(liveID)])'\n"
         }
         if keptFromEarlierImport > 0 {
             text +=

@@ -8,18 +8,18 @@ package enum ExclusionReason: String, CaseIterable, Error {
     case refundedWithoutSale = "refunded, with no matching sale in another row"
     case noCustomer = "no customer"
     case total = "a total or a comment, not an order"
-    case repeated = "already in the total of its order"
+    case repeated = "already included in the order total"
     case duplicate = "also in another table"
     case payment = "an invoice payment"
     case noNumber = "no order number"
     case noTime = "no readable time"
     case noAmount = "no readable amount"
-    case otherCurrency = "currency differs from its order"
+    case otherCurrency = "not in the same currency as its order"
     case orphanRefund = "refund of an order that is not in the files"
     case excessRefund = "refund exceeds the amount purchased"
     case reversed = "a refund that was reversed, or the reversal itself"
     case future = "dated in the future"
-    case test = "a test"
+    case test = "a test order"
 }
 
 /// A row count and the total amount in each currency. Returns and refunds count as negative amounts.
@@ -61,7 +61,7 @@ final class Reconciliation {
     enum Adjustment: String, CaseIterable {
         case shipping = "plus shipping"
         case discounts = "less discounts"
-        case refunds = "less refunds from a refund column, a status or a list"
+        case refunds = "less refunds found in a refund column, status or refund list"
     }
 
     struct Exclusion {

@@ -108,7 +108,9 @@ extension AvroDecoder {
     private typealias TypePointer = UnsafePointer<AvroSchema.AvroType>
 
     private func nestedDepth(_ depth: Int) throws(AvroFailure) -> Int {
-        if depth >= Limits.jsonDepth { throw AvroFailure("it is nested deeper than \(Limits.jsonDepth)") }
+        if depth >= Limits.jsonDepth {
+            throw AvroFailure("the value is nested more than \(Limits.jsonDepth) levels deep")
+        }
         return depth + 1
     }
 
@@ -189,7 +191,7 @@ extension AvroDecoder {
 
     private mutating func readLengthPrefixed() throws(AvroFailure) -> UnsafeRawBufferPointer {
         let count = try readLong()
-        guard count >= 0 else { throw AvroFailure("its length is negative") }
+        guard count >= 0 else { throw AvroFailure("the length prefix is negative") }
         return try take(Int(count))
     }
 

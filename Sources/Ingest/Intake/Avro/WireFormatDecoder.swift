@@ -58,7 +58,7 @@ final class WireFormatDecoder {
         // A header takes precedence, because unprefixed Avro data may also begin with a zero byte.
         if let header = value(of: idHeader, in: headers) {
             guard let id = SchemaID(startOf: header) else {
-                let expected = "a zero and a 4-byte schema id, or a one and a 16-byte GUID"
+                let expected = "byte 0 followed by a 4-byte schema id, or byte 1 followed by a 16-byte GUID"
                 return try json(
                     bytes, orReject: Rejection(.unknownSchema, field: "header \(idHeader)", expected: expected))
             }

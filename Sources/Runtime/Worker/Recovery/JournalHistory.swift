@@ -69,7 +69,7 @@ struct JournalHistory {
         } catch { throw .transport(error) }
         if let firstDamagedOffset {
             throw .refused(
-                "\(partition), offset \(firstDamagedOffset): not a valid journal record for this rfmd; only rfmd may write to this topic"
+                "\(partition), offset \(firstDamagedOffset): not a valid journal record for this version of rfmd; only rfmd may write to this topic"
             )
         }
         if let otherGroup {

@@ -15,7 +15,7 @@ struct JournalPosition {
 
 final class Shard {
     let index: Int32
-    /// The contents of the shard's first journal record, which identifies this state and says where its inputs began.
+    /// The journal record that began this state. It identifies the state and says where its inputs began.
     let genesis: Genesis
     /// The applier for the active rules version.
     var applier: RecordApplier

@@ -44,7 +44,7 @@ package struct TimeSplit: Sendable, Equatable {
             let problem =
                 cut < firstDay
                 ? "is before the first order on \(CivilTime.text(day: firstDay))"
-                : "leaves \(max(0, lastDay - cut)) of the horizon's \(days.counted("day")), because the orders end on \(CivilTime.text(day: lastDay))"
+                : "leaves \(max(0, lastDay - cut)) of the horizon's \(days.counted("day")), because the order history ends on \(CivilTime.text(day: lastDay))"
             let advice =
                 lastCut < firstDay
                 ? "the orders cover only \(max(0, lastDay - firstDay).counted("day")), so choose a shorter horizon"

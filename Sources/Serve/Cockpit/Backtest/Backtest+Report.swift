@@ -100,7 +100,8 @@ extension Backtest: HistoricalReportContent {
         }
         return [sentences.joined(separator: " ")]
             + (rows.isEmpty
-                ? [] : ["predictor\tAUC, where 0.5 is chance and 1 is perfect" + ReportText.estimateLabel(gaps)])
+                ? []
+                : ["predictor\tAUC, where 0.5 is random guessing and 1 is perfect" + ReportText.estimateLabel(gaps)])
             + rows.map { "\($0)\t\(ReportText.number($1))" }
     }
 
@@ -110,7 +111,7 @@ extension Backtest: HistoricalReportContent {
             "\(index * 10) to \(index * 10 + 10) %\t\(bin.customers)\t\(ReportText.percent(bin.predicted))\t\(ReportText.percent(bin.observed))"
         }
         return [
-            "Calibration error: \(ReportText.number(calibration.error))\(ReportText.estimateLabel(gaps)). Brier score: \(ReportText.number(calibration.brier)), against \(ReportText.number(constantBrier)) for the best single guess. Lower is better for both.",
+            "Calibration error: \(ReportText.number(calibration.error))\(ReportText.estimateLabel(gaps)). Brier score: \(ReportText.number(calibration.brier)), against \(ReportText.number(constantBrier)) for the best constant prediction. Lower is better for both.",
             "churn_risk\tcustomers\tpredicted\tchurned",
         ] + rows
     }
@@ -124,7 +125,7 @@ extension Backtest: HistoricalReportContent {
         let (first, last) = (warnings.days.lowerBound, warnings.days.upperBound)
         let model = warnings.fit.missingModelReason.map { " That fit had no model, because \($0)." } ?? ""
         return [
-            "Warnings raised from \(CivilTime.text(day: first)) to \(CivilTime.text(day: last)), with the fit of \(CivilTime.text(day: first - 1)).\(model) A warning was right if no order followed within \(split.horizon) days.",
+            "Warnings raised from \(CivilTime.text(day: first)) to \(CivilTime.text(day: last)), using the fit from \(CivilTime.text(day: first - 1)).\(model) A warning was right if no order followed within \(split.horizon) days.",
             "warning\traised\tright\tprecision",
         ]
             + warnings.warnings.map {

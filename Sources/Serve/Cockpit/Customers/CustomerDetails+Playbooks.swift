@@ -27,7 +27,7 @@ extension CustomerDetails {
             switch event {
             case .entered: "the customer enters \(CustomerDetails.text(ofArm: arm))"
             case .actionDue: "the action is due"
-            case .skipped: "is skipped (\(reason ?? ""))"
+            case .skipped: "the customer is skipped (\(reason ?? ""))"
             case .withdrawn: "the action is withdrawn (\(reason ?? ""))"
             }
         }

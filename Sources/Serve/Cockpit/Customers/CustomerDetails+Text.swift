@@ -71,7 +71,7 @@ extension CustomerDetails {
                 switch change.kind {
                 case .rung(let from, let to): "\(change.name): \(from ?? "none") -> \(to)"
                 case .warning(let isResolved): "warning \(change.name) \(isResolved ? "is resolved" : "is raised")"
-                case .tag(let isEntered): "\(isEntered ? "enters" : "leaves") the tag \(change.name)"
+                case .tag(let isEntered): "\(isEntered ? "gains" : "loses") the tag \(change.name)"
                 case .playbook(let step): "playbook \(change.name): \(step.text)"
                 }
             return "  \(day(change.at))  \(description)"
@@ -102,9 +102,9 @@ extension CustomerDetails {
     /// Returns the lines that explain why the customer keeps their rung even though the rules select a lower one.
     private func delayLines(on ladderIndex: Int, _ features: Features) -> [String] {
         if let downgrade = PendingDowngrade(ordinal, on: ladderIndex, reader, features) {
-            let outcome = downgrade.mustHold ? "holds again" : "stops holding"
+            let outcome = downgrade.mustHold ? "is met again" : "is no longer met"
             return [
-                "  a downgrade to \(downgrade.to) is pending for \(day(downgrade.effectiveAt)), unless the rule of \(downgrade.decidingRung.name) \(outcome):"
+                "  a downgrade to \(downgrade.to) takes effect on \(day(downgrade.effectiveAt)), unless the rule for \(downgrade.decidingRung.name) \(outcome):"
             ] + conditions(downgrade.code, downgrade.conditionTexts, features, isLoosened: downgrade.mustHold)
         }
         if let end = holdEnd(on: ladderIndex, features) {

@@ -27,7 +27,7 @@ struct CampaignsSection {
                 "\(english): \(names.joined(separator: ", ")).", "\(chinese)：\(names.joined(separator: "、"))。")
         }
         let text = words.sentences([
-            sentence(.pays, "Campaigns that pay", "有收益的活动"), sentence(.costs, "Loss-making campaigns", "亏损的活动"),
+            sentence(.pays, "Profitable campaigns", "有收益的活动"), sentence(.costs, "Loss-making campaigns", "亏损的活动"),
             sentence(.broken, "Campaigns that cannot be evaluated", "异常的活动"),
             sentence(.tooEarly, "Too early to judge", "尚无结论的活动"),
         ])
@@ -59,7 +59,7 @@ struct CampaignsSection {
         case .costs: "<span class=\"bad\">\(words.pick("loss-making", "亏损"))</span>"
         case .broken: "<span class=\"bad\">\(words.pick("cannot be evaluated", "异常"))</span>"
         case .tooEarly: .text(words.pick("too early to judge", "尚无结论"))
-        case nil: .text(words.pick("before and after, not an effect", "前后对比，并非效果"))
+        case nil: .text(words.pick("before-and-after comparison only, not proof of an effect", "前后对比，并非效果"))
         }
     }
 

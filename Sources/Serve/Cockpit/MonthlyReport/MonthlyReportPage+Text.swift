@@ -8,7 +8,7 @@ extension MonthlyReportPage {
 
     var summary: [String] {
         let review = words.pick(
-            "\(findings.count.counted("point")) about the rules \(findings.count == 1 ? "needs" : "need") review.",
+            "\(findings.count.counted("issue")) with the rules \(findings.count == 1 ? "needs" : "need") review.",
             "规则有 \(findings.count) 处需要检查。")
         let rates = words.sentences([rateSentence(.repeatRate), rateSentence(.churnRate)])
         let sentences = [
@@ -120,7 +120,7 @@ extension MonthlyReportPage {
         switch metric {
         case .revenue:
             words.pick(
-                "What the month’s orders brought in after refunds. A later refund lowers it.",
+                "The value of the month’s orders, net of refunds. Refunds issued later are also deducted.",
                 "本月订单扣除退款后的金额。之后发生的退款也会扣除。")
         case .orders: words.pick("The month’s orders, excluding fully refunded ones.", "本月的订单，不含全额退款的订单。")
         case .buyers: words.pick("Customers who ordered during the month.", "本月下过单的客户。")
@@ -135,7 +135,7 @@ extension MonthlyReportPage {
                 "上月的新客户中，在本月再次下单的比例。")
         case .churnRate:
             words.pick(
-                "Of the customers who were not lost when the month began, the share who were lost at its end.",
+                "The share of customers who were lost by the end of the month, out of those who were not lost at the start.",
                 "月初尚未流失的客户中，到月末已流失的比例。")
         }
     }

@@ -46,8 +46,8 @@ struct MonthlyReportPage {
         let heading = words.pick("Monthly report", "月报")
         let sections: [Markup] = [
             .section(words.pick("Revenue", "收入"), revenue), .section(words.pick("Key metrics", "关键指标"), metrics),
-            .section(words.pick("Tiers and their movement", "分层与变动"), report.ladders.map(ladder)),
-            .section(words.pick("How accurate the warnings were", "预警的准确率"), warnings),
+            .section(words.pick("Tier sizes and moves", "分层与变动"), report.ladders.map(ladder)),
+            .section(words.pick("Warning accuracy", "预警的准确率"), warnings),
             .section(words.pick("Campaigns", "营销活动"), campaigns.content),
             .section(words.pick("Rules to review", "需要检查的规则"), review),
             .section(words.pick("About these figures", "指标说明"), definitions),
@@ -101,7 +101,8 @@ struct MonthlyReportPage {
             let first = words.date(opening)
             texts.append(
                 words.pick(
-                    "The orders begin on \(first), so they cover only part of this month.", "订单从 \(first)开始，只覆盖本月的一部分。")
+                    "The order history starts on \(first), so it covers only part of this month.",
+                    "订单从 \(first)开始，只覆盖本月的一部分。")
             )
         }
         return texts.map { "<p class=\"caution\">\($0)</p>\n" }

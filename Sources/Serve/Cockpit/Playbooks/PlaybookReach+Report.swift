@@ -69,8 +69,8 @@ extension PlaybookReach.Counts {
     }
 
     private func liftLine(_ share: String, holdout: Double) -> String {
-        let result = detectableLift(holdout: holdout).map { "could reveal a lift in conversion of \(percent($0))" }
-        return "  with \(share) held out, a quarter \(result ?? "is too short to reveal a lift")"
+        let result = detectableLift(holdout: holdout).map { "could detect a lift in conversion of \(percent($0))" }
+        return "  with \(share) held out, a 90-day test \(result ?? "is too short to detect a lift")"
     }
 
     private func percent(_ share: Double) -> String { "\(Int((share * 100).rounded())) %" }

@@ -67,7 +67,7 @@ struct ChatWording {
                     "A refit would move \(value) of customers, so it is held back", "重新拟合会使 \(value) 的客户变动，已暂缓生效")
             case "clicks_without_orders":
                 pick(
-                    "Customers in \(tier) click more but order less: \(orders)",
+                    "Customers in \(tier) are clicking more but ordering less: \(orders)",
                     "“\(tier)”客户点击增多但下单减少：\(orders)")
             case "region_orders_fell": pick("Orders from \(region) fell: \(orders)", "“\(region)”的订单下降：\(orders)")
             default: name.chatLabel + colon + value

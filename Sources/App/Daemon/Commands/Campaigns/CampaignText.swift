@@ -61,7 +61,8 @@ struct CampaignText {
         }
         guard showsRungs, !rungs.isEmpty else { return lines }
         return lines + [
-            "", "  By tier. This is exploratory: test a difference in a new campaign before you rely on it.",
+            "",
+            "  By tier. These results are exploratory: confirm any difference in a new campaign before you rely on it.",
         ]
             + TextTable.lines([["tier", "variant", "measured", "holdout", "profit per customer"]] + rungs).map {
                 "    " + $0
@@ -73,7 +74,7 @@ struct CampaignText {
     private func explanation(_ campaign: Node) -> String {
         if campaign["entered"] != "0", campaign["unmeasurable"] == campaign["entered"] {
             return
-                "This campaign can never be measured here. Measure it on an order export with 'rfmd campaigns measure'."
+                "This campaign cannot be measured from the stored orders. Measure it from an order export with 'rfmd campaigns measure'."
         }
         switch (campaign["verdict"], campaign["problem"]) {
         case (_, "sample_ratio"):
@@ -120,7 +121,8 @@ struct CampaignText {
             let hidden = ([campaign.member("baseline")].compactMap(\.self) + campaign.elements("arms")).map {
                 "\($0["hidden_revenue"] ?? "-") in \($0["name"] ?? "")"
             }
-            facts.append("A customer's spend counts up to \(limit), which hides \(hidden.joined(separator: ", ")).")
+            facts.append(
+                "Each customer's spend is capped at \(limit), which excludes \(hidden.joined(separator: ", ")).")
         }
         if let now, let due = campaign["next_result_at"].flatMap({ CivilTime.parse($0) }) {
             let day = CivilTime.text(day: zone.day(of: due))
@@ -145,7 +147,7 @@ struct CampaignText {
         let feedback = [arm["opened"], arm["clicked"], arm["unsubscribed"]].map { $0 ?? "0" }
         let roi = percent(arm["roi"]).map { ", an ROI of \($0)" } ?? ""
         let rows: [(String, String?)] = [
-            ("conversion, in points", uplift(arm, "conversion_uplift", hundredfold)),
+            ("conversion (% points)", uplift(arm, "conversion_uplift", hundredfold)),
             ("revenue per customer", uplift(arm, "revenue_uplift")),
             ("profit per customer", uplift(arm, "profit")),
             // Omit the total if there is no holdout. Readers would mistake it for what the campaign earned, which only

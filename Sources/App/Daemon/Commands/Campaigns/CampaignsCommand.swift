@@ -200,7 +200,7 @@ struct CampaignsCommand {
         let result = CampaignResult(campaign)
         if campaign.nextResultAt != nil {
             printError(
-                "The files end on \(date(files.end)), inside the window of \((result.entered - result.measured).counted("recipient")), "
+                "The files end on \(date(files.end)), before the measurement window closes for \((result.entered - result.measured).counted("recipient")), "
                     + "who cannot be measured. Export again later, shorten --for, or add --exported if there were no later orders\n"
             )
         }

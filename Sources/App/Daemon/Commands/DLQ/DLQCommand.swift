@@ -207,7 +207,7 @@ struct DLQCommand {
         try withQueue { (queue, _) throws(TransportFailure) in
             try forEachSelected(queue) { (deadLetter) throws(TransportFailure) in
                 if erased.contains(deadLetter) {
-                    throw .fatal("the dead letter at \(deadLetter.id) names an erased customer, and is not shown")
+                    throw .fatal("the dead letter at \(deadLetter.id) refers to an erased customer, so it is not shown")
                 }
                 if wantsValue {
                     output.buffer.append(contentsOf: deadLetter.record.value ?? [])

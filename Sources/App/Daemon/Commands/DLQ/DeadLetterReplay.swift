@@ -19,7 +19,7 @@ final class DeadLetterReplay {
         case noSuchPartition = "its partition no longer exists in the input"
         case gone = "it was truncated, and the original record is no longer in the input"
         case controlRecord = "it is a control record, which only the intake may write"
-        case erased = "it names an erased customer; use --force if it belongs to someone else"
+        case erased = "it refers to an erased customer; use --force if it belongs to someone else"
         case tooLarge = "it is too large for the input topic"
     }
 

@@ -73,7 +73,7 @@ struct ExploredFiles {
         events.applyDepartures()
         if linksIDs {
             report +=
-                "Ids that belong to the same person count as one customer, as with 'identity' in a configuration\n"
+                "Ids that belong to the same person count as one customer, as if 'identity' were configured\n"
         }
         try determineEnd(
             invocation, imported?.importer,

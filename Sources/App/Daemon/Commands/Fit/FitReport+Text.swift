@@ -25,7 +25,7 @@ extension FitReport {
             )
         }
         if fit.customers > Population.sampleSize {
-            sentences.append("The model comes from a sample of about \(Population.sampleSize) customers.")
+            sentences.append("The model was fitted on a sample of about \(Population.sampleSize) customers.")
         }
         sentences.append("For customers with the shop's average order value, the risk is:")
         let inactiveDays = [0, model.horizon, 2 * model.horizon]

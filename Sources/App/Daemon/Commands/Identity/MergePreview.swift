@@ -38,7 +38,9 @@ struct MergePreview {
             rows += customerRows
             notes.append("An order that appears under both customers counts only once.")
         }
-        notes.append("Later events for \(IDText.word(old.id)) count for \(IDText.word(new.id)). There is no unmerge.")
+        notes.append(
+            "Later events for \(IDText.word(old.id)) are attributed to \(IDText.word(new.id)). A merge cannot be undone."
+        )
         return (TextTable.lines(rows) + [""] + notes).map { "\($0)\n" }.joined()
     }
 

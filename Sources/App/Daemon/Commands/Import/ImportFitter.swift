@@ -35,14 +35,14 @@ struct ImportFitter {
             )
         }
         if let existing = try topic.read().inForce(for: configuration.compiled) {
-            report("The rules already have the fit \(existing.fit.id), which stays in force\n")
+            report("The rules already have a fit (\(existing.fit.id)), which stays in force\n")
         } else {
             let fit = fit(on: importer, input: input)
             if let reason = fit.reasonNotToApply(for: configuration.rules) {
                 return report("The orders will be sent without a fit: \(reason)\n")
             }
             try topic.publish(fit)
-            report("Published the fit \(fit.id), from \(Int(fit.customers).counted("customer"))\n")
+            report("Published the fit \(fit.id), based on \(Int(fit.customers).counted("customer"))\n")
         }
         // Wait for an existing fit too, because an earlier run may have published it and then given up waiting.
         try FitAdoption(configuration).wait()

@@ -32,7 +32,7 @@ struct ImportNextStep {
     }
 
     func printAfterQuestions() {
-        NextStep.printAtTerminal("add these options, or answer questions instead: \(exploreCommand)")
+        NextStep.printAtTerminal("add these options, or choose them interactively: \(exploreCommand)")
     }
 
     func printAfterReading() {

@@ -12,7 +12,8 @@ enum InitCommand {
             if invocation.flags.contains("schema") {
                 guard invocation.givenOptions.count == 1, invocation.operands.isEmpty else {
                     throw .usage(
-                        invocation, "--schema prints to standard output, and takes no file and no other option")
+                        invocation,
+                        "--schema prints to standard output and cannot be combined with a file or other options")
                 }
                 printOut(ConfigurationSchema.text)
                 return ExitCode.success

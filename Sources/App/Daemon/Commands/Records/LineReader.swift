@@ -120,7 +120,9 @@ final class LineReader {
         if allowsArrays, first.first == UInt8(ascii: "["), first.last == UInt8(ascii: "]") { return }
         if first.starts(with: "RFMDSNAP".utf8) {
             throw CommandFailure(
-                message: "'\(path)' is a state file, not events. Commands that read a state take it as --state FILE")
+                message:
+                    "'\(path)' is a state file, not an event file. Pass it as --state FILE to a command that reads state"
+            )
         }
         guard let other = WrongFileFormat(first) else { return }
         throw CommandFailure(message: other.advice(path, command: command, config: config))

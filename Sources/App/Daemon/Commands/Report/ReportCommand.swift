@@ -112,7 +112,7 @@ struct ReportCommand {
 
     private static func problem(_ response: CockpitClient.Response) -> String {
         response.status == 404
-            ? "the cockpit runs another version of rfmd: restart it"
+            ? "the cockpit is running a different version of rfmd: restart it"
             : response.text.split(separator: "\n").joined(separator: "\n")
     }
 

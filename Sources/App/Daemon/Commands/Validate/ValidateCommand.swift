@@ -21,7 +21,7 @@ struct ValidateCommand {
     static func run(_ invocation: Invocation) -> Int32 {
         let path = invocation.configPath
         let (sample, topic) = (invocation.value("sample"), invocation.value("topic"))
-        if sample != nil && topic != nil { return usage("either --sample FILE or --topic TOPIC, not both") }
+        if sample != nil && topic != nil { return usage("use either --sample FILE or --topic TOPIC, not both") }
         if invocation.value("input") != nil && sample == nil && topic == nil {
             return usage("--input needs --sample or --topic: it selects the mapping for their records")
         }
@@ -33,7 +33,7 @@ struct ValidateCommand {
         guard let configuration = invocation.loadedConfiguration(isForKafka: sample == nil, secrets: secrets) else {
             if (try? Configuration.load(path, isForKafka: false))?.settings.kafka.bootstrap.isEmpty == true {
                 printError(
-                    "As it is, \(path) is enough for commands on files: explore, replay, fit, backtest, suggest, "
+                    "\(path) is sufficient for the commands that work on files: explore, replay, fit, backtest, suggest, "
                         + "and query and explain with --state.\n")
             }
             return ExitCode.configuration
@@ -231,7 +231,7 @@ struct ValidateCommand {
         var reason: String?
         if let mismatch = inspector.firstKeyMismatch {
             reason =
-                "\(inspector.keyMismatches) have a key that is not the customer id. For example, the key is '\(mismatch.key)' and the customer is '\(mismatch.customer)'."
+                "\(inspector.keyMismatches.counted("record has", "records have")) a key that is not the customer id. For example, the key is '\(mismatch.key)' and the customer is '\(mismatch.customer)'."
         } else if let need = IntakeReason.allCases.first(where: { inspector.intakeNeeds[$0] != nil }) {
             let count = inspector.intakeNeeds[need] ?? 0
             reason =
@@ -244,7 +244,7 @@ struct ValidateCommand {
             printOut("\n\(TextTable.wrapped(DeadLetterText.escaped(text), indent: 0))\n\n    intake: true\n")
         } else if inspector.unknownKeys > 0 {
             let text =
-                "The file has no keys. In Kafka, each record's key must be its customer id; use --topic to check. If the keys differ, add this line to the input: intake: true"
+                "The file has no record keys. In Kafka, each record's key must be its customer id; use --topic to check. If the keys differ, add this line to the input: intake: true"
             printOut("\n\(TextTable.wrapped(text, indent: 0))\n")
         }
     }
