@@ -161,7 +161,7 @@ extension BrokerTests {
             #expect(try shop.rfmd("erase", marker, "--yes").status == 0)
 
             #expect(try shop.rfmd("dlq", "show", "0:0").errorText.contains("refers to an erased customer"))
-            #expect(try shop.rfmd("dlq", "replay", "--all").outputText.contains("1 skipped: it names an erased"))
+            #expect(try shop.rfmd("dlq", "replay", "--all").outputText.contains("1 skipped: it refers to an erased"))
             #expect(try shop.rfmd("dlq", "replay", "--all", "--force").status == 0)
             try shop.order(2, of: marker, at: yesterday)
             let export = try shop.files.write(

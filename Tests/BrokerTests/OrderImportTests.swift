@@ -323,7 +323,7 @@ extension BrokerTests {
             try producer.send([NewRecord("21", purchase("21", "live-21", "10.00", now))], to: fixture.inputs[0])
             let early = try send(orders, config)
             #expect(
-                early.status == 1 && early.errorText.contains("the intake has not yet read 1 record,"),
+                early.status == 1 && early.errorText.contains("the intake has not yet read 1 record in"),
                 "\(early.errorText)")
         }
     }

@@ -82,7 +82,7 @@ extension BrokerTests {
             #expect(try withLongerWindow.waitForExit() == 78)
             #expect(!withLongerWindow.log.contains("code=ready"))
             #expect(
-                withLongerWindow.log.contains("rare") && withLongerWindow.log.contains("400 days of history"),
+                withLongerWindow.log.contains("rare") && withLongerWindow.log.contains("400 days of retained history"),
                 "\(withLongerWindow.log)")
 
             let withOtherCurrency = try fixture.startDaemon {

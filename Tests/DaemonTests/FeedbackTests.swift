@@ -65,9 +65,9 @@ import Worker
         for (members, message) in [
             (#""campaign":"a""#, "missing_field: feedback: expected one of sent, opened"),
             (#""campaign":"a","feedback":"bounced""#, "wrong_field: feedback: expected one of sent, opened"),
-            (#""campaign":" ","feedback":"sent""#, "missing_field: campaign: expected the name"),
-            (#""campaign":"\#(long)","feedback":"sent""#, "wrong_field: campaign: expected the name"),
-            (#""campaign":"a","feedback":"sent","arm":{"a":1}"#, "wrong_field: arm: expected the name"),
+            (#""campaign":" ","feedback":"sent""#, "missing_field: campaign: expected the campaign name"),
+            (#""campaign":"\#(long)","feedback":"sent""#, "wrong_field: campaign: expected the campaign name"),
+            (#""campaign":"a","feedback":"sent","arm":{"a":1}"#, "wrong_field: arm: expected the arm name"),
         ] {
             let report = try validate(input, feedback(#""event_id":"e",\#(Self.time),\#(members)"#))
             #expect(report.contains(message), "\(report)")
