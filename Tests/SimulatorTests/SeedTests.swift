@@ -115,7 +115,7 @@ import Testing
     /// The simulator has two checks that a shard uses the right fit, that is, the right churn model and statistics.
     /// Each check must detect a bug on its own.
     @Test(arguments: [
-        (Mutation.newestFitOverlooked, "is older than the shard's last one"), (.fitsNotWatched, "ends on"),
+        (Mutation.newestFitOverlooked, "is older than the one before it"), (.fitsNotWatched, "finished with model"),
     ])
     func wrongFitsAreDetected(mutation: Mutation, violation: String) {
         #expect(

@@ -1,5 +1,5 @@
-// Streams any number of matching customers as an HTTP response, unsorted. Customers are read in chunks, so that each
-// shard can apply updates between chunks.
+// Streams all matching customers as an HTTP response, in no particular order. Customers are read in chunks, so that
+// each shard can apply updates between chunks.
 import Engine
 import HTTPServer
 import Model
@@ -11,14 +11,15 @@ final class CustomerStream: @unchecked Sendable {
     private let shards: FollowedShards
     private let criteria: CustomerQuery
     private let candidates: Candidates
+    /// The fitted model from which the customers' scores are computed.
     private let display: DisplayFit
     private let format: RowFormat
-    /// Whether the client will go on to consume events. Such a client needs to know which warnings will never get a
-    /// `resolved` event.
+    /// True if the client loads the current state before it starts to consume events. Such a client needs to know
+    /// which open warnings are muted, because they will never get a `resolved` event.
     private let isInitialLoad: Bool
     /// The shards that have not been fully scanned. The first one is the current shard.
     private var remainingShards: [Int32]
-    /// The number of the current shard's next chunk.
+    /// The index of the next chunk in the current shard.
     private var nextChunk = 0
     /// The customer ids in the current shard.
     private var ids: CustomerIDList?
@@ -37,7 +38,7 @@ final class CustomerStream: @unchecked Sendable {
         remainingShards = shards.status.flatMap(\.shards).map(\.index).sorted()
     }
 
-    /// The output of one shard. It is written once, and read only after all shards have responded.
+    /// The rows for one chunk of customers. One shard writes them, and they are not read until the query has returned.
     private final class Chunk: @unchecked Sendable {
         var bytes: [UInt8]?
         var isLast = false
@@ -50,14 +51,14 @@ final class CustomerStream: @unchecked Sendable {
             return .bytes(header)
         }
         while let index = remainingShards.first {
-            let (chunk, number) = (Chunk(), nextChunk)
+            let (chunk, chunkIndex) = (Chunk(), nextChunk)
             chunk.ids = ids
             shards.query { [self] shard in
                 guard shard.index == index else { return }
-                write(shard, number: number, to: chunk)
+                write(shard, chunkIndex: chunkIndex, to: chunk)
             }
             guard let bytes = chunk.bytes else { return .aborted }
-            nextChunk = chunk.isLast ? 0 : number + 1
+            nextChunk = chunk.isLast ? 0 : chunkIndex + 1
             ids = chunk.isLast ? nil : chunk.ids
             if chunk.isLast { remainingShards.removeFirst() }
             if !bytes.isEmpty { return .bytes(bytes) }
@@ -65,27 +66,28 @@ final class CustomerStream: @unchecked Sendable {
         return .end
     }
 
-    /// Returns the ordinals of the candidates in chunk `number`, and sets `chunk.isLast`.
-    private func ordinals(number: Int, of chunk: Chunk, _ reader: CustomerReader) -> [Int] {
+    /// Returns the ordinals of the candidates in one chunk, and sets `chunk.isLast`.
+    private func ordinals(inChunk index: Int, _ chunk: Chunk, _ reader: CustomerReader) -> [Int] {
         let size = CustomerStream.chunkSize
         if case .listed(let listed) = candidates {
-            let end = min(listed.count, (number + 1) * size)
+            let end = min(listed.count, (index + 1) * size)
             chunk.isLast = end == listed.count
-            return (number * size..<end).compactMap { candidates.ordinal($0, reader) }
+            return (index * size..<end).compactMap { candidates.ordinal($0, reader) }
         }
         let all = chunk.ids ?? CustomerIDList(reader, chunkSize: size)
         chunk.ids = all
-        chunk.isLast = number + 1 >= all.chunkCount
-        return all.ordinals(inChunk: number, reader).filter { !reader.awaitsFirstDecision($0) }
+        chunk.isLast = index + 1 >= all.chunkCount
+        // Leave out new customers who have not been assigned to a segment yet, because they are being merged.
+        return all.ordinals(inChunk: index, reader).filter { !reader.awaitsFirstDecision($0) }
     }
 
-    private func write(_ shard: ShardView, number: Int, to chunk: Chunk) {
+    private func write(_ shard: ShardView, chunkIndex: Int, to chunk: Chunk) {
         guard let query = try? criteria.compiled(for: shard, display) else { return }
         let reader = CustomerReader(shard.engine, query, at: shard.asOf ?? 0)
         let writer = RowWriter(format, ScoredReader(shard, display), showsContacts: criteria.showsContacts)
         let out = ByteBuffer(capacity: 1 << 16)
         let matchesSearch = criteria.searchFilter(reader)
-        for ordinal in ordinals(number: number, of: chunk, reader) {
+        for ordinal in ordinals(inChunk: chunkIndex, chunk, reader) {
             if matchesSearch?(ordinal) == false { continue }
             if let orders = criteria.orders, orders.matches(ordinal, reader) != true { continue }
             if !query.matches(reader.features(ordinal)) { continue }
