@@ -235,5 +235,26 @@ extension BrokerTests {
             try wait(for: "a dead letter") { try shop.rfmd("dlq", "list").outputText.contains("erasure_off") }
             withExtendedLifetime([cockpit, restarted]) {}
         }
+
+        @Test func aMoveTakesOneImportedOrderOfAnyAgeAndNoOthers() throws {
+            let shop = try ShopFixture("moved", "identity: {}")
+            let (daemon, cockpit) = (try shop.start(), try shop.start("cockpit"))
+            func send(_ rows: String) throws {
+                let export = try shop.files.write("order_id,customer_id,date,total\n" + rows, to: "orders.csv")
+                let sent = try shop.rfmd("import", export, "--zone", "UTC", "--currency", "USD", "--send")
+                #expect(sent.status == 0, "\(sent.errorText)")
+            }
+            let rows = "90,giver,2020-01-01,5.00\n91,giver,2020-01-02,10.50\n"
+            try send(rows)
+            try shop.awaitCustomer("giver", orders: 2)
+            // This time is after the end of the export, and within a day of the order's date in the file.
+            try shop.order(91, of: "friend", at: Date(timeIntervalSince1970: 1_578_009_600))
+            try shop.awaitCustomer("friend", orders: 1)
+            try shop.awaitCustomer("giver", orders: 1)
+            try send(rows + "92,giver,2020-01-01,7.00\n")
+            try shop.awaitCustomer("giver", orders: 2)
+            #expect(try shop.has("friend", orders: 1))
+            for process in [cockpit, daemon] { try process.stop() }
+        }
     }
 }

@@ -28,6 +28,8 @@ package final class LiveRecords {
     /// Because the partitions are read one after another, the former owner's record may be read after the current
     /// owner's.
     private var otherOwners: [Int32: [Owner]] = [:]
+    /// The orders that have moved from one customer to another.
+    private var movedOrders: Set<Int32> = []
     /// Maps a customer's id in the files to their id in the live records. Both are indexes into the ledger's customers.
     private var liveIDs: [Int32: Int32] = [:]
     /// A sample of live customer ids, large enough to show which id formats are in use.
@@ -101,9 +103,9 @@ package final class LiveRecords {
     /// Adds a record that removes an order from its former customer. The intake (the daemon's mapping stage) writes one
     /// when an order moves to another customer.
     package func addRemoval(of order: String, from customer: String) {
-        guard let index = orderIndexes[order], let former = ledger.index(ofCustomer: survivor(of: customer)) else {
-            return
-        }
+        guard let index = orderIndexes[order] else { return }
+        movedOrders.insert(index)
+        guard let former = ledger.index(ofCustomer: survivor(of: customer)) else { return }
         otherOwners[index]?.removeAll { $0.customer == former }
         if owners[index]?.customer == former, let other = otherOwners[index]?.popLast() { owners[index] = other }
     }
@@ -218,8 +220,8 @@ package final class LiveRecords {
             matchedIDs = matchedIDs.filter { $0 == $1 || !liveTopicsUse(CustomerIDKind(ledger.customers[Int($0)])) }
         }
         // A customer whose orders appear under another live id gets that id. If there are several such ids, the one on
-        // the latest order wins.
-        for order in importer.finalOrders.orders {
+        // the latest order wins. A moved order proves nothing, because its new owner is a different person.
+        for order in importer.finalOrders.orders where !movedOrders.contains(order.ledgerIndex) {
             let fileCustomer = ledger.orders[Int(order.ledgerIndex)].customer
             guard liveIDs[fileCustomer] == nil, let owner = owners[order.ledgerIndex], owner.isLive else { continue }
             matchedIDs[fileCustomer] = owner.customer

@@ -30,14 +30,16 @@ struct ImportOwnerRegistration {
         shop = shops.count == 1 && sources.contains(where: { $0.tracksOwners || $0.movesOrders }) ? shops.first : nil
     }
 
-    /// Writes each recent order's owner to the intake's topic. Returns false if the user lacks the ACLs, in which case
+    /// Writes the orders' owners to the intake's topic. Returns false if the user lacks the ACLs, in which case
     /// the intake does not learn about the orders.
     func register(_ importer: Importer) throws(TransportFailure) -> Bool {
         guard let shop else { return true }
         do throws(TransportFailure) {
             let producer = try PlainProducer(client, name: "import-owners")
             defer { producer.close() }
-            let since = TrustedClock().now() - Int64(Limits.orderRetentionDays) * CivilTime.millisecondsPerDay
+            // A shard retains even an old order for a while after it was imported, so any order can be moved.
+            let retention = Int64(Limits.orderRetentionDays) * CivilTime.millisecondsPerDay
+            let since = movesOrders ? .min : TrustedClock().now() - retention
             let partition = TopicPartition(topic: topic, partition: 0)
             let value = ByteBuffer()
             var count = 0
