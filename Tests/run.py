@@ -27,10 +27,10 @@ class Share(typing.NamedTuple):
 BROKER = r"^BrokerTests\.BrokerTests/"
 BROKER_LANES = [f"{BROKER}({suites})/" for suites in (
     "IntakePipeline|RealData",
-    "BackPressure|BrokerOutages|TransactionFailures",
+    "BackPressure|BrokerOutages|TransactionFailures|IdentityKills|DeadLetters",
     "CockpitFollower|CrashPoints|CockpitAPI|RandomKills|FitDistribution|DeliverKinds",
     "Credentials|ExternalChanges|BrokerContract|StartupErrors|ConsumerGroups|DeliverFaults",
-    "DeletedTopics|ValidateAndReplay|CockpitReports|PoisonRecords|OrderImport|BadInput",
+    "DeletedTopics|ValidateAndReplay|CockpitReports|PoisonRecords|OrderImport|BadInput|IdentityCommands",
 )]
 HEAVY = r"^(SimulatorTests|DaemonTests|SystemdTests|DemoTests|OracleTests)\."
 SHARES = [
