@@ -37,7 +37,7 @@ import Testing
         #expect(message.contains("by telephone number in the files, such as '\(phoneNumbers[0])'"), "\(message)")
         #expect(
             message.contains(
-                "by number in the live records, such as '482211'. None of the 40 customers in the files is"))
+                "by number in the live records, such as '482211'. None of the 40 customers in the files appear"))
         let reversedMessage = try #require(CustomerNames.mismatch(Set(phoneNumbers), Self.numbers))
         #expect(
             reversedMessage.contains("by number in the files")
