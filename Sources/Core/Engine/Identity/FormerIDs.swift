@@ -64,6 +64,9 @@ extension CustomerReader {
 
     package func formerIDs(of ordinal: Int) -> [[UInt8]] { engine.formerIDs[ordinal] }
 
+    /// Returns the customer's present id, followed by their former ids.
+    package func allIDs(of ordinal: Int) -> [[UInt8]] { [withID(ordinal) { Array($0) }] + formerIDs(of: ordinal) }
+
     /// Returns true while a merge into this customer is under way. Until it ends, the customer keeps their pre-merge
     /// rungs (segments) and warnings, and a new customer has no rung yet.
     package func isBeingMerged(_ ordinal: Int) -> Bool {

@@ -51,8 +51,7 @@ extension RecordMapper {
         for new in newOwners {
             let (customer, order) = (fields.bytes(new.customer), fields.bytes(new.order))
             if let time = new.updatedAt {
-                let shop = new.isProvisional ? pendingShop : mapping.shop
-                owners.update(owner: customer, of: order, source: shop, at: time)
+                owners.update(owner: customer, of: order, source: shopName(isProvisional: new.isProvisional), at: time)
             } else if !new.isProvisional {
                 owners.remember(owner: customer, of: order, source: mapping.shop)
             }
@@ -63,11 +62,8 @@ extension RecordMapper {
     /// Returns the customer for whom an order was counted. With `isProvisional`, returns the last customer named before
     /// the order counted. Returns nil if there is no such customer, or if the order has expired.
     func owner(of order: Range<Int>, isProvisional: Bool) -> Range<Int>? {
-        let known = newOwners.last {
-            $0.isProvisional == isProvisional && fields.bytes($0.order).hasSameBytes(as: fields.bytes(order))
-        }
-        if let known { return known.customer }
-        let shop = isProvisional ? pendingShop : mapping.shop
+        if let known = newOwner(of: order, isProvisional: isProvisional) { return known.customer }
+        let shop = shopName(isProvisional: isProvisional)
         guard let owner = owners.owner(of: fields.bytes(order), source: shop) else { return nil }
         let start = fields.buffer.count
         fields.buffer.append(contentsOf: owner)
@@ -81,12 +77,19 @@ extension RecordMapper {
 
     /// Returns the time that was stored with the order's owner, or nil if there is none.
     func lastUpdateTime(of order: Range<Int>, isProvisional: Bool) -> Int64? {
-        let own = newOwners.last {
+        newOwner(of: order, isProvisional: isProvisional)?.updatedAt
+            ?? owners.updateTime(of: fields.bytes(order), source: shopName(isProvisional: isProvisional))
+    }
+
+    /// Returns the owner that an earlier event in the current record has named, which is not in `owners` yet.
+    private func newOwner(of order: Range<Int>, isProvisional: Bool) -> NewOwner? {
+        newOwners.last {
             $0.isProvisional == isProvisional && fields.bytes($0.order).hasSameBytes(as: fields.bytes(order))
         }
-        return own?.updatedAt
-            ?? owners.updateTime(of: fields.bytes(order), source: isProvisional ? pendingShop : mapping.shop)
     }
+
+    /// Returns the name under which `owners` stores this shop's provisional or final owners.
+    private func shopName(isProvisional: Bool) -> String { isProvisional ? pendingShop : mapping.shop }
 
     /// Returns true if the order may already count for a customer. The result is false only if the order has definitely
     /// not been counted.

@@ -326,7 +326,7 @@ package final class RecordMapper {
         var event = Event(rule.kind, index: index, isBackfill: isBackfill)
         (event.time, event.isOrder) = (occurredAt, isOrder)
         // A replayed dead letter may carry an `updated_at` that the mapper supplied on an earlier attempt.
-        event.isUndated = updatedAt != statedUpdateTime || updatedAt != nil && hasHeader("rfm-undated")
+        event.isUndated = updatedAt != statedUpdateTime || updatedAt != nil && hasHeader(SourceRecord.undatedHeader)
         event.isLinkOnly = rule.kind == .profile && mapping.schema.attributes.isEmpty
         event.addsToOrder = rule.addsToOrder || rule.kind == .purchase && hasHeader("rfm-adds-to-order")
         // If the order's stored owner is used instead of the customer in the record, the record's additional ids and

@@ -33,6 +33,10 @@ package struct SourceRecord {
         self.headers = headers
     }
 
+    /// The header that marks an order update whose source record had no `updated_at`. The field was filled in by the
+    /// intake, the stage that maps and repartitions source records.
+    package static let undatedHeader = "rfm-undated"
+
     /// The header of a replayed dead letter that holds the offset of the original rejected record.
     package static let originalOffsetHeader = "rfmd-original-offset"
 

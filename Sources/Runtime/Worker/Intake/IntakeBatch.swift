@@ -54,7 +54,7 @@ final class IntakeWriter: TransactionWriter {
     private static let backfill = RecordHeader(name: "rfm-backfill", value: Array("true".utf8))
     private static let addsToOrder = RecordHeader(name: "rfm-adds-to-order", value: Array("true".utf8))
     private static let reimported = RecordHeader(name: "rfm-backfill", value: Array("told".utf8))
-    private static let undated = RecordHeader(name: RecordContext.undatedHeader, value: Array("true".utf8))
+    private static let undated = RecordHeader(name: SourceRecord.undatedHeader, value: Array("true".utf8))
     /// The possible combinations of headers. `write` selects one by its index in `messageWriter`, from 1 to 8. Index 0
     /// means no headers.
     private static let headers = [

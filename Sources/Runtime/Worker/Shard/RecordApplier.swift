@@ -2,6 +2,7 @@
 // partition, and evaluates the rules. Live processing, journal replay and file input all use this code.
 import Codec
 import Engine
+import Intake
 import Model
 
 /// Everything about a record except its value.
@@ -24,15 +25,11 @@ package struct RecordContext {
     /// True if the record has the `rfm-adds-to-order` header. The purchase is then another line of a known order,
     /// regardless of how its input is configured.
     package var addsToOrder = false
-    /// True if the record has the `undatedHeader`.
+    /// True if the record has the header `SourceRecord.undatedHeader`.
     package var isUndated = false
     /// The CloudEvents attributes from the record's headers, if any. They are set only if the input is configured to
     /// read them.
     package var attributes: CloudEventAttributes?
-
-    /// The header that marks an order update whose source record had no `updated_at`. The field was filled in by the
-    /// intake, the stage that maps and repartitions source records.
-    package static let undatedHeader = "rfm-undated"
 
     package init(input: Int, key: UnsafeRawBufferPointer?, timestamp: Int64?, wallTime: Int64) {
         self.input = input
@@ -49,7 +46,7 @@ package struct RecordContext {
                 isBackfill = true
                 isReimported = header.value?.elementsEqual("told".utf8) == true
             case "rfm-adds-to-order": addsToOrder = true
-            case RecordContext.undatedHeader: isUndated = true
+            case SourceRecord.undatedHeader: isUndated = true
             case let name where name.hasPrefix("ce_") && mapping.readsCloudEventHeaders:
                 var attributes = self.attributes ?? CloudEventAttributes()
                 attributes.addHeader(name, header.value)

@@ -22,7 +22,7 @@ extension Campaign {
         // Email addresses are lowercase in a recipient list, but not necessarily in event files.
         var ordinals: [String: Int] = [:]
         for ordinal in 0..<reader.customerCount {
-            for bytes in [reader.withID(ordinal) { Array($0) }] + reader.formerIDs(of: ordinal) {
+            for bytes in reader.allIDs(of: ordinal) {
                 let id = String(decoding: bytes, as: UTF8.self)
                 ordinals[id] = ordinal
                 let spelling = IDSpelling.customer(id, isPhone: false)

@@ -141,7 +141,7 @@ struct FollowUpEntries {
     {
         let current = reader.id(of: ordinal)
         var found: [(id: [UInt8], mark: FollowUpMark)] = []
-        for id in [current] + reader.formerIDs(of: ordinal) {
+        for id in reader.allIDs(of: ordinal) {
             for mark in stored[id] ?? [] where mark.reason == reasons[entry.reason] {
                 let isInherited =
                     id != current && !reader.orders(of: ordinal).contains { !$0.isRefunded && $0.at > mark.at }

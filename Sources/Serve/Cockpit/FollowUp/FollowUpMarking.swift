@@ -171,8 +171,7 @@ struct FollowUpEffect: Sendable {
             // Also exclude customers who were marked as done under a different id.
             let comparisonCustomers = unmarkedCustomers.filter { entry in
                 guard let ordinal = reader.ordinal(ofAnyID: entry.customer) else { return false }
-                let ids = [reader.id(of: ordinal)] + reader.formerIDs(of: ordinal)
-                return !ids.contains { $0 != entry.customer && marksByCustomer[$0] != nil }
+                return !reader.allIDs(of: ordinal).contains { $0 != entry.customer && marksByCustomer[$0] != nil }
             }
             let (done, others) = (group(markedCustomers), group(comparisonCustomers))
             totals.groups.withLock { groups in

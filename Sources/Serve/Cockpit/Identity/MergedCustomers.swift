@@ -55,7 +55,7 @@ extension FollowedShards {
     func allIDs(of id: [UInt8]) -> [[UInt8]] {
         let found = lookUp([id]) { id, reader -> [[UInt8]]? in
             guard let ordinal = reader.ordinal(ofAnyID: id) else { return nil }
-            return [reader.id(of: ordinal)] + reader.formerIDs(of: ordinal)
+            return reader.allIDs(of: ordinal)
         }
         return found[id] ?? [id]
     }

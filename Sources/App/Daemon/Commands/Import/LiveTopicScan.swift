@@ -2,6 +2,7 @@
 // and detects their partitioner.
 import Codec
 import Import
+import Intake
 import KafkaTransport
 import Model
 import Worker
@@ -82,7 +83,7 @@ final class LiveTopicScan {
             return records.addRemoval(of: id, from: customer)
         }
         let order = (id, decoder.event.pointee.occurredAt)
-        let isUndated = headers.contains { $0.name == RecordContext.undatedHeader }
+        let isUndated = headers.contains { $0.name == SourceRecord.undatedHeader }
         if !isImported, !isUndated, decoder.event.pointee.kind == .order,
             let updatedAt = decoder.orderState.pointee.updatedAt
         {
