@@ -6,7 +6,7 @@ struct ShopperRandom: Sendable {
 
     init(seed: UInt64) { source = SplitMix64(seed: seed) }
 
-    /// Returns a number in `range`. The modulo bias is below one in 10^15 for the ranges that the demo uses.
+    /// Returns a number in `range`. The modulo bias is below one in 10^11 for the ranges that the demo uses.
     mutating func number(_ range: ClosedRange<Int64>) -> Int64 {
         range.lowerBound + Int64(source.next() % UInt64(range.upperBound - range.lowerBound + 1))
     }

@@ -1,5 +1,5 @@
-// Gives each of the demo's shoppers a region, an age and a favourite category, so that their portraits differ. A
-// portrait shows a customer's attributes and preferences.
+// Gives each of the demo's shoppers a region, an age and a favourite category, so that the customers differ in their
+// attributes and preferences.
 
 struct ShopperTastes: Sendable {
     private var random: ShopperRandom

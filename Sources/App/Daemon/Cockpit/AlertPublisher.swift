@@ -32,8 +32,9 @@ final class AlertPublisher: Sendable {
         var dueAt = TrustedClock.monotonic()
     }
 
-    /// Starts the thread. `hasLoadedFits` returns true once the published fits (churn models) have been read. The alert
-    /// for a held-back refit depends on those fits.
+    /// Starts the thread. `hasLoadedFits` returns true once the published fits (fitted churn models) have been read.
+    /// They are needed for the alert that a scheduled fit was not activated because it would move too many customers to
+    /// another segment.
     init(
         _ cockpit: Cockpit, _ configuration: Configuration, _ logger: Logger,
         hasLoadedFits: @escaping @Sendable () -> Bool

@@ -1,6 +1,6 @@
 // Wires together the cockpit (rfmd's web UI and query server): its listeners, query handling, event history and
-// followers. A follower is a thread that keeps a read-only copy of part of the daemon's state. The caller must call
-// `poll` a few times a second.
+// followers. A follower is a thread that keeps a read-only copy of some of the daemon's shards, and a shard is one
+// partition's customer state. The caller must call `poll` a few times a second.
 import Analysis
 import Cockpit
 import Glibc
@@ -26,8 +26,8 @@ final class CockpitService {
     private let fitWatcher: FitWatcher?
     private var alerts: AlertPublisher?
     private var feed: HistoryFeed?
-    /// Starts the consumer of the trials topic, which records each customer's entry into an automated campaign. This is
-    /// nil if the cockpit's folder is not writable.
+    /// Starts the trial feed, which consumes the trials topic. A trial is one customer's entry into an automated
+    /// campaign. This is nil if the cockpit's folder is not writable.
     private let trials: TrialFeedSetup?
     private var trialFeed: TrialFeed?
     /// Removes erased customers from the cockpit's files. This is nil unless erasure is configured.

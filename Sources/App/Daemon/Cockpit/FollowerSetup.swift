@@ -23,8 +23,8 @@ struct FollowerSetup {
         let clock = TrustedClock()
         let storage = try FileSnapshotStorage(
             following: configuration.settings.snapshots.folder.value, diagnosticsFolder: reportFolder)
-        // Always track the intake's watermark, because an intake may be added to the daemon later. The intake is the
-        // mapping and repartition stage.
+        // Always track how far the intake has read its sources, because an intake may be added to the daemon later. The
+        // intake is the stage that maps source records and repartitions them by customer.
         let intake = IntakeInput(
             topic: topics.events, progressReader: IntakeProgressReader(client, topic: topics.intake))
         let threads = min(Int32(max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN)))), count)

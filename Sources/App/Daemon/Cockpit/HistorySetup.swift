@@ -20,12 +20,13 @@ struct HistorySetup {
         func allPartitions(_ topic: String) -> [TopicPartition] {
             (0..<partitions[topic, default: 0]).map { TopicPartition(topic: topic, partition: $0) }
         }
-        // Skip the downgrades and tags topics, because pending downgrades and tags do not change a customer's segment.
+        // Read the warnings and the topic of each ladder (customer segmentation). Skip the downgrades and tags topics,
+        // because pending downgrades and tags do not change a customer's segment.
         let topics = configuration.version.ladders.map { outputs.topic(ofLadder: $0.name) } + [outputs.warnings]
         var events = topics.flatMap(allPartitions)
         if configuration.identity != nil || configuration.erasure != nil {
-            // The identity topic has one partition for each shard. If the daemon has not created it yet, the feed waits
-            // for it.
+            // The identity topic has as many partitions as the daemon's journal topic. If the daemon has not created it
+            // yet, the feed waits for it.
             events += allPartitions(outputs.journal).map {
                 TopicPartition(topic: outputs.identity, partition: $0.partition)
             }

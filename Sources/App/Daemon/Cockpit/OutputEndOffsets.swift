@@ -11,7 +11,7 @@ struct OutputEndOffsets {
 
     /// Fetches the event topics' end offsets before the journal's. The journal is the topic that records each committed
     /// batch. This order guarantees that every event below the returned offsets belongs to a batch within the returned
-    /// journal range.
+    /// journal range. Each of `ladders` is a customer segmentation with an event topic of its own.
     func fetch(_ ladders: [LadderSource]) throws(TransportFailure) -> TopicEndOffsets {
         let counts = try TopicPartitionCounter(client).fetch()
         let reader = try PartitionReader(client, name: "\(client.instance)-ends")

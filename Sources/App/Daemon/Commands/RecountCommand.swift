@@ -1,5 +1,5 @@
-// `rfmd recount` deletes all state, so that the daemon rebuilds it from the inputs on its next start. The rebuild
-// counts as backfill and emits no events.
+// `rfmd recount` deletes all state, so that the daemon recomputes it from the inputs on its next start. The records
+// that it reads again count as backfill, so they cause no events.
 import Codec
 import Glibc
 import KafkaTransport

@@ -1,6 +1,6 @@
 // Converts the configuration's `destinations` section into the types that the sender (`rfmd deliver`) uses. A
 // destination is a webhook, chat or marketing system that receives events. Only this step reads the destinations'
-// secrets.
+// secrets. A ladder is a segmentation of customers, and its rungs are the segments.
 import Codec
 import Delivery
 import Glibc
@@ -55,7 +55,8 @@ extension Configuration {
             actions: chosen.routes.isEmpty ? nil : outputs.actions)
     }
 
-    /// Warns about each destination that subscribes to alerts when no cockpit publishes them.
+    /// Warns about each destination that subscribes to alerts when no cockpit (rfmd's web UI) is configured to publish
+    /// them.
     var unpublishedAlertWarnings: [(location: FileLocation, key: String, message: String)] {
         if settings.cockpit.publishesAlerts { return [] }
         let message = "no cockpit publishes alerts with this configuration: set 'cockpit.alerts: true' for one cockpit"

@@ -34,8 +34,12 @@ extension Configuration {
         let shopsTrackingOwners = Set(sources.filter(\.tracksOwners).map(\.shop))
         let shopsFindingCustomersByOrder = Set(sources.filter(\.findsCustomersByOrder).map(\.shop))
         var unnamedShops: Set<String> = []
-        // Some formats use the index only to keep an order with its customer or to move it to another customer. If
-        // several inputs share such a format, each input becomes a separate shop, because their order ids may overlap.
+        // Check the inputs that use the index but name no shop, so that their shop defaults to their format. Several
+        // such inputs with the same format may belong to different shops, whose order ids may overlap.
+        //
+        // Some formats use the index only to keep an order with its customer or to move it to another customer. Each of
+        // their inputs becomes a separate shop. Other formats need the index to find a record's customer, perhaps from
+        // an order in another topic. For those formats, the user must name the shops.
         var standaloneTopics: Set<String> = []
         for (index, input) in settings.inputs.enumerated() {
             guard let intake = input.intake, (intake.inlineMapping.shop ?? intake.format?.shop) == nil,

@@ -8,8 +8,8 @@ import Worker
 extension Configuration {
     /// Returns the keys that differ from `running` and require a restart. Rules and input mappings can be reloaded. The
     /// sections `cockpit`, `deliver` and `destinations` are not compared, because other processes read them. `started`
-    /// holds the topic names that the process started with. Pass it if an earlier reload may have renamed an unused
-    /// topic.
+    /// holds the topic names that the process started with and still writes to. They can differ from those in
+    /// `running`, because an earlier reload may have renamed a topic that was not in use at the time.
     func keysRequiringRestart(after running: Configuration, writingTo started: OutputTopics? = nil) -> [String] {
         var keys: [String] = []
         func compare<Value: Equatable>(_ key: String, _ value: (Configuration) -> Value) {

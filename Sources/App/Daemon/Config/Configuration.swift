@@ -22,8 +22,9 @@ package struct Configuration {
     var settings: Settings
     package private(set) var version: Version
     var rules: Ruleset
-    /// The inputs that the intake (the mapping and repartition stage) converts to native events. The inputs in
-    /// `version` are read directly. If `identity` or `erasure` is configured, the last source is the requests topic.
+    /// The inputs that the intake (the mapping and repartition stage) converts to native events. The topics that are
+    /// read directly are listed in `version.mappings` instead. If `identity` or `erasure` is configured, the last
+    /// source is the requests topic.
     package let sources: [SourceMapping]
     /// The policy for merging customer ids. If this or `erasure` is set, every input goes through the intake.
     package private(set) var identity: IdentityPolicy?
@@ -138,7 +139,7 @@ package struct Configuration {
         }
     }
 
-    /// Compiles the cockpit's configured queries against the rules, as for any other customer query. Returns true if
+    /// Compiles the queries that are configured for the cockpit (rfmd's web UI) against the rules. Returns true if
     /// there are no problems.
     private static func validateQueries(_ cockpit: CockpitSettings, by rules: Ruleset, _ problems: Problems) -> Bool {
         func check(_ text: Located<String>?, _ source: (String) -> Query.Source) {

@@ -10,8 +10,9 @@ struct ErasureRetention: Sendable {
     private let policy: ErasurePolicy
     private let outputs: OutputTopics
     private let bootstrap: String
-    /// How long a record stays in the events topic, in ms. This covers the time until rfmd deletes the record and a
-    /// later no-op record lets the broker close the segment.
+    /// How long a record stays in the intake's output topic, in ms. The intake is the mapping and repartition stage.
+    /// That topic has unlimited retention, and rfmd trims it. This delay covers the time until rfmd has deleted the
+    /// record and has written a no-op record, which lets the broker close the segment.
     private let trimDelay: Int64
 
     /// Returns nil if `erasure` is not configured.

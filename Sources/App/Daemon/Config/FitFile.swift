@@ -7,7 +7,8 @@ import Rules
 import Settings
 
 enum FitFile {
-    /// The longest key that YAML accepts without a `?` before it.
+    /// Keys longer than this many bytes are written with a `?` before them. Without it, YAML allows at most 1,024
+    /// characters.
     private static let maxSimpleKey = 1_000
 
     static func text(_ fit: Fit) -> String {

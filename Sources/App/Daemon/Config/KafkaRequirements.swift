@@ -85,7 +85,8 @@ struct KafkaRequirements {
             commands.append("# rfmd cockpit creates the alerts topic and publishes to it")
             add(["Create", "Write", "DescribeConfigs"], "topic", [outputs.alerts])
         }
-        // After `rfmd deliver sync`, a destination may read every ladder's topic. Chats cannot be synced.
+        // After `rfmd deliver sync`, a destination may read the topic of every ladder (customer segmentation). Chats
+        // cannot be synced.
         let delivered = configuration.settings.destinations.flatMap { destination in
             let topics = configuration.topics(of: destination)
             return topics.events + (destination.kind.isChat ? [] : topics.ladders)

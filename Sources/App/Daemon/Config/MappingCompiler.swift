@@ -6,8 +6,11 @@ import Intake
 import Model
 import Settings
 
-/// Merges the layers of a mapping. An input's own settings take precedence over those of its format.
+/// Combines an input's own settings (`own`) with those of its format. A field can be defined in several places, called
+/// layers: in the input, in one of its events, or in the format. Layers are listed in order of precedence, and the
+/// input's own settings come before those of its format.
 final class MappingCompiler {
+    /// A mapping as it is written in the configuration, before it is compiled.
     typealias Written = MappingSettings
 
     private let own: Written
@@ -20,7 +23,7 @@ final class MappingCompiler {
     private var zones: [String: ZoneTable] = [:]
     private var zone: ZoneTable? { (own.zone ?? format?.zone).flatMap(zone) }
     /// The `zone` value that refers to the input's zone. With this value, numeric times are also read as local times in
-    /// that zone.
+    /// that zone, unless they are in seconds or a schema gives their type.
     private static let inputZoneKeyword = "input"
 
     /// Compiles the mapping of one input. Returns nil if any problem is found.
@@ -100,10 +103,11 @@ final class MappingCompiler {
         return event
     }
 
-    /// Builds a format's event for customer records. The input's own fields were written for orders, so the input's
-    /// `occurred_at` must not override the format's, which gives the time when the customer changed. If the input
-    /// identifies customers in its own way, the format's ids are ignored, because they would create a duplicate
-    /// customer.
+    /// Builds a format's profile event, which reads records that describe a customer.
+    ///
+    /// The input's own fields were written for orders. Its `occurred_at` must therefore not override the format's,
+    /// which is the time when the customer's record changed. If the input has its own paths for the customer id, the
+    /// format's paths are ignored, because their ids would create a second customer for the same person.
     private func profile(_ written: Written.Event, of format: Written) -> SourceMapping.Event {
         let (time, customer) = (Field.occurredAt.name, Field.customerID.name)
         var layers = [own.fields, written.fields, format.fields]
@@ -262,8 +266,8 @@ final class MappingCompiler {
         }
     }
 
-    /// Handles a source that specifies no unit. Such a source probably uses the same unit as its related field.
-    /// `updated_at` inherits the unit of `occurred_at`. `returned` must state its unit if `amount` is in minor units.
+    /// Handles a source that specifies no unit, and so probably uses the unit of a related field. `updated_at` inherits
+    /// the unit of `occurred_at`. If `amount` is in minor units, a `returned` without a unit is reported as a problem.
     private func resolvingUnit(_ written: Written.Source, _ field: Field, _ layer: [String: [Written.Source]])
         -> Written.Source
     {
@@ -286,7 +290,7 @@ final class MappingCompiler {
             "'amount' has 'unit: minor', so this field needs a unit too: set 'unit: minor' or 'unit: major'")
     }
 
-    /// Compiles one source of a field's value. `field` is nil for portrait data and feedback.
+    /// Compiles one source of a field's value. `field` is nil for portrait data, feedback and `person`.
     private func source(_ written: Written.Source, _ field: Field?) -> SourceMapping.Source? {
         var options = SourceMapping.ReadOptions()
         options.timeUnit = written.unit.flatMap(TimeScale.init(rawValue:))

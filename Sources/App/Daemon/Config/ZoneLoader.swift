@@ -7,8 +7,8 @@ enum ZoneLoader {
     /// Serialises loading, because each load briefly changes the time zone of the whole process.
     private static let lock = Mutex(())
 
-    /// Returns the zone's table, or nil if the system has no such zone. This briefly sets TZ, so the daemon calls it
-    /// before it starts any thread.
+    /// Returns the zone's table, or nil if the system has no such zone. This briefly sets TZ for the whole process,
+    /// even if other threads are running, as they are during a reload.
     static func load(_ name: String) -> ZoneTable? {
         if name == "UTC" { return .utc }
         return lock.withLock { _ in read(name) }

@@ -90,6 +90,7 @@ struct DeliverCommand {
         let now = TrustedClock.systemClocks().real
         try check(destination.sendSample(now: now), from: destination, type: OutputEvent.testType)
         printOut("\(name) accepted a sample event for the customer \(Destination.sampleCustomer).\n")
+        // If an arm (variant) of a playbook (automated campaign) sends its actions here, test an action too.
         if let route = configuration.actionRoutes.first(where: { $0.destination == name }) {
             let arms = configuration.settings.playbooks.first { $0.name.value == route.playbook }?.arms ?? []
             let parameters = arms.first { ($0.name ?? route.arm) == route.arm }?.action.parameters ?? [:]

@@ -8,6 +8,8 @@ import Model
 import Worker
 
 struct ProfileSync {
+    /// The names of the ladders (customer segmentations). Each profile lists the customer's rung (segment) on each of
+    /// them.
     var ladders: [String]
     /// The topics that the destination reads once it is synced.
     var topics: [String]

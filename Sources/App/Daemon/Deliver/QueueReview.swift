@@ -1,6 +1,6 @@
 // `rfmd deliver list`, `show`, `retry` and `discard` let an operator inspect the messages in a destination's queue.
 // Messages that were refused or are in doubt can be resent or discarded. A message is in doubt if it may or may not
-// have arrived.
+// have arrived. An open message is one that is waiting or being sent.
 import Codec
 import Delivery
 import History

@@ -77,8 +77,9 @@ extension DaemonMetrics {
         }
     }
 
-    /// The lag of every partition. If no record has been fetched from a partition, its lag time comes from the shard or
-    /// intake that reads it.
+    /// The lag of every input partition. If no record has been fetched from a partition, the age of its oldest record
+    /// is unknown, so the age reported by the partition's reader is used instead. That reader is the intake or a shard
+    /// (one partition's customer state).
     private var lags: [PartitionLag] {
         var readers = workers.flatMap(\.shards).sorted { $0.index < $1.index }.map { ($0.inputs, $0.waitingSince) }
         if let intake = intake?.intake, intake.isLocal {
@@ -99,7 +100,6 @@ extension DaemonMetrics {
         var customers = Series("tier")
         for (tier, count) in shards.flatMap({ $0.tiers ?? [:] }) { customers.add(count, to: tier) }
         // Omit the metric until every shard has its counts, because a partial sum would look as if customers had left.
-        // A shard is one partition's customer state.
         if shards.allSatisfy({ $0.tiers != nil }) {
             metrics.add("rfmd_tier_customers", .gauge, "Customers in this process, by tier.", customers.samples)
         }
@@ -134,6 +134,8 @@ extension DaemonMetrics {
         addPlaybooks(totals.sent, to: &metrics)
     }
 
+    /// Adds the metrics of the playbooks. A playbook is an automated campaign. It assigns each customer who enters it
+    /// to one of its arms (variants) or to its holdout (control group).
     private func addPlaybooks(_ sent: SentCounts, to metrics: inout MetricsText) {
         func known(_ values: (PlaybookSource) -> [String]) -> [[String]] {
             settings.playbooks.flatMap { playbook in values(playbook).map { [playbook.name, $0] } }

@@ -10,7 +10,8 @@ final class HealthEndpoints: Sendable {
     /// The running service, or nil until the brokers have responded for the first time.
     private let service = Mutex<Service?>(nil)
     private let settings: Mutex<DaemonMetrics.Settings>
-    /// A loop that has not completed an iteration for this many milliseconds fails the liveness check.
+    /// The liveness check fails if the main loop of a worker or of the intake (the mapping and repartition stage) has
+    /// not completed an iteration for this many milliseconds.
     private let stallLimitMilliseconds: Int64
 
     init(stallLimitMilliseconds: Int64, _ configuration: Configuration) {

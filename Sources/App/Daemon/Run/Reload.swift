@@ -1,4 +1,7 @@
-// Handles `systemctl reload`. A new configuration is applied either in full or not at all.
+// Reloads the daemon's configuration on SIGHUP, which `rfmd reload` and `systemctl reload` send. A new configuration is
+// applied either in full or not at all. Before that, the reload may have to wait for the brokers, either to create
+// topics or to read the fit that the new rules need. A fit is the churn model and population statistics that `rfmd fit`
+// publishes.
 import Codec
 import Glibc
 import KafkaTransport

@@ -23,7 +23,8 @@ struct RunCommand {
     private let reload: Reload
     private let stepWhenReady: NextStep
 
-    /// A loop that has not completed an iteration for this many milliseconds counts as stalled.
+    /// The main loop of a worker or of the intake (the mapping and repartition stage) counts as stalled if it has not
+    /// completed an iteration for this many milliseconds.
     static let stallLimitMilliseconds: Int64 = 20_000
     static let timeoutExtensionSeconds: UInt64 = 60
 
@@ -163,8 +164,8 @@ struct RunCommand {
         notifier.status("waiting for the brokers at \(client.bootstrap)")
         var nextNotifyAt: Int64 = 0
         while true {
-            // On a stop signal, do not wait for the request thread. It goes away with its client when the process
-            // exits.
+            // On a stop signal, do not wait for the thread that prepares the topics. That thread and its Kafka client
+            // end when the process exits.
             if signals.wait(milliseconds: 100) { throw .requested }
             reload.poll()
             admin.poll()

@@ -193,8 +193,8 @@ final class Service: Sendable {
     /// Whether a worker or the intake has ended. If no stop was requested, the others must then be stopped.
     var hasFailed: Bool { allEndings.contains { $0 != nil } }
 
-    /// The time since the most delayed loop last completed an iteration, in milliseconds. Loops that have ended count
-    /// as 0.
+    /// The longest time that a worker or the intake has gone without completing an iteration of its main loop, in
+    /// milliseconds. Those that have ended are ignored.
     var longestStallMilliseconds: Int64 {
         let stalls = workers.map { $0.ending == nil ? $0.millisecondsSinceProgress : 0 }
         let intake = intake.map { $0.ending == nil ? $0.millisecondsSinceProgress : 0 }
@@ -214,7 +214,7 @@ final class Service: Sendable {
         return nil
     }
 
-    /// Whether every worker has recovered its shards and is consuming.
+    /// Whether every worker has recovered the state of its partitions and is consuming.
     var isReady: Bool { workers.allSatisfy { $0.status.phase == .running } }
 
     func close() {

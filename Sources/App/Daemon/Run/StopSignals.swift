@@ -11,9 +11,9 @@ struct StopSignals {
 
     /// Blocks the signals in this thread and in all threads that it starts, so that only `wait` receives them.
     ///
-    /// In a terminal, SIGHUP means that the terminal was closed, and the process stops unless it runs under `nohup`.
-    /// Without a terminal, as in a service, SIGHUP is a reload request and is passed to `onHangup`. A SIGHUP from
-    /// `rfmd reload` is always a reload request.
+    /// A SIGHUP from `rfmd reload` is always a reload request, and is passed to `onHangup`. So is any other SIGHUP if
+    /// `onHangup` is set and the process has no terminal, as in a service. In all other cases, SIGHUP means that the
+    /// terminal was closed, and the process stops unless it runs under `nohup`.
     init(onHangup: ((pid_t) -> Void)? = nil) {
         self.onHangup = onHangup
         let isService = onHangup != nil && !StopSignals.hasTerminal

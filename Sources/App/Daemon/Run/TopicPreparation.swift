@@ -47,11 +47,11 @@ struct TopicPreparation: Sendable {
         }
     }
 
-    /// The topics that shards read directly, excluding the intake's event topic.
+    /// The topics that workers read directly, excluding the intake's output topic.
     let inputs: [String]
     /// The topics that the intake reads, excluding those that rfmd creates.
     let sources: [String]
-    /// The partition count for the intake's event topic. It applies only if there are no direct inputs.
+    /// The partition count for the intake's output topic. It applies only if there are no direct inputs.
     let eventPartitions: Int32?
     let outputs: OutputTopics
     let ladders: [LadderSource]
@@ -59,7 +59,7 @@ struct TopicPreparation: Sendable {
     /// The snapshot interval in milliseconds.
     let snapshotIntervalMilliseconds: Int64
     let admin: KafkaAdmin
-    /// Runs before any topic is created, if the group may have state. It receives the number of shards.
+    /// Runs before any topic is created, if the group may have state. It receives the journal's partition count.
     var checkUpgrade: @Sendable (Int32) -> Problem? = { _ in nil }
     /// Runs before any topic is created. It receives the partition counts of the existing topics.
     var checkIdentity: @Sendable ([String: Int32]) -> Problem? = { _ in nil }
@@ -110,10 +110,12 @@ struct TopicPreparation: Sendable {
             result.updateMaxInputMessageBytes(try admin.configuration(of: source))
         }
         if inputs.isEmpty {
-            // Keep the partition count of existing topics. The journal exists if these inputs used to be read directly,
-            // and the output topics survive even after the state is deleted. With `identity` or `erasure`, the
-            // journal's count also takes precedence over the `partitions` setting. These features move direct inputs to
-            // the intake, and the setting never applied to direct inputs.
+            // No direct input determines the partition count, so use the first count that is known. The intake's output
+            // topic must keep its count. The journal exists if these inputs used to be read directly. The dead-letter
+            // topic survives even after the state is deleted.
+            //
+            // With `identity` or `erasure`, the journal's count takes precedence over the `partitions` setting. These
+            // features move direct inputs to the intake, and the setting never applied to direct inputs.
             let routesCustomers = !optionalOutputs.isDisjoint(with: [.identity, .erasure])
             let counts: [Int32?] = [
                 existing[outputs.events], routesCustomers ? existing[outputs.journal] : nil, eventPartitions,

@@ -57,8 +57,8 @@ struct BacktestCommand {
         let configuration = try invocation.configurationForFiles()
         let replayer = Replayer(configuration, try invocation.replayPlan(configuration))
         var sample = EventSample(cut: cutoffDay.map(configuration.version.zone.end(of:)))
-        // If merges or erasures are configured, draw the sample at the end, because any id may later be merged into a
-        // sampled customer.
+        // If merges or erasures are configured, keep all events and draw the sample of customers at the end, because
+        // any id may later be merged into a sampled customer.
         var log = EventLog()
         let samplesAtEnd = configuration.settings.routesCustomers
         replayer.collector = EventCollector(

@@ -51,7 +51,7 @@ struct CampaignOptions {
         Double("\(number.coefficient)e\(exponent - number.scale)") ?? 0
     }
 
-    /// The settings from the command line, as query parameters for the cockpit.
+    /// The settings from the command line, as query parameters for the cockpit (rfmd's query server).
     var parameters: [String: String] {
         ["days": days?.description, "margin": margin?.text, "cost": cost?.text, "cost_per_order": costPerOrder?.text]
             .compactMapValues(\.self)

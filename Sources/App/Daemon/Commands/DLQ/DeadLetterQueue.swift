@@ -157,6 +157,7 @@ final class DeadLetterQueue {
                 last = record.value?.withUnsafeBytes { JournalRecord($0) } ?? last
             }
         }
+        // The genesis describes where the partition's current state began. Every journal record repeats it.
         guard let genesis = last?.genesis else { return }
         for (input, end) in genesis.rebuiltOffsets {
             guard let start = genesis.startOffsets[input], start < end else { continue }

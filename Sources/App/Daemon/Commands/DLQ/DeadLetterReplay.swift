@@ -35,7 +35,8 @@ final class DeadLetterReplay {
     private let inputs: [String: Int32]
     /// The inputs that the intake (the mapping and repartition stage) reads.
     private let sources: [String]
-    /// The intake's events topic, and the topic that commands write to in its place.
+    /// The intake's output topic, and the topic that its dead letters are resent to. The two differ if `identity` or
+    /// `erasure` is configured.
     private let events: (topic: String, replacement: String)
     private let erased: ErasedDeadLetters
     private let isForced: Bool

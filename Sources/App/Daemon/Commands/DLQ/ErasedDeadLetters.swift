@@ -11,8 +11,8 @@ struct ErasedDeadLetters {
     private let prefixes: [String: Set<String>]
     private let document = Document()
 
-    /// A JSON member may identify a customer if its name contains one of these words, or if it is the `id` inside such
-    /// a member.
+    /// A JSON member may identify a customer if its name contains one of these words and ends in `id` or `mail`. So may
+    /// a member called `id`, if the name of its parent contains one of these words.
     private static let customerWords = ["customer", "user", "mail", "anonymous"]
     /// A dead letter with one of these reasons is an erase request that still has to be carried out, perhaps for
     /// another id of the same person. It therefore stays visible until it is replayed.

@@ -16,6 +16,7 @@ struct DemoCockpit {
     private let service: CockpitService
     private let sender: DeliveryService
     private let receiver: DemoReceiver
+    /// The names of the customer segmentations. The page shows a trend chart for each.
     private let ladders: [String]
     /// How long to wait for the history before showing the link anyway.
     private static let maxWaitMilliseconds: Int64 = 30_000

@@ -1,4 +1,5 @@
-// `rfmd demo`: runs the daemon, an embedded broker, simulated shoppers and a subscriber in one process.
+// `rfmd demo` runs the daemon, an embedded broker, simulated shoppers and a subscriber in one process. It can also show
+// the simulated shop in the cockpit, which is rfmd's web UI.
 import Codec
 import Demo
 import Glibc
@@ -244,6 +245,7 @@ final class DemoCommand {
             throw Failure(
                 text: "rfmd did not become ready within \(DemoCommand.startMilliseconds / 1_000) s: \(phases(service))")
         }
+        // The fitter keeps its own copy of the customers' state, and periodically fits the churn model to it.
         let fitter = DemoFitter(configuration)
         var fitFailure: CommandFailure?
         do throws(DemoFailure) {

@@ -11,7 +11,7 @@ import Worker
 
 final class DemoFitter {
     private let configuration: Configuration
-    /// A copy of the shop's state. A real fit would get it from the cockpit.
+    /// A copy of the customers' state. `rfmd fit` would use the state in the cockpit (rfmd's query server) instead.
     private let engine: Engine
     private let applier: RecordApplier
     private var days: Int64 = 0

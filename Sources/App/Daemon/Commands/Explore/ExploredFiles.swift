@@ -22,7 +22,8 @@ struct ExploredFiles {
     private(set) var end: Int64 = 0
     /// The arguments that make `rfmd import` read the same exports, or nil if there are only event files.
     private(set) var importArguments: String?
-    /// The exports to pass to `rfmd init` so that it finds the same attributes and dimensions.
+    /// The exports to pass to `rfmd init` so that it finds the same portrait data: customer attributes and order
+    /// dimensions.
     private(set) var portraitExports: [String] = []
     private var events = EventLog()
 
@@ -193,7 +194,8 @@ struct ExploredFiles {
                 "Left out: \(strays.count.counted("event")) dated long after all others, starting at \(CivilTime.text(first)). "
                 + "If these dates are correct, add --exported with the time of the export\n"
         }
-        // Multiple files are concatenated in the log, so they must be sorted together even if they are small.
+        // The events of several files are concatenated in the log, so in that case even one event that is over a day
+        // late causes a sort. A single file is sorted only if more than 1% of its events are that late.
         if events.sortIfDisordered(tolerance: sources > 1 ? 0 : events.count / 100) && sources == 1 {
             report += "The events were not in time order, and have been sorted\n"
         }

@@ -37,7 +37,9 @@ struct ShopLocale {
         for file in eventFiles { counts.merge(EventFileStart(file).currencyCounts, uniquingKeysWith: +) }
         let currencies = counts.sorted { ($1.value, $0.key) < ($0.value, $1.key) }.map(\.key)
         if !settings.money.currency.isExplicit {
-            // --currency applies to amounts that state no currency, so ignore it if there cannot be any such amounts.
+            // --currency names the currency of amounts that do not state their own. If the files have amounts in other
+            // currencies but none in this one, the option did not apply to any amount, so it must not become the base
+            // currency.
             let named = choices.currency.flatMap { currencies.isEmpty || currencies.contains($0) ? $0 : nil }
             currency = named ?? currencies.first ?? terminal.flatMap(ShopLocale.askCurrency)
         }

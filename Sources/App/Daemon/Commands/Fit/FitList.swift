@@ -20,7 +20,7 @@ struct FitList {
 
     init(_ fits: PublishedFits, _ configuration: Configuration) {
         let inForce = fits.inForce(for: configuration.compiled)
-        // A held-back fit that was restored has two records.
+        // A held-back fit that was later restored has two records. List each fit only once.
         var listedIDs: Set<String> = []
         let records = fits.records.filter { listedIDs.insert($0.fit.id).inserted || $0 == inForce }
         rows = records.map { record in

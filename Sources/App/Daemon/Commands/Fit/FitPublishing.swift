@@ -1,5 +1,7 @@
 // Implements the --apply, --restore, --list and --scheduled options of `rfmd fit`. A fit is a churn model plus
 // population statistics. It is published to a Kafka topic, and every daemon in the consumer group loads it from there.
+// A scheduled fit that would move too many customers to another segment is "held back": it is published but not
+// activated.
 import Analysis
 import Codec
 import Glibc

@@ -6,8 +6,9 @@ import Model
 
 struct DatabaseSearch {
     private let matcher: IDMatcher
-    /// The bytes on either side of the id wherever it occurs inside a longer id in the tables. For example,
-    /// `joann@example.com` contains `ann@example.com`. A raw match with the same surrounding bytes is not counted.
+    /// The id may also occur inside the longer id of another customer, as `ann@example.com` does in
+    /// `joann@example.com`. For each such occurrence in the tables, this set holds the bytes before and after the id.
+    /// The search of the raw bytes ignores any match that is surrounded by the same bytes.
     private var longerIDSurroundings: Set<Surroundings> = []
 
     private struct Surroundings: Hashable {

@@ -1,5 +1,6 @@
 // `rfmd erase ID` asks the daemon to erase a person, and `rfmd erase --verify ID` searches for any remaining data about
-// that person.
+// that person. A person may have several ids that were merged. The id that remains in use is the survivor, and the
+// others are its aliases.
 import Intake
 import Model
 import Options

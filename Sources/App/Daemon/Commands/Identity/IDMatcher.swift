@@ -50,8 +50,8 @@ struct IDMatcher {
         }
     }
 
-    /// Matches a shop's own record, in which the id may be a number, contain upper-case letters, or be the last part of
-    /// a path.
+    /// Returns true if a dead letter's key or value contains the id. These bytes come from the shop, so the id may
+    /// appear as a number. A long id is also found if it differs in case or is the last part of a path.
     func isInDeadLetter(_ bytes: UnsafeRawBufferPointer) -> Bool {
         if isInValue(bytes) || !IDMatcher.ranges(of: quoted, in: bytes).isEmpty { return true }
         // An Avro record begins with a zero byte, and has no delimiters.

@@ -1,4 +1,5 @@
-// `rfmd merge OLD NEW` shows what a merge of two customers would do, and then asks the daemon to merge them.
+// `rfmd merge OLD NEW` shows what a merge of two customers would do, and then asks the daemon to merge them. The id
+// that remains in use after a merge is the survivor, and the customer's former ids are its aliases.
 import Codec
 import Glibc
 import Intake

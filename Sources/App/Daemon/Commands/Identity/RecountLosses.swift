@@ -12,7 +12,8 @@ struct RecountLosses {
     /// True if an erase request was rejected because its id is an alias. A recount may lose the merge that created the
     /// alias, and would then accept the request on reading it again.
     private var mayEraseAlias = false
-    /// Whether the requests and relay topics belong to this consumer group, so that a recount may delete them.
+    /// Whether the requests and relay topics, which carry erase requests and merges, belong to this consumer group.
+    /// Only then may a recount delete them.
     private(set) var ownsTopics: Bool
 
     init(_ configuration: Configuration) throws(CommandFailure) {

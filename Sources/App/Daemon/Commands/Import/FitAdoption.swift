@@ -1,10 +1,13 @@
-// Waits until any new record is guaranteed to be evaluated with a published fit. A fit is a churn model plus population
-// statistics.
+// Waits until the daemon is certain to use a published fit for every record that is sent from now on. A fit is a churn
+// model plus population statistics.
 //
-// The guarantee holds in two cases. In the first, the last record in every journal partition refers to a rules version
-// that has a fit. The journal is the topic that records each committed batch. A shard (one partition's customer state)
-// records a version change there even if it has no customers. In the second case, the consumer group has no members.
-// This is enough because a daemon reads the fits after it joins the group.
+// This is certain in two cases. The first is that the consumer group has no members, because a daemon that starts later
+// reads the fits after it joins the group.
+//
+// The second is that every shard already uses rules that have a fit. A shard is one partition's customer state. It
+// records each committed batch, together with the rules version in use, in its partition of the journal topic. It also
+// writes such a record when the version changes, even if it has no customers. The last record in each journal partition
+// therefore shows which rules the shard uses.
 import Codec
 import Glibc
 import KafkaTransport

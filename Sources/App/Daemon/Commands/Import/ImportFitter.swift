@@ -22,8 +22,8 @@ struct ImportFitter {
     }
 
     /// If the group has no fit, computes one from the imported events and publishes it. Then waits until the group has
-    /// activated the fit. `input` is the topic from which the shards will read the events. Status messages are passed
-    /// to `report`.
+    /// activated the fit. `input` is the topic from which the daemon's workers will read the events. Status messages
+    /// are passed to `report`.
     func activateFitIfMissing(
         _ importer: Importer, input: String, configOption: String, report: (String) -> Void
     ) throws(CommandFailure) {

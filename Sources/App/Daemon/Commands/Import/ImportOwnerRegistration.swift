@@ -37,7 +37,9 @@ struct ImportOwnerRegistration {
         do throws(TransportFailure) {
             let producer = try PlainProducer(client, name: "import-owners")
             defer { producer.close() }
-            // A shard retains even an old order for a while after it was imported, so any order can be moved.
+            // Normally, only orders within the retention period are registered. If orders can move to another customer,
+            // all of them are, because the daemon keeps even an old order for a while after it was imported, and the
+            // order can be moved during that time.
             let retention = Int64(Limits.orderRetentionDays) * CivilTime.millisecondsPerDay
             let since = movesOrders ? .min : TrustedClock().now() - retention
             let partition = TopicPartition(topic: topic, partition: 0)

@@ -1,5 +1,5 @@
-// Scans the live topics before an import is sent. It checks that they use the same customer and order ids as the files,
-// and detects their partitioner.
+// Scans the live topics (the daemon's inputs) before an import is sent. It checks that they use the same customer and
+// order ids as the imported files, and detects which partitioner their producers use.
 import Codec
 import Import
 import Intake
@@ -53,7 +53,8 @@ final class LiveTopicScan {
         if isTruncated { records.isTruncated = true }
     }
 
-    /// Scans the requests topic for events from an earlier import that the intake may not have forwarded yet.
+    /// Scans the requests topic for events from an earlier import. The intake (the mapping and repartition stage) may
+    /// not have forwarded them to its output topic yet.
     func readRequests(_ topic: String, of live: LiveTopics) throws(CommandFailure) {
         let decoder = RecordDecoder(.native(topic: topic), money: money)
         _ = try live.forEachRecord(of: topic) { record, _, headers in
@@ -75,9 +76,8 @@ final class LiveTopicScan {
             }
             return
         }
-        // When an order moves to another customer, the intake (the mapping and repartition stage) emits an update that
-        // removes the order from the previous customer. That update has a zero amount, and its event id is the order
-        // id.
+        // When an order moves to another customer, the intake emits an update that removes the order from the previous
+        // customer. That update has a zero amount, and its event id is the order id.
         let update = decoder.event.pointee
         if movesOrders && update.kind == .order && purchase.amount == 0 && update.event.elementsEqual(update.order) {
             return records.addRemoval(of: id, from: customer)

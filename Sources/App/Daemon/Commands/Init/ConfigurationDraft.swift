@@ -1,4 +1,5 @@
-// The configuration that `rfmd init` writes, and the summary of what the command found in the topic.
+// The configuration that `rfmd init` writes, and the summary of what the command found in the topic. The configuration
+// may route the topic through the intake, the stage that maps records and repartitions them by customer.
 import Codec
 import Import
 import Model

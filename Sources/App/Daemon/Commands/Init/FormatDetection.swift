@@ -65,7 +65,8 @@ enum FormatDetection {
             match.intakeReason = try FormatDetection.intakeReason(trial, sample, currency: currency)
             match.input.usesIntake = match.intakeReason != nil
         } else {
-            // Some other formats could be read directly, but `rfmd import --send` would then have no topic to write to.
+            // Every other format keeps the intake, even if it could be read directly. Without the intake, `rfmd import
+            // --send` would have no topic of native events to write to.
             match.alternatives = systemTrials.filter { $0.events > 0 && $0.input != trial.input }.map(\.input.format)
         }
         match.schema = try FormatTrial.wellKnownNames(match.input, sample, currency: currency)
@@ -83,8 +84,8 @@ enum FormatDetection {
             let trial = try FormatTrial(input, sample, currency: currency)
             if trial.understood > best.understood { best = trial }
         }
-        // Keep the zone even if it does not make more records readable, because it may expose the next reason for
-        // rejection.
+        // Keep the zone even if it does not make more records readable. With the zone set, a record may be rejected for
+        // a second reason, which the next step can fix.
         if best.rejections.contains(where: { $0.message.contains("zone") }) {
             var input = best.input
             input.zone = zone

@@ -144,7 +144,8 @@ struct FormatTrial {
             actions: actions.sorted().map { wellKnownSchema.actions[$0] })
     }
 
-    /// Returns the trial that reads the most events. The first one wins a tie.
+    /// Returns the trial that reads the most events. A tie goes to the trial with the most uncounted records, then to
+    /// the one with the fewest rejections, and then to the first in the list.
     static func best(_ trials: [FormatTrial]) -> FormatTrial? {
         trials.max { ($0.events, $0.uncounted, $1.rejections.count) < ($1.events, $1.uncounted, $0.rejections.count) }
     }

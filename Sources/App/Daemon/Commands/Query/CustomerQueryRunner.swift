@@ -1,5 +1,5 @@
 // Runs customer queries for commands. It sends them to the running cockpit (rfmd's query server) or, if there is none,
-// loads the state into this process and runs them there.
+// loads the state into this process and runs them there. The state is divided into shards, one for each partition.
 import Cockpit
 import Codec
 import Glibc

@@ -1,4 +1,6 @@
-// Loads the file that --state names. It is either a saved state, or a file of events, which is replayed first.
+// Loads the file that --state names. It is either a saved state, or a file of events, which is replayed first. If the
+// rules need a fit (a churn model and population statistics), the events are replayed twice: once to compute the fit,
+// and once to apply the rules with it.
 import Analysis
 import Cockpit
 import Codec

@@ -41,7 +41,8 @@ final class LiveTopics {
         return topic.list
     }
 
-    /// Returns the ids that the intake has merged.
+    /// Returns the customer ids that have been merged. They are stored in the topic of the intake, which is the mapping
+    /// and repartition stage.
     func aliases(_ configuration: Configuration) throws(CommandFailure) -> AliasTable {
         guard configuration.identity != nil, partitions[configuration.outputs.intake] != nil else {
             return AliasTable()

@@ -1,5 +1,5 @@
-// Writes an output file, such as the `--state` file, atomically. The file is either written completely or left
-// unchanged.
+// Writes an output file, such as the `--state` file. A regular file is replaced atomically, so it is either written
+// completely or left unchanged. Anything else, such as a pipe or a symbolic link, is written in place.
 import Glibc
 import Model
 

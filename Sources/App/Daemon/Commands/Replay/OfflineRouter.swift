@@ -1,6 +1,8 @@
 // Merges and erases customers for commands that run outside the daemon, such as `rfmd replay`. It also handles links,
-// which are the merges that rfmd infers when an event lists additional ids for its customer. All customers are in one
-// engine here, so a merge completes immediately.
+// which are the merges that rfmd infers when an event lists additional ids for its customer.
+//
+// A merge has two steps: the engine removes one customer and hands over their state, and that state is then added to
+// the surviving customer. All customers are in one engine here, so both steps happen immediately.
 import Codec
 import Engine
 import Intake
@@ -26,9 +28,10 @@ final class OfflineRouter {
         self.applier = applier
     }
 
-    /// Routes the events of one record. Unless it is dropped, each event is passed to `apply` together with its JSON.
-    /// If the customer has been merged, the JSON carries the surviving id. Events after `cutoff` are dropped, except
-    /// erase requests. Returns the record's disposition if `apply` was not called or the record is rejected.
+    /// Routes the events of one record, and passes each remaining event to `apply` together with its JSON. If the
+    /// customer has been merged, the JSON carries the surviving id. Events after `cutoff` are dropped, except erase
+    /// requests. Returns the outcome to count for the record if the record is rejected or `apply` was never called, and
+    /// nil otherwise.
     func route(
         _ events: [RecordMapper.Event], _ context: RecordContext, cutoff: Int64?, mutesBackfill: Bool,
         collector: EventCollector?, apply: (RecordMapper.Event, UnsafeRawBufferPointer) -> Void
@@ -75,8 +78,8 @@ final class OfflineRouter {
         context.timestamp = context.timestamp ?? max(latestTime, Limits.earliestTime)
         customer.withUnsafeBytes { id in
             context.key = id
-            // When a collector is used, the engine holds no customers, but the engine's reply is still needed to
-            // complete the merge.
+            // If the events go to a collector, the engine holds no customers. Apply the record anyway, because a merge
+            // completes only after the engine has handed over a state.
             _ = applier.apply(record, context, mute: isMuted ? .backfill : .none)
             collector?.receiveControl(record, id)
         }

@@ -1,5 +1,6 @@
 // `rfmd replay` runs files or topics through the daemon's decoder and engine, and prints the events. It writes nothing
-// to Kafka.
+// to Kafka. The engine reports each decision, such as a tier change, as an effect, and each effect is printed as one
+// event.
 import Analysis
 import Cockpit
 import Codec
@@ -14,8 +15,8 @@ final class ReplayCommand {
     private let configuration: Configuration
     private let replayer: Replayer
     private let encoder: EventEncoder
-    /// Counts how many customers each playbook would reach. A playbook is a configured follow-up action. The counter is
-    /// nil if there are no playbooks.
+    /// Counts how many customers each playbook (automated campaign) would reach. The counter is nil if there are no
+    /// playbooks.
     private let reach: ReachCounter?
     private let output = Output.standard()
     private let errors = Output.error()

@@ -19,7 +19,8 @@ struct ReplayPlan {
     private let config: String?
     /// The input whose mapping applies to files if no input is named.
     private let defaultInput: String
-    /// Checks the currency that the files use. It is nil if the configuration sets a currency or names brokers.
+    /// Checks the currency that the files use. It is nil unless the configuration has default `money` settings, no
+    /// input mapping and no brokers.
     private let currencyCheck: DefaultCurrencyCheck?
 
     var inputs: [OfflineInput] { files.map(\.input) + topics.map(\.input) }

@@ -1,6 +1,6 @@
 // Builds the `rfmd validate` report on how one record was decoded, field by field, with the JSON path of each value. An
 // input is either decoded directly or first converted to rfmd's native events by the intake, which is the mapping and
-// repartition stage.
+// repartition stage. The report includes portrait data: customer attributes, order dimensions and click actions.
 import Codec
 import Intake
 import Model
@@ -314,8 +314,8 @@ final class RecordInspector {
 
     // MARK: Shared by both kinds of input
 
-    /// Rejects an event whose time is too far in the future. This is the daemon's rule, with an allowance for the
-    /// daemon's clock advancing.
+    /// Rejects an event whose time is too far in the future. Like a daemon on the wall clock, it compares the event's
+    /// time with the record's timestamp, and trusts a timestamp that is up to a day ahead of the local clock.
     private func futureTimeRejection(_ record: OfflineRecord) -> Rejection? {
         let latest = min(record.timestamp ?? now, now + 86_400_000) + maxFuture
         return decoder.event.pointee.occurredAt > latest && !decoder.redateUnsubscribe(to: RecordDecoder.unknownTime)
