@@ -1,8 +1,8 @@
 // The configuration as written, with one struct per section and defaults filled in. The Daemon target converts it into
 // the types that the components use.
 //
-// A ladder is a customer segmentation, and a rung is one of its segments. The intake is the stage that converts input
-// records to rfmd's native format. A shard holds the customers of one partition.
+// Customers are segmented by ladders. A ladder is an ordered list of segments, called rungs, and a move to a worse rung
+// is a downgrade.
 import Model
 
 package struct Settings: Sendable {
@@ -34,10 +34,12 @@ package struct Settings: Sendable {
     package var schema = PortraitSchema()
     /// The presets' tags, merged with the file's own.
     package var tags: [TagSettings] = []
+    /// The automated campaigns.
     package var playbooks: [PlaybookSettings] = []
     package var contact = ContactSettings()
     package var campaigns = CampaignsSettings()
     package var scores: ScoringSettings?
+    /// How and how often the churn model is fitted to the shop's orders.
     package var fit = FitSettings()
     /// The two half-lives for the decay of click activity, in milliseconds.
     package var halfLives: [Int64] = [7 * 86_400_000, 28 * 86_400_000]
@@ -45,11 +47,13 @@ package struct Settings: Sendable {
     package var snapshots = SnapshotSettings()
     package var limits = LimitSettings()
     package var workers = 1
-    /// The partition count of the intake's events topic. It applies only if no input is read directly.
+    /// The partition count of the topic that holds the converted events. It applies only if every input is converted
+    /// (see `InputSettings.intake`).
     package var partitions: Int?
     package var emitFrom: EmitFrom?
 
-    /// Whether every input must go through the intake, because only the intake tracks merged and erased ids.
+    /// Whether every input must go through the intake, which is the stage that converts records to rfmd's native format
+    /// and repartitions them. Only the intake tracks merged and erased ids.
     package var routesCustomers: Bool { identity != nil || erasure != nil }
 
     package enum EmitFrom: Sendable, Equatable {
@@ -82,12 +86,12 @@ package struct InputSettings: Sendable {
     package var topic = Located("", location: FileLocation(line: 0, column: 0))
     package var format = Format.native
     /// Set if the intake converts this input's records to native events. The properties below apply only to inputs that
-    /// shards read directly. The exceptions are `addsToOrder` and `clickDeduplicationMilliseconds`, which also apply
-    /// when `identity` or `erasure` is configured.
+    /// bypass the intake. The exceptions are `addsToOrder` and `clickDeduplicationMilliseconds`, which also apply when
+    /// `identity` or `erasure` is configured.
     package var intake: IntakeSettings?
     /// The source of the value that identifies a record's kind.
     package var kindSelector: FieldSource?
-    /// The record values that identify each kind of event (purchase, refund, click, order or profile).
+    /// The record values that identify each kind of event, keyed by the name of the kind, such as `purchase`.
     package var kinds: [String: [Located<String>]] = [:]
     /// The source of each field, keyed by the field names in docs/inputs.md.
     package var fields: [String: FieldSource] = [:]
@@ -127,7 +131,7 @@ package struct LadderSettings: Sendable {
     package var grace: Int64?
     /// The factor by which thresholds are loosened before a customer is downgraded, in thousandths (docs/rules.md).
     package var margin: Int64?
-    /// How long an unpaid or refunded order holds back a downgrade, in milliseconds.
+    /// How long an unpaid or refunded order delays a downgrade, in milliseconds.
     package var hold: Int64?
 }
 
@@ -137,7 +141,7 @@ package struct WarningSettings: Sendable {
     package var when: Located<String>
     /// The minimum time before the warning can be raised again, in milliseconds. It starts when the warning is raised.
     package var cooldown: Int64?
-    /// How long an unpaid or refunded order holds back the warning, in milliseconds.
+    /// How long an unpaid or refunded order delays the warning, in milliseconds.
     package var hold: Int64?
     /// Whether the warning is raised at most once between two orders.
     package var isOncePerSilence = false
@@ -151,14 +155,14 @@ package struct TagSettings: Sendable {
 package struct OutputSettings: Sendable {
     package enum Format: String, CaseIterable, Sendable { case structured, binary }
 
-    /// The configured topic names, keyed by output: `tier`, `lifecycle`, a ladder's name, `warnings`, `dead_letters`,
-    /// `journal` or `versions`.
+    /// The configured topic names, keyed by the name of a ladder or of another output, such as `warnings`,
+    /// `dead_letters` or `journal`.
     package var topics: [String: Located<String>] = [:]
     package var format = Format.structured
 }
 
 package struct LimitSettings: Sendable {
-    /// The maximum number of customers in a shard, or nil for the built-in maximum.
+    /// The maximum number of customers in a shard (the state of one partition), or nil for the built-in maximum.
     package var customersPerShard: Int?
     /// The maximum size of a shard's state in bytes, or nil for no limit.
     package var bytesPerShard: Int?

@@ -1,8 +1,8 @@
-// The deterministic state machine of one shard, which holds the customers of one partition. It is driven in slices: a
-// slice is a run of input records followed by a clock advance. The result depends only on the state and the slice.
+// The deterministic state machine that holds the customers of one partition, which together are called a shard.
 //
-// The engine's output events, such as tier changes and churn warnings, are called effects. A customer's ordinal is the
-// index of their row in the customer table. The genesis holds the settings fixed when the shard's state was created.
+// The caller drives the engine in slices. A slice is a run of input records followed by a clock advance, and its result
+// depends only on the state and the slice. The result includes the output events, such as tier changes and churn
+// warnings, which are called effects.
 import Model
 import Rules
 
@@ -28,8 +28,8 @@ package final class Engine {
     var portraits = PortraitStore()
     var playbookStates = PlaybookStore()
     var formerIDs = FormerIDs()
-    /// The customers whose decisions are suspended while they wait for a merged id's state, keyed by the surviving
-    /// customer's id.
+    /// The customers for whom the rules are not evaluated while they wait for the state of an id that is being merged
+    /// into them, keyed by customer id.
     var suspensions: [[UInt8]: Suspension] = [:]
     var wheel = DeadlineWheel()
     var prefetchQueue = PrefetchQueue()
@@ -43,7 +43,8 @@ package final class Engine {
 
     /// The engine's logical time in ms. It is nil until the first record is accepted.
     package internal(set) var clock: Int64?
-    /// The ordinal at which the next slice resumes firing timers, so that no customer starves when many are due.
+    /// The ordinal (the index in `table`) of the customer at which the next slice resumes firing timers. Resuming there
+    /// ensures that no customer starves when many timers are due.
     var fireCursor = 0
 
     /// The foreign currencies of the orders, each with the exchange rate that applied when the order was read.
@@ -51,16 +52,19 @@ package final class Engine {
     /// The ordinal of the next customer to prune when the state is low on space (see StateSize).
     var pruneCursor = 0
 
-    /// The time of the latest order that was rolled up, or .min if there is none. It is derived from the customers.
+    /// The time of the latest order that was rolled up (reduced to totals), or .min if there is none. Snapshots do not
+    /// store it, because it can be derived from the customers.
     package internal(set) var latestRolledUpAt = Int64.min
 
-    /// The key for hashing order and event ids. It comes from the genesis.
+    /// The key for hashing order and event ids. It is fixed when the shard's state is first created.
     package let hashKey: UInt64
     /// Timers that are due before this time emit no events.
     package let emitFrom: Int64
-    /// Timers that are due at or before this time already emitted their events before a rebuild.
+    /// Timers that are due at or before this time already emitted their events before the state was rebuilt from the
+    /// inputs.
     package let rebuiltUpTo: Int64
-    /// True if this state may have snapshots from an earlier release that did not count purchase days.
+    /// True if this state may have snapshots from an earlier release that did not count the days on which a customer
+    /// ordered.
     let predatesPurchaseDays: Bool
     /// The state limits of the current rules version.
     package internal(set) var limits: StateLimits
@@ -74,14 +78,14 @@ package final class Engine {
     package var effectCount = 0
     /// The number of timers that this process has fired.
     package internal(set) var firedDeadlines: UInt64 = 0
-    /// The number of portrait values that this process has dropped because of a limit.
+    /// The number of attribute values, dimension values and click counts that this process has dropped because of a
+    /// limit.
     package internal(set) var droppedPortraitValues: UInt64 = 0
     /// The number of merges in this process that exceeded a customer's entry limit and forced orders to be rolled up.
     package internal(set) var overfullMerges: UInt64 = 0
     /// The number of customers that this process has removed. Each removal changes the ordinal of one other customer.
     package internal(set) var removedCustomers: UInt64 = 0
-    /// An optional archive that receives each order when it is rolled up (reduced to totals). It must be set before the
-    /// first event.
+    /// An optional archive that receives each order when it is rolled up. It must be set before the first event.
     package var archive: OrderArchive?
 
     /// The last two results of `day(at:)`. Two are cached because events and timers often fall on different days.
@@ -96,10 +100,10 @@ package final class Engine {
     /// The view through which rules read a customer's portrait (attributes, tags and preferences). It is nil if no rule
     /// reads portraits.
     var portrait: Portrait?
-    /// True during a customer's first evaluation with a fit, and again when a grace period started by that evaluation
-    /// ends. A fit is the model and statistics learned from the shop's customers.
+    /// True while a customer is evaluated with a fitted churn model or statistic for the first time. It is true again
+    /// when a grace period that this evaluation started comes to an end.
     var isApplyingFirstFit = false
-    /// Bit n is set if the current decision has fired the trigger of playbook n.
+    /// Bit n is set if the current evaluation has triggered playbook n. A playbook is an automated campaign.
     var firedTriggers: UInt32 = 0
 
     var snapshot: SnapshotCursor?
@@ -116,7 +120,7 @@ package final class Engine {
         static let none = DaySpan(day: 0, startsAt: 0, endsAt: 0, dateMovesBackwards: false)
     }
 
-    /// The progress of re-evaluating all customers under a new rules version.
+    /// The progress of a sweep, which is the re-evaluation of all customers under a new rules version.
     struct Sweep {
         var cursor: Int
         /// The clock when the version was installed. All of the sweep's decisions are made as of this time.
@@ -129,7 +133,8 @@ package final class Engine {
     }
 
     /// Creates an empty engine. `rules` and `limits` come from a rules version. `hashKey`, `emitFrom` and `rebuiltUpTo`
-    /// come from the shard's genesis. An `emitFrom` of Int64.min mutes nothing.
+    /// come from the shard's `Genesis`, the settings that were fixed when its state was first created. An `emitFrom` of
+    /// Int64.min mutes nothing.
     ///
     /// `indexSeed` is the seed of the customer index, which is not part of the state. It must be unpredictable, or an
     /// attacker could choose customer ids that all collide. It defaults to `hashKey`.
@@ -174,7 +179,7 @@ package final class Engine {
     /// The memory that the state actually occupies, in bytes.
     package var stateBytes: Int { table.bytes + store.bytes + size - tableSize }
 
-    /// True if no timer is due at or before the clock, and no sweep for a new rules version is in progress.
+    /// True if no timer is due at or before the clock, and no `Sweep` is in progress.
     package var isSettled: Bool {
         guard let clock else { return true }
         return sweep == nil && !hasDue(at: clock)

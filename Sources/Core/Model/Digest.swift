@@ -55,7 +55,7 @@ public struct Digest: Hashable, Sendable, CustomStringConvertible {
         return nibbles &+ 0x3030_3030_3030_3030 &+ letters &* 0x27
     }
 
-    /// Parses the format of `description`. Returns nil for anything else.
+    /// Parses 32 hexadecimal digits, as in `description`. Returns nil if the text cannot be parsed.
     public init?(hex text: some StringProtocol) {
         guard text.utf8.count == 32, let high = UInt64(text.prefix(16), radix: 16),
             let low = UInt64(text.suffix(16), radix: 16)

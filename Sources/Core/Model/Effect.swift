@@ -1,6 +1,8 @@
-// The binary encoding of effects. An effect is a decision made by the engine, which rfmd later emits as an event: a
-// warning is raised or resolved, or a customer moves to another rung (segment) of a ladder (segmentation). Applying the
-// same input to the same state always produces the same bytes.
+// The binary encoding of effects. An effect is a decision of the engine that rfmd later emits as an output event. For
+// example, a warning is raised, or a customer moves to another segment. A segmentation is called a ladder, and its
+// segments are called rungs.
+//
+// Applying the same input to the same state always produces the same bytes.
 
 /// What led to a decision: an input event, a timer (`deadline`), a new version of the rules, or a merge of two
 /// customers.
@@ -8,7 +10,8 @@ public enum Cause: UInt8, Sendable { case event, deadline, version, merge }
 
 public enum EffectKind: UInt8, Sendable {
     case rungChanged, warningRaised, warningResolved
-    /// A downgrade's grace period has started, or the downgrade was cancelled before that period ended.
+    /// A downgrade's grace period has started, or the downgrade was cancelled before that period ended. A downgrade is
+    /// a move to a worse rung.
     case downgradePending, downgradeWithdrawn
     case tagEntered, tagLeft
     /// The effects of playbooks (automated campaigns) and of campaign feedback. EffectTrial.swift describes them.
@@ -40,7 +43,7 @@ public struct Effect {
     public var from: UnsafeRawBufferPointer?
     public var to: UnsafeRawBufferPointer
     /// For a rung change, the index of the new rung in the ladder. For a pending downgrade, it is the rung whose rule
-    /// the customer must meet to avoid the downgrade.
+    /// decides whether the downgrade happens (see `LadderCode.rule(preventingMoveFrom:to:)`).
     public var rung: UInt8
     /// The time of the decision in ms. For a timer, this is the time at which it was due.
     public var decidedAt: Int64
@@ -57,14 +60,14 @@ public struct Effect {
     public var scores: EffectScores?
     /// The customer's consents, or nil if the configuration declares none.
     public var consents: EffectConsents?
-    /// For a rung change, the distance to the neighbouring rungs. For a pending downgrade, `next` holds the conditions
-    /// for avoiding the downgrade. It is empty for other kinds.
+    /// For a rung change, how close the customer is to the neighbouring rungs. For a pending downgrade, `next` holds
+    /// the conditions for avoiding the downgrade. It is empty for other kinds.
     public var distance: EffectDistance
     var encodedTrial: UnsafeRawBufferPointer
 }
 
 extension Effect {
-    /// The old id's rungs just before a merge.
+    /// For a merge, the rungs that the old id was on just before it.
     public var lastRungs: [(ladder: String, rung: String)] {
         var (reader, rungs) = (ByteReader(name), [(ladder: String, rung: String)]())
         while let ladder = try? reader.readString(), let rung = try? reader.readString() {

@@ -1,6 +1,6 @@
-// Records how far a customer is from the rungs (customer segments) above and below their own. This distance is stored
-// in an effect, which is an encoded engine decision. It consists of the numeric values on both sides of each comparison
-// in the rungs' rules. The rule text is not included.
+// Records how close a customer is to moving to a neighbouring segment, which is called a rung. This distance is stored
+// with the engine's encoded decision (see Effect.swift). It consists of the numeric values on both sides of each
+// comparison in the rungs' rules. The rule text is not included.
 
 /// One comparison in a rule, evaluated at the time of a decision.
 public struct EffectCondition: Equatable, Sendable {

@@ -21,7 +21,8 @@ package enum Limits {
     /// The maximum number of strings per record that are parsed as embedded documents by the intake (the mapping
     /// stage).
     package static let documentsPerRecord = 512
-    /// The earliest and the latest time that a record may contain, in ms since 1970 (1900-01-01 and 2200-01-01, UTC).
+    /// A record's times must be at least `earliestTime` and less than `latestTime`, in ms since 1970 (1900-01-01 and
+    /// 2200-01-01, UTC).
     package static let earliestTime: Int64 = -2_208_988_800_000
     package static let latestTime: Int64 = 7_258_118_400_000
     /// The largest amount in one record, in minor units. The sum of `entriesPerCustomer` such amounts fits easily in
@@ -45,13 +46,13 @@ package enum Limits {
     /// The maximum number of entries per customer, not counting warnings. Entries are retained orders, the order lines
     /// and refunds that were already applied, pending refunds, and clicks that are kept for deduplication.
     package static let entriesPerCustomer = 8_192
-    /// The maximum number of rolled-up orders per customer. Rolled-up orders are kept only as a count and a sum. The
+    /// The maximum number of rolled-up orders per customer. These are old orders of which only totals are kept. The
     /// limit is well within the range of the 32-bit counter.
     package static let rolledUpOrders: UInt32 = 2_000_000_000
     /// The largest sum of one order's lines, in minor units. A line that would exceed it is rejected.
     package static let orderMinorUnits: Int64 = 1 << 55 - 1
-    /// How long an order is retained, in 24-hour days. The period starts when the order was placed or last read,
-    /// whichever is later.
+    /// How long an order is retained, in 24-hour days. The period starts when the order was placed or when its latest
+    /// record was consumed, whichever is later.
     package static let orderRetentionDays = 400
     /// The maximum number of distinct (currency, exchange rate) pairs per shard. An order that would need another pair
     /// is stored in the base currency.
@@ -70,7 +71,7 @@ package enum Limits {
     package static let configurationDepth = 32
     /// The maximum size of a file that holds a secret, in bytes.
     package static let secretBytes = 64 << 10
-    /// The longest window, in days.
+    /// The longest window that a rule may look back over, as in `orders(90d)`, in days.
     package static let windowDays = 1_100
     /// The engine assumes a longest window of at least this many days, even if the rules only use shorter ones.
     package static let minLongestWindowDays = 90
@@ -90,7 +91,7 @@ package enum Limits {
     package static let armParameters = 32
     /// The maximum total size of one arm's parameter keys and values, in bytes.
     package static let armParameterBytes = 2_048
-    /// The longest name of a playbook, a campaign or an arm.
+    /// The longest name of a playbook, a campaign or an arm, in bytes.
     package static let campaignNameBytes = 255
     /// The upper bound of `contact.at_most.times`, which caps how often a customer may enter playbooks within a period.
     package static let cappedEntries = 32
@@ -139,16 +140,16 @@ package enum Limits {
     /// The limit on buffered key and value bytes per partition. Reading pauses for a partition that reaches the limit,
     /// except during journal replay.
     package static let recordBytesWaiting = 8 << 20
-    /// How long an input's sampled end offset is considered fresh, in ms. While it is fresh, records from the other
-    /// inputs are applied without waiting for this one. End offsets are requested a few times a second, so an
-    /// unresponsive leader stalls the shard.
+    /// How long an input's sampled end offset is considered fresh, in ms. If the input has been read up to a fresh end
+    /// offset, records from the other inputs are applied without waiting for it. End offsets are requested a few times
+    /// a second, so a sample goes stale only if the partition's leader stops responding. The shard then waits.
     package static let endOffsetMaxAgeMilliseconds: Int64 = 3_000
     /// The maximum number of slices per shard in one batch.
     package static let slicesPerBatch = 256
     /// The maximum number of records per batch, across all of its shards.
     package static let recordsPerBatch = 400_000
-    /// The limit on the total size of a batch's effects (encoded decisions) and dead letters, in bytes. A batch stops
-    /// growing once it reaches any of the batch limits.
+    /// The limit on the total size of a batch's encoded output events and dead letters, in bytes. A batch stops growing
+    /// once it reaches any of the batch limits.
     package static let effectBytesPerBatch = 4 << 20
     /// How long a batch may keep growing after its first slice, in ms.
     package static let batchMilliseconds: Int64 = 1_000
@@ -166,8 +167,8 @@ package enum Limits {
     // Memory and messages outside the state.
 
     /// The maximum number of records that a worker's consumer prefetches, across all partitions that it may be
-    /// assigned. When all of them are assigned, this is enough to cover the 150 ms that librdkafka 2.0.2 sleeps if no
-    /// partition needs fetching (docs/development/performance.md).
+    /// assigned. librdkafka 2.0.2 sleeps for 150 ms if no partition needs fetching. When all of the partitions are
+    /// assigned, this many records keep the worker busy during that sleep (docs/development/performance.md).
     package static let waitingRecords = 160_000
     /// The maximum size of the records queued in a worker's consumer, across all of its partitions, in kilobytes (1,024
     /// bytes).

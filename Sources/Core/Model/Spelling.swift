@@ -2,7 +2,8 @@
 
 package enum Spelling {
     /// Returns the closest candidate within two edits of `text`. Fewer edits are allowed for a short name. If no
-    /// candidate is that close, returns the shortest one that starts with `text`, or nil.
+    /// candidate is that close, returns the shortest one that starts with `text`, provided that `text` has at least
+    /// four characters. Otherwise returns nil.
     package static func nearest(_ text: String, among candidates: [String]) -> String? {
         let near = candidates.map { ($0, distance(text, $0)) }.filter { $0.1 <= min(2, text.count / 2) }
         if let nearest = near.min(by: { $0.1 < $1.1 }) { return nearest.0 }

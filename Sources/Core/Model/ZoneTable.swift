@@ -99,7 +99,7 @@ package struct ZoneCalendar: BitwiseCopyable, @unchecked Sendable {
         return low
     }
 
-    /// Returns Day(t), the calendar day of `timestamp`, counted from 1970-01-01.
+    /// Returns the calendar day of `timestamp`, counted from 1970-01-01.
     @inline(__always)
     package func day(of timestamp: Int64) -> Int64 {
         let offset = transitions.isEmpty ? offsets[0] : offsets[segment(at: timestamp)]
@@ -113,20 +113,21 @@ package struct ZoneCalendar: BitwiseCopyable, @unchecked Sendable {
             CivilTime.floorDivide(local, 3_600_000) - 24 * CivilTime.floorDivide(local, CivilTime.millisecondsPerDay))
     }
 
-    /// Returns the first time after `timestamp` at which the value of `Day(t) >= day` changes, or nil if it never does.
+    /// Returns the first time t after `timestamp` at which the result of `day(of: t) >= day` changes, or nil if it
+    /// never does.
     ///
-    /// In most zones the value changes exactly once for a given `day`. Where clocks are set back across midnight, the
+    /// In most zones the result changes exactly once for a given `day`. Where clocks are set back across midnight, the
     /// day begins twice, and both starts count.
     package func nextChange(reaching day: Int64, after timestamp: Int64) -> Int64? {
         let local = day * CivilTime.millisecondsPerDay
         var segment = transitions.isEmpty ? 0 : self.segment(at: timestamp)
-        // This is Day(timestamp) >= day, without a division.
+        // This is `day(of: timestamp) >= day`, without a division.
         let holds = timestamp >= local - offsets[segment]
         while segment < offsets.count {
             let begins = segment == 0 ? Int64.min : transitions[segment - 1]
             let ends = segment == transitions.count ? Int64.max : transitions[segment]
             let crossing = local - offsets[segment]
-            // Within one segment, `Day(t) >= day` is false before `crossing` and true from then on.
+            // Between two transitions, `day(of: t) >= day` is false before `crossing` and true from then on.
             if holds {
                 if begins > timestamp && begins < crossing { return begins }
             } else {

@@ -1,12 +1,13 @@
-// A reference to a destination's secret. A destination is a webhook, chat or marketing system that receives events.
-// Loading the configuration neither reads the secret nor expands its environment variables, so that only the sender
-// process, `rfmd deliver`, needs access to them.
+// A secret of a destination, such as the URL of a webhook or the API key of a marketing system. Loading the
+// configuration neither reads the secret nor expands its environment variables. Only the process that sends events,
+// `rfmd deliver`, therefore needs access to them.
 import Glibc
 
 package struct DeferredSecret: Sendable {
     package struct Failure: Error {
         package var message: String
-        /// Whether this process merely lacks access to the secret. The service may still be able to read it.
+        /// Whether this process merely lacks access to the secret. `rfmd deliver` may still be able to read it when it
+        /// runs as a service.
         package var isUnavailable = false
     }
 

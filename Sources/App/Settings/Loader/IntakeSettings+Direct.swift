@@ -1,6 +1,9 @@
-// Translates the settings of a directly read input (docs/inputs.md) into the mapping language of the intake, the stage
-// that converts and repartitions records. With `identity` or `erasure`, every input goes through the intake, and this
-// translation ensures that records are interpreted the same way as when they were read directly.
+// Keeps an input's meaning unchanged when `identity` or `erasure` is configured.
+//
+// rfmd can read an input in two ways. A direct input is decoded as it is (docs/inputs.md). Any other input goes through
+// the intake, the stage that converts and repartitions records, whose mapping language has slightly different rules.
+// With `identity` or `erasure`, every input goes through the intake, so this file translates the settings of a direct
+// input into that language.
 
 extension IntakeSettings {
     /// Adjusts the input's own mapping and its format so that the intake reads records as a direct input would.
@@ -29,7 +32,8 @@ extension IntakeSettings {
             }
         }
         if formatName == InputSettings.Format.debezium.rawValue {
-            // The first rule skips deleted rows, regardless of the kind that the input assigns to other rows.
+            // The format's first event rule skips deleted rows. Copy it into the input's own mapping, so that it
+            // applies whichever kind the input assigns to other rows.
             inlineMapping.events = Array(edited.events.prefix(1))
             for name in MappingSettings.feedbackFields {
                 let path = Located("/\(name)", location: edited.location)
@@ -81,7 +85,7 @@ extension IntakeSettings {
             }
         }
         guard name == InputSettings.Format.cloudevents.rawValue else { return }
-        // A type may have a dotted prefix and a version suffix.
+        // A CloudEvents type may have a dotted prefix and a version suffix, as in `com.shop.purchase.v2`.
         inlineMapping.kinds = inlineMapping.kinds.mapValues { values in
             values.flatMap { value -> [MappingSettings.Value] in
                 guard let type = value.value else { return [value] }

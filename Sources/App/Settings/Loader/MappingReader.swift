@@ -141,7 +141,8 @@ struct MappingReader {
 
     // MARK: Fields
 
-    /// `isRequest` is true for the fields of an erase or merge event. Such events have no dimensions.
+    /// Reads a `fields` section. `isRequest` is true for the fields of an erase or merge event. Such events have no
+    /// dimensions.
     private func read(_ section: inout Section, isRequest: Bool = false) -> [String: [MappingSettings.Source]] {
         var fields: [String: [MappingSettings.Source]] = [:]
         for name in MappingSettings.fieldNames {
@@ -159,8 +160,8 @@ struct MappingReader {
         readPortraitFields(&section, except: identityNames, into: &fields)
         for name in MappingSettings.feedbackFields {
             guard let node = section.node(name) else { continue }
-            // If a dimension has this name, the key has been read already, and its values need not be valid kinds of
-            // feedback.
+            // If a dimension has this name, the key has already been read as that dimension. Reuse the result without
+            // checking it, because a dimension's values need not be valid kinds of feedback.
             fields[MappingSettings.feedbackPrefix + name] = fields[name] ?? feedbackSources(node, name, section)
         }
         section.finish()
@@ -209,7 +210,8 @@ struct MappingReader {
         if var attributes = section.section("attributes") {
             for name in attributes.namesWithValue {
                 fields[prefix + name] = read(name, in: &attributes, as: "attribute")
-                // Format files are exempt, because they are shared by configurations that declare different names.
+                // Report an undeclared attribute, unless it is in a format file. Format files are exempt because they
+                // are shared by configurations that declare different names.
                 guard attributes.location.file == 0, !declared.contains(name) else { continue }
                 problems.add(
                     attributes.locationOfKey(name), attributes.fullKey(name),

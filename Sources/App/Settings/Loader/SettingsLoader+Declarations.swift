@@ -1,4 +1,4 @@
-// Reads `attributes`, `dimensions` and `actions`, which declare what rfmd collects for customer portraits
+// Reads `attributes`, `dimensions` and `actions`, which declare the extra data that rfmd collects about customers
 // (docs/portraits.md). An attribute is a fact about a customer, a dimension is a fact about an order, and an action is
 // the purpose of a click, such as `cart`.
 import Model

@@ -1,6 +1,6 @@
 // Decides which inputs go through the intake, and loads the format files that describe their records. The intake is the
-// stage that converts records to rfmd's own format and repartitions them. Other inputs are read directly by the shards,
-// which hold the customers' state.
+// stage that converts records to rfmd's own format and repartitions them. An input that bypasses it is called a direct
+// input.
 import Glibc
 import Model
 
@@ -10,8 +10,8 @@ extension SettingsLoader {
         "each", "events", "test", "backfill", "zone", "names", "shop", "prefix", "deleted", "free_orders",
     ]
 
-    /// Reads the intake settings of an input. Returns nil if the input does not need the intake, in which case shards
-    /// read it directly.
+    /// Reads the intake settings of an input. Returns nil if the input does not need the intake, in which case it is a
+    /// direct input.
     static func intake(_ section: inout Section, _ node: YAMLNode, _ settings: Settings) -> IntakeSettings? {
         enum Choice: String, CaseIterable {
             case yes = "true"
@@ -22,8 +22,8 @@ extension SettingsLoader {
         let name = format(section)
         let intakeKey = choice == .yes ? "intake" : keyRequiringIntake(node, section, name)
         if intakeKey == nil && !settings.routesCustomers {
-            // None of these keys is present. Looking them up marks them as known, so that error messages can suggest
-            // them.
+            // None of the intake's keys is present. Looking them up marks them as known, so that error messages can
+            // suggest them.
             for key in intakeOnlyKeys { _ = section.node(key) }
             return nil
         }
@@ -67,7 +67,7 @@ extension SettingsLoader {
         return input
     }
 
-    /// Reads the format of an input that shards read directly.
+    /// Reads the format of a direct input.
     static func directFormat(_ section: inout Section) -> InputSettings.Format {
         guard let name = section.text("format") else { return .native }
         if let format = InputSettings.Format(rawValue: name.value) { return format }

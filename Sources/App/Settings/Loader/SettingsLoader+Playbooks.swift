@@ -1,6 +1,8 @@
-// Reads the `playbooks`, `contact` and `campaigns` sections. A playbook is an automated campaign triggered by a
-// warning, a tag or a segment change. Its arms are the variants of its action, and its holdout is the control group.
-// The Daemon target checks the names that these sections refer to.
+// Reads the `playbooks`, `contact` and `campaigns` sections. A playbook is an automated campaign that is triggered by a
+// warning, a tag or a segment change. It may have several arms, which are variants of its action, and a control group
+// called the holdout.
+//
+// The Daemon target checks that the warnings, tags and other names that these sections refer to exist.
 import Model
 
 extension SettingsLoader {

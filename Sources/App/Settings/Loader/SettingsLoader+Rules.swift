@@ -66,8 +66,8 @@ extension SettingsLoader {
                 if kind.node(name) == nil { continue }
                 input.kinds[name] = kind.items(name).compactMap { kind.text(of: $0, key: kind.fullKey(name)) }
             }
-            // A constant kind must be one of the input's kind names. No format defines names for these three kinds, so
-            // add the name here.
+            // `kind.at` may be a constant, which must be one of the names in `input.kinds` or in the format. No format
+            // defines a name for these three kinds, so add the name here.
             if case .constant(let name)? = input.kindSelector, ["profile", "feedback", "erase"].contains(name.value),
                 input.kinds[name.value] == nil
             {
@@ -253,7 +253,7 @@ extension SettingsLoader {
         return LadderSettings(name: name, rungs: rungs, grace: grace, margin: margin, hold: hold)
     }
 
-    /// The valid range for grace periods, holds and playbook delays, in milliseconds.
+    /// The valid range for the settings `grace`, `hold`, `wait` and `again`, in milliseconds.
     static let delayRange: ClosedRange<Int64> = 0...86_400_000 * 400
 
     private static func checkRanks(_ rungs: [LadderSettings.Rung], _ path: String, _ problems: Problems) {
@@ -268,7 +268,8 @@ extension SettingsLoader {
         }
     }
 
-    /// Reads a ladder's margin, which is a factor from 1 to 10 (docs/rules.md), and returns it in thousandths.
+    /// Reads a ladder's margin and returns it in thousandths. The margin is a factor from 1 to 10 that loosens the
+    /// thresholds of the customer's current rung (docs/rules.md).
     private static func margin(_ ladder: inout Section) -> Int64? {
         guard let text = ladder.text("margin") else { return nil }
         guard let margin = try? Decimal(text.value).minorUnits(exponent: 3), (1_000...10_000).contains(margin) else {

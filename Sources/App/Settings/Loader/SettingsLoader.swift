@@ -104,7 +104,8 @@ package enum SettingsLoader {
         settings.snapshots = snapshots(&root)
         settings.identity = identity(&root)
         settings.erasure = erasure(&root, settings.snapshots)
-        // Read the rules first, because an input's valid fields depend on the declared attributes and dimensions.
+        // Read the rules before the inputs, because an input's valid fields depend on the declared attributes and
+        // dimensions.
         readRules(&root, into: &settings)
         settings.inputs = inputs(&root, settings, isRequired: needsKafka)
         if settings.routesCustomers { settings.requests = nativeInput("requests", root, settings) }

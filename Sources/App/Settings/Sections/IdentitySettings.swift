@@ -52,7 +52,8 @@ extension SettingsLoader {
 
     /// Checks that the snapshot settings can meet the erasure deadline `within`, and returns an error message if not.
     /// An erased id stays in Kafka until every retained snapshot has been replaced, plus four more snapshot intervals.
-    /// An idle partition is snapshotted only 30 times during that period.
+    /// An idle partition is snapshotted only 30 times per `within`, so the deadline cannot be met if more than 30
+    /// intervals are needed.
     private static func snapshotProblem(within: Int64, _ snapshots: SnapshotSettings) -> String? {
         let intervals = Int64(snapshots.keep + 4)
         if intervals > 30 {

@@ -1,5 +1,5 @@
 // The `scores` and `fit` sections of the configuration. `scores` defines the RFM scores. `fit` controls how rfmd learns
-// from the shop's orders. The result, called a fit, is a churn model and a set of statistics.
+// a churn model and a set of statistics from the shop's orders. The two together are called a fit.
 import Model
 
 package struct ScoringSettings: Sendable {

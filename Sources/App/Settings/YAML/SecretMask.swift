@@ -1,5 +1,5 @@
-// Keeps the URLs and keys in `destinations` out of error messages. A typo can put a secret anywhere, so only text that
-// is known to be harmless is shown.
+// Keeps the secrets in the configuration's `destinations` section, such as webhook URLs and API keys, out of error
+// messages. A typo can put a secret anywhere, so only text that is known to be harmless is shown.
 
 enum SecretMask {
     /// The destination keys that take names or numbers as values.
@@ -75,7 +75,8 @@ extension YAMLNode {
         guard case .mapping(let pairs) = content else { return self }
         let kept = pairs.filter { key, value in
             guard case .scalar(let name, _) = key.content else { return true }
-            // After a comma inside { }, a secret reads as a key without a value. No real key is this long.
+            // Inside { }, YAML reads the part of a secret that follows a comma as a key without a value. Treat such a
+            // key as a secret if it is longer than any real key.
             var isBare = false
             if case .scalar("", isPlain: true) = value.content { isBare = name.count > 12 }
             if isBare || !SecretMask.resemblesKey(name) {

@@ -67,7 +67,7 @@ struct YAMLReader {
     private mutating func document() throws(Failure) -> YAMLNode? {
         guard yaml_parser_initialize(&parser) == 1 else { throw Failure(location: nil, message: "out of memory") }
         defer { yaml_parser_delete(&parser) }
-        // The parser uses the copy only until `document` returns.
+        // libyaml keeps a pointer to its input, so give it a copy that stays valid until this function returns.
         let copy = UnsafeMutablePointer<UInt8>.allocate(capacity: bytes.count + 1)
         defer { copy.deallocate() }
         copy.update(from: bytes, count: bytes.count)

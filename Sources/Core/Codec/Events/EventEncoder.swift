@@ -1,10 +1,10 @@
-// Encodes the engine's decisions (effects) as CloudEvents 1.0 in JSON (docs/events.md). An effect concerns either a
-// warning or a ladder, which is a customer segmentation whose segments are called rungs.
+// Encodes effects, which are the engine's decisions, as CloudEvents 1.0 in JSON (docs/events.md). For example, an
+// effect may raise a warning or move a customer to another segment. A segmentation is called a ladder.
 import Model
 import Rules
 
-/// Writes the events of one rules version. The parts shared by all events of the same kind are prepared once. The
-/// encoder is immutable after `init`.
+/// Writes the events of one version of the rules. The parts shared by all events of the same kind are prepared once, as
+/// a template. The encoder is immutable after `init`.
 package final class EventEncoder: Sendable {
     package enum Format: String, Sendable { case structured, binary }
 
@@ -43,9 +43,10 @@ package final class EventEncoder: Sendable {
         }.joined()
     }
 
-    /// Returns the index of the effect's ladder or warning, which is less than `templateCount`. Ladders come first,
-    /// then warnings, then `removedWarningsIndex`, then the ladders again for their pending downgrades. The last four
-    /// indexes are for merged or erased customers, tags, campaign actions, and campaign trials with their feedback.
+    /// Returns the index of the effect's template, which is less than `templateCount`. There is one index for each
+    /// ladder, then one for each warning, then `removedWarningsIndex`, and then one more for each ladder's pending
+    /// downgrades. The last four indexes are for merges and erasures, for tags, for campaign actions, and for campaign
+    /// entries and feedback.
     package func templateIndex(of effect: Effect) -> Int {
         switch effect.kind {
         case .rungChanged: return ladderIndex(of: effect)

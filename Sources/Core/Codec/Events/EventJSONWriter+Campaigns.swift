@@ -1,6 +1,8 @@
-// Writes the fields that are specific to action, trial and feedback events (docs/events.md). A playbook is an automated
-// campaign, and its arms are the variants of its action. A trial is one customer's entry into a playbook. An effect is
-// a decision by the engine, and each event reports one.
+// Writes the fields that are specific to events about campaigns (docs/events.md).
+//
+// An automated campaign is called a playbook. When a customer enters one, a trial event records which arm, or variant,
+// they were assigned to. An action event then asks another system to contact them, and a feedback event reports how
+// they reacted.
 import Model
 import Rules
 
@@ -10,7 +12,8 @@ struct CampaignTemplate {
         var source: PlaybookSource
         /// The JSON members shared by `trialEntered` and `actionDue` events.
         var common: JSONFragments.Piece
-        /// The `holdout` and `weights` members, which appear only in `trialEntered` events.
+        /// The `holdout` and `weights` members, which give the shares of the control group and of the arms. They appear
+        /// only in `trialEntered` events.
         var shares: JSONFragments.Piece
         /// Each arm's `with` member, which holds its parameters.
         var parameters: [JSONFragments.Piece]

@@ -1,5 +1,6 @@
-// Writes the JSON of one output event by interleaving prepared fragments with an effect's values. An effect is a
-// decision by the engine. A ladder is a customer segmentation, and a rung is one of its segments.
+// Writes the JSON of one output event by interleaving prepared fragments with the values of an effect, which is a
+// decision of the engine. Many events report that a customer has moved to another rung. A rung is a segment, and a
+// ladder is an ordered list of rungs.
 import Model
 import Rules
 
@@ -181,8 +182,8 @@ struct EventJSONWriter {
         if let range { out.appendCopy(range) } else { out.appendTimestamp(effect.decidedAt) }
     }
 
-    /// Appends the id that links the events about one occurrence of a warning, a downgrade or a trial. It is a digest of
-    /// the customer, `Effect.name` and `Effect.raisedAt`.
+    /// Appends the id that links the events about one occurrence of a warning, a downgrade or an entry into a campaign.
+    /// It is a digest of the customer, `Effect.name` and `Effect.raisedAt`.
     func appendDigest(_ key: StaticString, of effect: Effect) {
         // Use the end of the buffer as scratch space for the digest's input, and then overwrite it.
         let start = out.count

@@ -1,14 +1,13 @@
-// Prepares the constant JSON of the output events once per rules version. All the JSON between two values is stored as
-// one piece. docs/events.md shows a complete event.
+// Prepares the constant JSON of the output events, once for each version of the rules. All the JSON between two
+// variable values is stored as one piece. docs/events.md shows a complete event.
 //
-// A ladder is a customer segmentation, and a rung is one of its segments. An event's `distance` shows how close the
-// customer is to the neighbouring rungs. An effect is a decision by the engine, and each event reports one.
+// Many events concern a ladder, which is an ordered list of customer segments called rungs.
 import Model
 import Rules
 
 /// The constant parts of one ladder's events.
 struct LadderTemplate {
-    /// The ladder's name as it appears in effects.
+    /// The ladder's name in UTF-8, to compare with `Effect.name`.
     var name: [UInt8]
     /// The CloudEvents `type` attribute.
     var type: String
@@ -16,7 +15,7 @@ struct LadderTemplate {
     var head: JSONFragments.Piece
     /// The index of the ladder's first rung in `EventTemplates.rungs`.
     var firstRung: Int
-    /// For each rung, its name as it appears in effects and its rule as JSON.
+    /// For each rung, its name in UTF-8 and its rule as JSON.
     var rules: [(rung: [UInt8], rule: JSONFragments.Piece)]
 }
 
@@ -29,14 +28,19 @@ struct DowngradeTemplate {
     static let withdrawnType = "rfm.downgrade.withdrawn.v1"
 }
 
-/// The JSON that follows the cause when a customer moves to a given rung. The pieces for a neighbouring rung are empty
-/// if there is no such rung or its rule has no comparisons.
+/// The JSON that follows the cause when a customer moves to a given rung. It includes `distance`, which shows how close
+/// the customer is to the rungs that are listed before (`next`) and after (`previous`) this one.
+///
+/// If one of those rungs does not exist, its range of conditions is empty, and so is the piece before that range. The
+/// JSON of that piece is then part of the following piece.
 struct RungTemplate {
-    /// The JSON for this rung's rule, followed by the opening of `distance.next`, the distance to the rung above.
+    /// The JSON for this rung's rule, followed by the opening of `distance.next`, the distance to the rung listed
+    /// before it.
     var rule = JSONFragments.Piece.none
-    /// The conditions of the rung above, as indexes into `EventTemplates.conditions`.
+    /// The conditions of the rung listed before this one, as indexes into `EventTemplates.conditions`.
     var next = 0..<0
-    /// The JSON that closes `distance.next` and opens `distance.previous`, the distance to the rung below.
+    /// The JSON that closes `distance.next` and opens `distance.previous`, the distance to the rung listed after this
+    /// one.
     var between = JSONFragments.Piece.none
     /// The conditions that `distance.previous` lists, as indexes into `EventTemplates.conditions`.
     var previous = 0..<0
@@ -62,7 +66,7 @@ struct WarningTemplate {
     var name: [UInt8]
     var raisedHead: JSONFragments.Piece
     var resolvedHead: JSONFragments.Piece
-    /// The JSON between the customer id and the severity.
+    /// The JSON between the customer id and the severity's value.
     var severity: JSONFragments.Piece
     /// The JSON between the cause and the decision time.
     var rule: JSONFragments.Piece
@@ -75,7 +79,7 @@ struct WarningTemplate {
 struct TagTemplate {
     var enteredHead = JSONFragments.Piece.none
     var leftHead = JSONFragments.Piece.none
-    /// For each tag, its name as it appears in effects and its rule as JSON.
+    /// For each tag, its name in UTF-8 and its rule as JSON.
     var rules: [(tag: [UInt8], rule: JSONFragments.Piece)] = []
 
     static let enteredType = "rfm.tag.entered.v1"
@@ -181,8 +185,8 @@ struct EventTemplates {
             LadderTemplate(
                 name: Array(name.utf8), type: type, head: fragments.add(head(type)), firstRung: rungs.count,
                 rules: rules))
-        // Each rule appears twice: in the distance up to its rung, and in the distance down from it. The last rung has
-        // no rule.
+        // Each rule's conditions are used twice: in `distance.previous` of its own rung, and in `distance.next` of the
+        // following rung. The last rung has no rule.
         let ranges = sources.indices.map { add(ladder.rule(of: $0)) }
         for (index, rung) in sources.enumerated() {
             var text = RungTemplate(own: ranges[index])

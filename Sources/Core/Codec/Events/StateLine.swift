@@ -1,4 +1,5 @@
-// Writes a customer's state as one line of NDJSON, including their rung (segment) on each ladder (segmentation).
+// Writes a customer's state as one line of NDJSON. The line has a member for each ladder, or segmentation, whose value
+// is the customer's rung, or segment.
 import Model
 import Rules
 

@@ -24,7 +24,7 @@ package struct Genesis: Sendable, Equatable {
     /// true for every new genesis. In journal format 2, the hash key is derived from the genesis id instead.
     package var hasFixedHashKey = true
 
-    /// This is the key that `rfmd replay` has always used, so replay's state files match the daemon's state.
+    /// `rfmd replay` has always used this key, so its state files match the daemon's state.
     package static let fixedHashKey: UInt64 = 0
 
     package var hashKey: UInt64 { hasFixedHashKey ? Genesis.fixedHashKey : id.low }
@@ -38,7 +38,8 @@ package struct Genesis: Sendable, Equatable {
     }
 }
 
-/// A unit of input that is applied in one step. All of its fields are fixed before its first record is applied.
+/// The input records that a shard applies in one step, identified by their offsets. A batch consists of one or more
+/// slices. All of a slice's fields are fixed before its first record is applied.
 package struct Slice: Sendable, Equatable {
     /// The active rules version, or the one that this slice installs.
     package var version: Digest
@@ -72,7 +73,7 @@ package struct JournalRecord: Sendable, Equatable {
     package var version: Digest
     /// The shard's clock after the batch. It is nil until the first record has been accepted.
     package var clock: Int64?
-    /// The digest of everything that the batch sent.
+    /// The digest of all the output that the batch produced.
     package var effects: Digest
     /// A hash chain over all records since the genesis, including this one.
     package var chain: Digest = .zero

@@ -5,10 +5,11 @@ import Rules
 
 extension Version {
     private enum Section: UInt16 {
-        /// The grace period and the margin of every ladder (customer segmentation), and the `rank` and `lost` settings
-        /// of its rungs (segments).
+        /// The `grace` and `margin` settings of every ladder, and the `rank` and `lost` settings of its rungs. A ladder
+        /// is a customer segmentation, and its rungs are the segments.
         case ladders = 1
         case scores
+        /// The fitted churn model and statistics.
         case fit
         /// An empty section whose presence means that `readsSignsOfLife` is true.
         case signsOfLife
@@ -18,9 +19,9 @@ extension Version {
         /// The declared attributes, dimensions and actions, the tags, and where each mapping finds their values in a
         /// record.
         case portraits
-        /// The contact policy and the playbooks.
+        /// The automated campaigns, and the policy that limits how they contact customers.
         case playbooks
-        /// Where each mapping finds the feedback fields.
+        /// Where each mapping finds the fields of campaign feedback.
         case feedback
         /// An empty section whose presence means that `mergesCustomers` is true.
         case identity

@@ -9,9 +9,10 @@ package enum ClockMode: UInt8, Sendable { case wall, event }
 package struct Version: Sendable, Equatable {
     /// The `Engine.revision` of the program that created this version.
     package var engineNumber: UInt32
-    /// That program's built-in limits that affect records and effects, in the order listed in
-    /// docs/development/formats/version.md.
+    /// That program's built-in limits that affect which records are accepted and which events are emitted, in the order
+    /// listed in docs/development/formats/version.md.
     package var programLimits = Version.builtInLimits
+    /// The customer segmentations. Each is an ordered list of segments, called rungs.
     package var ladders: [LadderSource]
     package var warnings: [WarningSource]
     /// The two half-lives of click activity in ms, shorter first.
@@ -26,20 +27,21 @@ package struct Version: Sendable, Equatable {
     package var mappings: [Mapping]
     /// The `scores` section of the configuration, or nil if there is none.
     package var scores: ScoreSettings?
-    /// The active fit (the learned churn model and statistics), or nil if there is no fit or the rules do not use one.
+    /// The churn model and the statistics that were fitted to the shop's orders, together called a fit. It is nil if
+    /// there is no fit or the rules do not use one.
     package var fit: Fit?
     /// True if an unpaid order of a known customer counts as customer activity (a "sign of life") and a refund does
-    /// not. Earlier releases did the opposite. The flag is false only in their rules versions, so that their batches
-    /// replay unchanged.
+    /// not. Earlier releases did the opposite. The flag is false only in the versions that those releases created, so
+    /// that replaying their journal gives the same result.
     package var readsSignsOfLife = true
     package var schema = PortraitSchema()
     package var tags: [TagSource] = []
     package var playbooks: [PlaybookSource] = []
     package var contact = ContactPolicy()
-    /// True if `identity` is configured. Its settings are not stored here, because only the intake (the mapping and
-    /// repartition stage) uses them.
+    /// True if `identity` is configured. Its settings are not stored here, because only the stage that repartitions
+    /// input records uses them.
     package var mergesCustomers = false
-    /// True if `erasure` is configured. Its settings are likewise used only by the intake.
+    /// True if `erasure` is configured. Its settings are not stored here either, for the same reason.
     package var erasesCustomers = false
 
     package init(

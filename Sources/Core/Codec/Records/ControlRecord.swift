@@ -1,16 +1,19 @@
-// The control records that erase and merge customers (docs/development/formats/intake.md). They travel between the
-// intake and the shards. The intake is the stage that routes records to partitions, and a shard holds one partition's
-// customers. A control record's key is a customer id. Its value is never JSON, so an event cannot be mistaken for a
-// control record.
+// The control records that erase and merge customers (docs/development/formats/intake.md). They are exchanged between
+// the intake, which routes records to partitions, and the shards, each of which holds one partition's customers.
+//
+// A control record's key is a customer id. Its value is never JSON, so an event cannot be mistaken for a control
+// record.
 import Model
 
 package struct ControlRecord: Equatable, Sendable {
     package enum Kind: UInt8, Sendable {
         /// Tells a shard to erase the customer.
         case erase = 1
-        /// Tells a shard to remove a customer who is being merged into `survivor`, and to reply with a `state` record.
+        /// Tells a shard to remove a customer who is being merged into the id in `survivor`, and to reply with a
+        /// `state` record.
         case leave
-        /// A shard's reply to `leave`, on the relay topic. It carries the removed customer's state.
+        /// A shard's reply to `leave`, which goes back to the intake through the relay topic. It carries the removed
+        /// customer's state.
         case state
         /// Tells a shard to stop evaluating rules for the surviving customer until a `join` with `isLast` arrives.
         case suspend
@@ -29,7 +32,7 @@ package struct ControlRecord: Equatable, Sendable {
     package var isLast = false
     /// The merge number, which correlates a `state` reply with its `leave`.
     package var merge: Int64 = 0
-    /// In a `leave`, the id that the customer is merged into.
+    /// In a `leave`, the surviving id, which is the id that the customer is merged into.
     package var survivor: [UInt8] = []
     /// In a `state` or a `join`, the removed customer's state as encoded by `Engine.leave`.
     package var state: [UInt8] = []

@@ -1,4 +1,4 @@
-// Maps the kind name in a record to an event kind: purchase, refund, click or order update.
+// Maps the kind name in a record to an event kind, such as a purchase, a refund or a click.
 import Model
 
 /// A lookup table in raw memory, which avoids reference counting. The owner must call `deallocate`.

@@ -40,8 +40,8 @@ package struct Mapping: Sendable, Equatable {
         case profile
         /// A marketing system's report about a customer and a campaign, such as an opened email or an unsubscribe.
         case feedback
-        /// A request to erase a customer. Only the intake (the mapping and repartition stage) can carry it out, so it
-        /// is rejected on inputs that bypass the intake.
+        /// A request to erase a customer. Only the intake, the stage that repartitions records, can carry it out, so it
+        /// is rejected on inputs that bypass that stage.
         case erase
 
         package var name: String {
@@ -71,7 +71,7 @@ package struct Mapping: Sendable, Equatable {
     /// If true, kind names are trimmed and compared case-insensitively. `kinds` then holds normalised names.
     package var kindsIgnoreCase = true
     /// If true, an address such as `deleted@site.invalid` counts as a missing customer id. This flag is false only in
-    /// rules versions from earlier releases, whose batches must replay unchanged.
+    /// mappings that earlier releases stored, so that replaying their journal gives the same result.
     package var ignoresPlaceholderAddresses = true
     package var fields: [Field: Source]
     package var timeUnit: TimeUnit

@@ -1,6 +1,6 @@
-// Encodes the portrait fields of a parsed record as a `PortraitUpdate`. These fields are the customer's attributes, the
-// order's dimensions (such as its category) and the click's action. The decoder never rejects a record: it drops and
-// counts any value that it cannot use.
+// Extracts a customer's attributes, an order's dimensions (such as its category) and a click's action from a parsed
+// record, and encodes them as a `PortraitUpdate`. The decoder never rejects a record: it drops and counts any value
+// that it cannot use.
 import CSimdJSON
 import Model
 

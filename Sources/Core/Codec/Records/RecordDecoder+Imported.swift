@@ -4,8 +4,9 @@ import Model
 extension RecordDecoder {
     /// If the decoded record is an order update written by `rfmd import`, backdates it to the time of the order.
     ///
-    /// Such a record holds the order's state at the time of the export, and there is no earlier record. Its refunded
-    /// amount is dropped, because it includes later refunds. The import writes dated refunds as separate events.
+    /// Such a record holds the order's state at the time of the export, and it is the order's only record. Its refunded
+    /// amount is dropped, because it includes refunds that were made after the order was placed. The import writes
+    /// refunds whose date is known as separate events.
     package func backdateImportedOrder() {
         guard event.pointee.kind == .order, let exportedAt = orderState.pointee.updatedAt,
             event.pointee.event.elementsEqual(Array(event.pointee.order) + "@\(exportedAt)".utf8)

@@ -9,7 +9,8 @@ import Rules
 package final class RecordDecoder {
     package let mapping: Mapping
     /// The decoded event, after `decode` returns `.event`. It is valid until the next `decode` or `readAhead`. Callers
-    /// read it in place, because a copy would stall on the preceding writes (docs/development/performance.md).
+    /// read it in place, because copying it just after its fields were written would stall the CPU
+    /// (docs/development/performance.md).
     package let event: UnsafePointer<DecodedEvent>
     let writableEvent: UnsafeMutablePointer<DecodedEvent>
     /// The amount in its original currency, if `event.isForeignCurrency` is set.
@@ -51,8 +52,8 @@ package final class RecordDecoder {
     /// The first few unmapped kind names seen, each truncated to `skippedKindBytes`.
     package private(set) var skippedKinds: [[UInt8]] = []
     package static let maxSkippedKinds = 8
-    /// Why this topic needs the intake, judging by the records so far. The intake is the stage that converts records to
-    /// rfmd's own format.
+    /// The reasons, seen in rejected records so far, why this topic should go through the intake. The intake is the
+    /// optional stage that converts records to rfmd's own format.
     package private(set) var intakeNeeds: Set<IntakeReason> = []
     private static let skippedKindBytes = 64
     let currencyName: UnsafeRawBufferPointer
@@ -396,7 +397,8 @@ package final class RecordDecoder {
         return try scalar(value, field)
     }
 
-    /// Reads a field in binary mode, where the header replaces the attribute's JSON pointer.
+    /// Reads a field of a CloudEvent in binary mode. It tries the field's pointers in order, but reads a header such as
+    /// `ce_id` in place of the corresponding pointer, `/id`.
     private func attributeOrScalar(_ field: Field) throws(Rejection) -> (text: UnsafeRawBufferPointer, isNumber: Bool)?
     {
         let range = fieldSlots[field.rawValue]

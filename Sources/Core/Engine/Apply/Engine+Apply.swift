@@ -1,5 +1,6 @@
-// Applies an event to a customer's state. That state is a fixed-size row, indexed by the customer's ordinal,
-// plus a list of entries (orders, refunds, warnings). Old orders are "rolled up": only their totals are kept.
+// Applies an event to a customer's state. That state is a fixed-size row plus a list of entries, such as orders,
+// refunds and warnings. The index of the row is the customer's ordinal. Old orders are "rolled up", which means that
+// only their totals are kept.
 import CXXHash
 import Model
 import Rules
@@ -26,8 +27,8 @@ extension Engine {
                 // This is by far the most frequent case. There is nothing to decide, so the entries are not read.
                 updateEventTimes(input, row)
                 if !input.portrait.isEmpty { _ = applyPortrait(input, .accepted, ordinal, row, at: now) }
-                // A new rules version or a fired timer may just have changed `due`. Without this update the wheel could
-                // fire too late, or wrongly report the customer as due in every slice.
+                // A new rules version or a fired timer may just have changed `due`. Without this update the timing
+                // wheel could fire too late, or keep reporting the customer as due when they are not.
                 wheel.update(ordinal, table.rows)
                 return .accepted
             }
@@ -74,9 +75,10 @@ extension Engine {
         return outcome
     }
 
-    /// Returns true if the rules must be evaluated after a click. There are two cases. The click may change portrait
-    /// data that rules read (attributes or action counts). Or the customer may have had only profile events so far, in
-    /// which case the click can move the `idle` feature in either direction.
+    /// Returns true if the rules must be evaluated after a click. There are two cases. The click may change attributes
+    /// or per-action click counts that the rules read. Or the customer may so far be known only from profile events,
+    /// which carry attributes. The click then replaces their last-event time, which can move the rules' `idle` value in
+    /// either direction.
     @inline(__always)
     private func needsPortraitDecision(
         _ input: EngineInput, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>
@@ -164,8 +166,8 @@ extension Engine {
             }
     }
 
-    /// Counts the entries that the rules' time windows need at `now`, plus clicks. Orders retained beyond the windows
-    /// and foreign-currency entries are not counted, so they never cause a refusal.
+    /// Counts the entries that the rules' time windows need at `now`, plus the clicks kept for deduplication. Orders
+    /// retained beyond the windows and foreign-currency entries are not counted, so they never cause a refusal.
     private func requiredEntryCount(_ row: UnsafeMutablePointer<CustomerRow>, at now: Int64) -> Int {
         var count = 0
         forEachRetainedEntry(row, windowsHorizon(at: now)) {
@@ -324,7 +326,8 @@ extension Engine {
         return occurred(input, between: rolledUp.first, and: rolledUp.last)
     }
 
-    /// Allows a day of slack for re-imported orders, because an export may contain only the date of an order.
+    /// Returns true if the event's time lies in this range. A re-imported order gets a day of slack, because an export
+    /// may contain only the date of an order.
     private func occurred(_ input: EngineInput, between first: Int64, and last: Int64) -> Bool {
         let slack = input.isReimported ? CivilTime.millisecondsPerDay : 0
         return input.occurredAt + slack >= first && input.occurredAt - slack <= last
@@ -398,7 +401,8 @@ extension Engine {
     /// Returns true if the event is a new payment for a fully refunded order. The event must differ from the original
     /// purchase and be later than all of the order's refunds.
     ///
-    /// With `addsToOrder`, only a voided order is reopened. For any other order, the event is just another line.
+    /// With `addsToOrder`, an order is reopened only if it is voided, which means that it was cancelled or had a refund
+    /// without an amount. For any other order, the event is just another line.
     ///
     /// Without `addsToOrder`, event ids are not stored. An event then counts as the original purchase if its id equals
     /// the order id, or if it is no later than the order. The time check is needed because a refund may be dated before

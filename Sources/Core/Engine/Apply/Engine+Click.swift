@@ -20,15 +20,16 @@ extension Engine {
         return .accepted
     }
 
-    /// Counts a click without evaluating the rules. This is the fast path for customers with `ignoresClicks` set, where
-    /// an in-order click cannot change any decision.
+    /// Counts a click without evaluating the rules. This is the fast path for customers with `ignoresClicks` set, for
+    /// whom a click that arrives in time order cannot change the result of any rule.
     ///
-    /// Returns false and does nothing if this particular click might change a decision. That can happen only if a rule
+    /// Returns false and does nothing if this particular click might change a result. That can happen only if a rule
     /// reads `activity_trend`. The click must then be either out of order, or so close to the previous click that
     /// rounding could cancel the rise in the trend.
     ///
-    /// If the sums decayed to now are s0 and s1, the click raises the trend by (s1 - s0) / (s0 (s1 + 1)). The rounding
-    /// error is less than one part in 10^12 (docs/development/decisions/0020).
+    /// Activity is kept as two sums with different half-lives, and the trend is proportional to their ratio. If the
+    /// sums decayed to the time of the click are s0 and s1, the click raises the trend by the fraction (s1 - s0) / (s0
+    /// (s1 + 1)). The rounding error is less than one part in 10^12 (docs/development/decisions/0020).
     @inline(__always)
     func countClickWithoutDeciding(
         _ occurredAt: Int64, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at now: Int64

@@ -31,12 +31,14 @@ extension Engine {
             from: existing == nil ? rate?.rate : previousPaid.map { paidRates[$0.rateIndex] }, to: rate?.rate,
             places: rules.currencyExponent)
         let returned = state.returned.map { returned in
-            // The order is stored in the base currency, possibly because the rate table is full.
+            // Without a rate, the order is stored in the base currency. It may still have been paid in a foreign
+            // currency, if the table of rates is full, and `returned` must then be converted.
             rate == nil ? input.paid?.pointee.rate.toBase(returned, places: conversion.places) ?? returned : returned
         }
         var refunds = RefundTotal(returned.map { (updatedAt, $0) } ?? previouslyReturned(key, row, conversion))
         if existing == nil {
-            // The times of these refunds are no longer known, so any `returned` amount is assumed to include them.
+            // `legacyRefunds` are pending refunds that an earlier release stored without their event times. Any
+            // `returned` amount is assumed to include them.
             let legacyRefunds = recordDeductions(takePendingRefunds(for: key, at: rate?.rate, row), key, row)
             for refund in legacyRefunds {
                 refunds.add(refund.deducted, at: refunds.until == .min ? .max : refunds.until)
@@ -45,7 +47,8 @@ extension Engine {
         forEachRefund(of: key, row) { refund in
             if refund.pointee.flags.contains(.inactive) { return }
             guard refund.pointee.flags.contains(.hasAmount) else {
-                // If the order is new, this was a pending refund and has been counted above.
+                // This refund's amount was not stored. If the order is new, the refund was pending and has been counted
+                // above.
                 if existing != nil { refunds.addUnknownAmount(at: refund.pointee.time) }
                 return
             }

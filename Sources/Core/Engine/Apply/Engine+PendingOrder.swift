@@ -5,8 +5,8 @@ import Model
 import Rules
 
 extension Entry {
-    /// A pending order is stored as an entry of kind `downgrade` with this key. The key of a real downgrade is the hash
-    /// of its segmentation's name.
+    /// A pending order has no entry kind of its own. It is stored as an entry of kind `downgrade` with this key,
+    /// whereas the key of a real downgrade is the hash of its segmentation's name.
     static let pendingOrderKey: UInt64 = 0
 
     var isPendingOrder: Bool { kind == .downgrade && key == Entry.pendingOrderKey }

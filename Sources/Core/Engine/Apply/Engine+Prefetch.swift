@@ -78,7 +78,7 @@ extension Engine {
     }
 
     /// Advances every group by one step. The steps prefetch, in this order, the index buckets, the rows, the rows of
-    /// customers in overflow lines, and the data that the rows point to.
+    /// customers whose index bucket has overflowed, and the data that the rows point to.
     @inline(never)
     private func prefetchGroups() {
         let fourth = prefetchQueue.atStep(4).customers
@@ -106,8 +106,8 @@ extension Engine {
         for index in 0..<PrefetchQueue.groupSize { table.prefetchBucket(first[index]) }
     }
 
-    /// Prefetches the state of the next group of due customers, beginning at ordinal `start`. Returns the ordinal at
-    /// which that group ends.
+    /// Prefetches the state of the next group of customers whose timers are due, beginning at ordinal `start`. Returns
+    /// the ordinal at which that group ends.
     func prefetchDue(from start: Int) -> Int {
         let end = nextDue(from: start) { rfmd_prefetch(table.row($0)) }
         _ = nextDue(from: start) { queueCacheLines($0, mayClick: false) }

@@ -39,8 +39,8 @@ extension Engine {
     @inline(__always)
     func fullHorizon(at now: Int64) -> RetentionHorizon {
         let today = CivilTime.floorDivide(now, CivilTime.millisecondsPerDay)
-        // The margin covers two cases. A local date differs from the UTC date by at most one day, and an order can
-        // re-enter a window when clocks are set back across midnight.
+        // The three extra days cover two cases. A local date differs from the UTC date by at most one day, and an order
+        // can re-enter a window when clocks are set back across midnight.
         let days = max(Limits.orderRetentionDays, rules.longestWindow + 3)
         return RetentionHorizon(
             now: now, cutoff: Entry.lowerBound(utcDay: today - Int64(days) + 1), lastDayBeforeWindow: .max)
@@ -54,7 +54,7 @@ extension Engine {
     }
 
     /// Rolls up an order that is already expired on arrival. Only the first and last days of the rolled-up orders are
-    /// known, so an order on any other day counts as a new purchase day.
+    /// known, so an order on any other day is assumed to add one to the count of days with an order.
     func rollUpOnArrival(_ order: Entry, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>) {
         let earlier = row.pointee.contents.contains(.rolledUp) ? table.rolledUpOrders(ordinal).pointee : nil
         rollUp(ordinal, row, time: order.time, net: order.net)
@@ -66,7 +66,7 @@ extension Engine {
     }
 
     /// Adds an order to the customer's rolled-up orders, which keep only a count, a net sum, and the first and last
-    /// time. The caller is responsible for counting the purchase day.
+    /// time. The caller is responsible for updating the count of days with an order.
     private func rollUp(_ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, time: Int64, net: Int64) {
         let rolledUp = table.rolledUpOrders(ordinal)
         if !row.pointee.contents.contains(.rolledUp) {
@@ -93,8 +93,8 @@ extension Engine {
         var entries = store.first(of: row)
         while index < Int(row.pointee.entryCount) {
             let entry = entries[index]
-            // Most orders were placed recently, and those are retained no matter when they were last read. They need
-            // the full check only when a summary's `earliest` must be computed.
+            // Most orders were placed after the cutoff, so they are retained and the full check can be skipped. That
+            // check is still needed if the customer has an `OrderSummary`, in order to compute its `earliest`.
             if !hasSummary && entry.timeAndFlags >= horizon.cutoff && entry.kind != .click {
                 index += 1
                 continue

@@ -36,8 +36,9 @@ public struct EngineInput {
     /// True if the record is marked as backfill (header `rfm-backfill`). An unknown order then counts as new, however
     /// old it is.
     public var isBackfill: Bool
-    /// True if an import found that the order may have been sent before. An unknown order is then matched against the
-    /// rolled-up orders with a day of slack, because its time of day may be inaccurate.
+    /// True if an import found that the order may have been sent before. An unknown order counts as a duplicate if it
+    /// falls within the date range of the old orders that are kept only as totals. This flag widens that range by a
+    /// day, because an imported time of day may be inaccurate.
     public var isReimported: Bool
     /// True for a profile event that is not marked as backfill. Only such an event can grant consent after a refusal.
     public var isLiveProfile: Bool
@@ -76,14 +77,14 @@ extension EngineInput {
     var isForeign: Bool { paid.map { !$0.pointee.rate.isOrderCurrency } ?? false }
 }
 
-/// The reason why an effect (an output event, such as a tier change or a warning) is not emitted.
+/// The reason why an output event, such as a tier change or a warning, is not emitted.
 public enum Mute: UInt8, Sendable {
     case none
-    /// The effect was caused by backfill (docs/events.md). If a warning is raised this way, its resolution is muted
-    /// too.
+    /// The output event was caused by backfill (docs/events.md). If a warning is raised this way, its resolution is
+    /// muted too.
     case backfill
-    /// The effect was already emitted before the state was rebuilt from the inputs. If a warning is raised this way,
-    /// its resolution is emitted.
+    /// The output event was already emitted before the state was rebuilt from the inputs. If a warning is raised this
+    /// way, its resolution is emitted.
     case rebuild
 }
 

@@ -1,5 +1,6 @@
-// Evaluates the rules for one customer, emits the changes as effects (output events), and sets the customer's timer.
-// The rules place a customer on one rung (segment) of each ladder (segmentation), and raise or resolve churn warnings.
+// Evaluates the rules for one customer, emits an output event for each change, and sets the customer's timer. The rules
+// raise and resolve churn warnings, and they place the customer on one rung of each ladder. A ladder is a segmentation,
+// and its rungs are the segments.
 import Model
 import Rules
 
@@ -67,7 +68,7 @@ extension Engine {
         row.pointee.ignoresClicks = !dependsOnClicks
     }
 
-    /// The context of one rule evaluation, shared by all the effects that it emits.
+    /// The context of one rule evaluation, shared by all the output events that it emits.
     struct Decision {
         var ordinal: Int
         var decidedAt: Int64

@@ -1,6 +1,6 @@
-// Adds the "distance" to the event emitted when a customer moves to another rung (segment). The distance shows how
-// close the customer is to moving again. It covers the rules of the new rung and the rung above, and lists the
-// customer's value and the threshold for each comparison (docs/development/decisions/0015).
+// Adds `distance` to the output event for a customer who has moved to another segment, which is called a rung. The
+// distance shows how close the customer is to moving again. For each comparison in the rules of the new rung and of the
+// rung listed before it, it gives the customer's value and the threshold (docs/development/decisions/0015).
 import Model
 import Rules
 

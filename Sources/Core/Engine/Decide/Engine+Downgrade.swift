@@ -1,15 +1,17 @@
-// Delays a customer's move to a lower rung (segment) of a ladder (segmentation). A ladder has three ways to do this. A
-// margin loosens the thresholds of the customer's current rung. A hold delays a downgrade after an unpaid or refunded
-// order. A grace period makes a downgrade wait before it takes effect.
+// Delays a downgrade, which is a customer's move to a worse segment. A segmentation is called a ladder, and its
+// segments are called rungs.
 //
-// A "fit" is the churn model and the statistics that were learned from the shop's customers.
+// A ladder has three settings that can delay a downgrade. Its margin loosens the thresholds of the customer's current
+// rung. Its hold keeps the customer in place for a while after an unpaid or refunded order. Its grace period makes
+// every downgrade wait before it takes effect.
 import Model
 import Rules
 
 extension Engine {
-    /// Records the cause of each rung change and whether its event was muted. Within one evaluation, rules that refer
-    /// to the ladder inherit both. This matters when a grace period ends, because changes in those rules are then
-    /// caused by the downgrade rather than by the timer.
+    /// Records which rung changes in one evaluation were caused by a new rules version, and which were muted as
+    /// backfill. A rule that refers to such a ladder inherits that cause or muting for its own event. This matters when
+    /// a grace period ends: a timer starts the evaluation, but the real cause of the changes is whatever started the
+    /// grace period.
     struct InheritedCauses {
         /// Bit n is set if the move on ladder n was caused by a new rules version.
         private var laddersMovedByVersion: UInt8 = 0
@@ -35,8 +37,8 @@ extension Engine {
     /// grace period as needed.
     ///
     /// Returns the decision to use when reporting a rung change. At the end of a grace period, it carries the cause and
-    /// mute state from the start of the period. Otherwise a new fit or a backfill would flood subscribers a month
-    /// later.
+    /// mute state from the start of the period. Otherwise a newly fitted churn model or a backfill would flood
+    /// subscribers with events when the grace periods end.
     @inline(never)
     func delayDowngrade(
         _ placement: inout LadderCode.Placement, on ladder: Int, _ row: UnsafeMutablePointer<CustomerRow>,
@@ -85,14 +87,15 @@ extension Engine {
         var original = decision
         if pending.flags.contains(.causedByVersion) { original.cause = .version }
         if pending.flags.contains(.muted) { original.mute = .backfill }
-        // A grace period ends only when a timer fires, and `fireDeadline` resets `isApplyingFirstFit` afterwards.
+        // If the first fitted model started this grace period, the warnings that follow from the downgrade are muted
+        // too. A grace period ends only when a timer fires, and `fireDeadline` resets the flag afterwards.
         if pending.flags.contains(.causedByFirstFit) && decision.cause != .event { isApplyingFirstFit = true }
         return original
     }
 
     /// Drops a pending downgrade if its ladder was removed or no longer has a grace period. No withdrawal event is
-    /// emitted, because the current rules version may have no topic for it. Also drops the pending order if the version
-    /// has no hold.
+    /// emitted, because the current rules version may have no topic for it. Also drops the remembered unpaid order if
+    /// no ladder or warning has a hold any more.
     func dropObsoleteDowngrades(_ row: UnsafeMutablePointer<CustomerRow>) {
         for index in (0..<Int(row.pointee.entryCount)).reversed() {
             let entry = store.first(of: row)[index]

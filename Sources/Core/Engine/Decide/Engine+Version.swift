@@ -1,6 +1,9 @@
-// Switches the engine to a new version of the rules. A "sweep" then re-evaluates every customer as of the switch. The
-// engine works in steps called slices, and the sweep handles a limited number of customers in each. Until they are
-// re-evaluated, customers keep their rung (segment) on each ladder (segmentation), matched by name.
+// Switches the engine to a new version of the rules. Every customer is then re-evaluated as of the switch, in a pass
+// called a sweep. The sweep handles a limited number of customers at a time, so that input records are still applied
+// while it runs.
+//
+// Until they are re-evaluated, customers keep their old segments. A segmentation is called a ladder, and its segments
+// are called rungs. Both are matched to the new version by name.
 import Model
 import Rules
 
@@ -54,7 +57,8 @@ extension Engine {
     }
 
     /// The time until which the longest window may be missing orders, or nil if the window is complete. Orders can be
-    /// missing if a state limit rolled them up early and a later rules version has a window that covers them.
+    /// missing if a size limit forced the engine to reduce them to totals early, and a later rules version has a window
+    /// that covers them.
     package var windowsIncompleteUntil: Int64? {
         guard let clock, latestRolledUpAt != .min else { return nil }
         let zone = rules.constants.zone
@@ -134,7 +138,7 @@ extension Engine {
         return sweep.oldNames.rung(Int(rung) - Engine.firstRemovedRung, of: oldIndex)
     }
 
-    /// Returns the decision that ends a removed warning or tag. Also computes the values that its effect reports.
+    /// Returns the decision that ends a removed warning or tag. Also computes the values that its output event reports.
     private func removal(_ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, _ sweep: Sweep, _ mute: Mute)
         -> Decision
     {

@@ -1,6 +1,8 @@
 // Raises a customer's churn warning when its rule becomes true, and resolves it when the rule becomes false. A cooldown
-// limits how often the warning is raised. A rule may read the "fit", which is the churn model and the statistics
-// learned from the shop's customers. A warning whose rule reads the fit is raised at most once between two orders.
+// limits how often the warning is raised.
+//
+// A rule may read the fit, which is the churn model and the statistics learned from the shop's orders. Such a warning
+// is raised at most once between two orders. If the very first fit raises it, no event is emitted.
 import Model
 import Rules
 
@@ -18,8 +20,10 @@ extension Engine {
             if holds { return next }
             entry.pointee.flags.remove(.open)
             if entry.pointee.flags.contains(.muted) {
-                // No event was emitted when the warning was raised, so there is no cooldown. It still counts as raised
-                // since the last order, unless further backfill or the first fit shows that it was premature.
+                // No event was emitted when the warning was raised, so there is no cooldown. If the warning may be
+                // raised only once between two orders, its entry is kept, so that it is not raised again. The exception
+                // is a warning that backfill or the first fit resolves, because that shows that it was raised
+                // prematurely.
                 if !warning.isOncePerSilence || decision.mute == .backfill || isApplyingFirstFit {
                     remove(entry - store.first(of: row), row)
                 }
@@ -64,17 +68,17 @@ extension Entry {
     @inline(__always)
     func cooldownEnd(_ warning: WarningCode) -> Int64 { flags == .muted ? .min : time + warning.cooldown }
 
-    /// Returns a positive number that identifies the day of the customer's last order. It is small enough for a packed
-    /// entry.
+    /// Returns a positive number that identifies the day of the customer's last order. It is small enough to fit in a
+    /// `PackedEntry`.
     static func lastOrderMarker(of features: Features) -> Int64 {
         features.ordersTotal == 0 ? 1 : features.lastOrderDay + 1 << 20
     }
 
     static let lastOrderMarkers: ClosedRange<Int64> = 0...1 << 21
 
-    /// Returns true if the day of the customer's last order has not advanced since this warning was raised. A warning
-    /// raised before the once-between-orders limit applied has no `lastOrderMarker`, so timestamps are compared
-    /// instead.
+    /// Returns true if the day of the customer's last order has not advanced since this warning was raised. The entry
+    /// has no `lastOrderMarker` if the warning was not yet limited to once between two orders when it was raised.
+    /// Timestamps are then compared instead.
     func wasRaised(sinceLastOrderOf features: Features) -> Bool {
         if value != 0 { return Entry.lastOrderMarker(of: features) <= value }
         return features.ordersTotal == 0 || features.lastOrder <= time

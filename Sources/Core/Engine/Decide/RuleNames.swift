@@ -1,5 +1,6 @@
-// The names of the configured ladders (segmentations), rungs (segments), warnings and tags. They are stored as bytes at
-// fixed addresses, and the engine copies them from there into output events.
+// The names of the configured warnings, tags, ladders and rungs. A ladder is a customer segmentation, and its rungs are
+// the segments. The names are stored as bytes at fixed addresses, and the engine copies them from there into output
+// events.
 import Rules
 
 /// Owns the names in manually managed memory, which avoids reference counting. The buffers are valid for the lifetime

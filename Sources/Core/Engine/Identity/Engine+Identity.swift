@@ -1,17 +1,17 @@
-// Erases and merges customers. A merge folds an old customer id into the id that remains, called the survivor. The two
-// ids may be in different shards, so a merge has three steps (docs/development/decisions/0051). `leave` removes the old
-// id from its shard, `suspend` stops the evaluation of rules for the survivor, and `join` adds the old id's state to
-// the survivor. These operations are never refused because of a state size limit.
+// Erases and merges customers. A merge folds an old customer id into the id that remains, called the survivor. Each
+// partition's customers are held by a separate shard, and the two ids may be in different shards. A merge therefore has
+// three steps (docs/development/decisions/0051): `leave` removes the old id from its shard, `suspend` stops the
+// evaluation of rules for the survivor, and `join` adds the old id's state to the survivor.
 //
-// An operation takes effect at the later of the engine's clock and its `time`. If `time` is nil, the clock does not
-// change. To "decide" a customer means to evaluate the rules for them and emit the changes as effects.
+// These operations are never refused because of a limit on the state's size. Each happens at the later of the engine's
+// clock and its `time`. If `time` is nil, the clock does not change.
 import Model
 import Rules
 
 extension Engine {
-    /// Removes a customer, and emits an effect for the erasure. For an unknown id, the effect is emitted only if
-    /// `announcedAt` is set. If the shard has no clock yet, `announcedAt` is also used as the effect's time. A rebuild
-    /// mutes this effect, but backfill does not.
+    /// Removes a customer, and emits an erasure event. For an unknown id, the event is emitted only if `announcedAt` is
+    /// set. If the engine has no clock yet, `announcedAt` is also used as the event's time. The event is suppressed
+    /// while the state is being rebuilt, but not for backfill.
     package func erase(_ id: UnsafeRawBufferPointer, at time: Int64?, announcedAt: Int64?, mute: Mute) {
         let ordinal = catchUp(id, to: time)
         suspensions[Array(id)] = nil
@@ -69,8 +69,8 @@ extension Engine {
     }
 
     /// Adds the state returned by `leave` to the survivor `id`. `isLast` means that no more states are expected, so the
-    /// suspension ends and the rules are evaluated once. If `followsSender` is true, the clock first advances to the
-    /// sending shard's clock.
+    /// suspension ends and the rules are evaluated once. If `followsSender` is true or the engine has no clock yet, the
+    /// clock first advances to the sending shard's clock.
     ///
     /// Returns false if the state is corrupt. A corrupt state does not keep the suspension from ending.
     package func join(
@@ -78,16 +78,17 @@ extension Engine {
         wasSentBefore: Bool
     ) -> Bool {
         let state = bytes.isEmpty ? nil : try? MovedCustomer(encoded: bytes)
-        // The customer may not be suspended yet, because a rebuild can start reading after the `suspend` record.
+        // The customer may not be suspended yet, because a rebuild of the state can start reading at an offset after
+        // the record that requested the suspension.
         if suspensions[Array(id)] == nil { suspend(id, at: nil, mute: .none) }
         var ordinal = catchUp(id, to: followsSender || clock == nil ? state?.body?.clock : nil)
         guard var suspension = suspensions[Array(id)] else { preconditionFailure("the customer is not suspended") }
         if let state, let body = state.body {
             let survivor = ordinal ?? addCustomer(id, hash: table.hash(id), seenAt: body.firstSeen)
             unite(body, with: survivor, isNew: ordinal == nil, &suspension)
-            // Merging an id without orders, such as a cookie, does not change the purchase history. The event that
-            // linked the id then remains the cause of the changes, so that a first order still triggers playbooks
-            // (configured follow-up actions). Changes caused by a merge never trigger playbooks.
+            // Changes caused by a merge never trigger playbooks, which are automated campaigns. Merging an id without
+            // orders, such as a cookie, does not change the purchase history. In that case the event that linked the
+            // ids remains the cause of the changes, so that a first order can still trigger a playbook.
             if body.hasOrders || suspension.cause != .event { suspension.note(.merge) }
             archive?.endMove(to: survivor)
             ordinal = survivor
@@ -112,8 +113,9 @@ extension Engine {
         if mute != .backfill { suspension.isLive = true }
         if isApplyingFirstFit { suspension.isFirstFit = true }
         suspensions[id] = suspension
-        // Take the customer off any rung (segment) that the current rules no longer have. The names of such rungs are
-        // kept only until the end of the sweep, which re-evaluates all customers under the new rules.
+        // Take the customer out of any segment that the current rules no longer have. The names of such segments are
+        // kept only until all customers have been re-evaluated under the new rules, and this suspension may last
+        // longer.
         let row = table.row(ordinal)
         for ladder in 0..<Limits.ladders where Int(row.pointee.rung(ladder)) >= Engine.firstRemovedRung {
             row.pointee.setRung(ladder, CustomerRow.noRung)
@@ -152,9 +154,9 @@ extension Engine {
         wheel.update(ordinal, table.rows)
     }
 
-    /// Reopens a warning that was open for a merged id if its rule still holds for the survivor but its cooldown
-    /// prevents it from being raised again. No event is emitted, because subscribers have already received the warning.
-    /// Returns true if any warning was reopened.
+    /// Reopens each warning that was open for a merged id and whose rule still holds for the survivor, but that could
+    /// not be raised again, for example because of its cooldown. No event is emitted, because subscribers have already
+    /// received the warning. Returns true if any warning was reopened.
     private func reopen(_ keys: [UInt64], _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at now: Int64)
         -> Bool
     {
@@ -169,10 +171,10 @@ extension Engine {
         return hasReopened
     }
 
-    // MARK: Effects
+    // MARK: Output events
 
-    /// Opens the customer's stored entries, and calls `body` with the features and the `Decision` needed to emit
-    /// effects about the customer's removal.
+    /// Opens the customer's stored entries, and calls `body` with the values needed to emit events about the customer's
+    /// removal.
     private func withDecision(_ ordinal: Int, mute: Mute, _ body: (Features, Decision) -> Void) {
         let (row, now) = (table.row(ordinal), clock ?? 0)
         let savedBlock = store.open(row)
@@ -185,7 +187,7 @@ extension Engine {
         store.close(row, savedBlock)
     }
 
-    /// Emits the effects that end the pending downgrades, the open warnings and the tags of an id that is merged away.
+    /// Emits the events that end the pending downgrades, the open warnings and the tags of an id that is merged away.
     private func emitEnds(_ decision: Decision) {
         let row = table.row(decision.ordinal)
         for (index, ladder) in rules.decisions.ladders.enumerated() {
@@ -205,8 +207,8 @@ extension Engine {
         for tag in rules.tags.indices where tags >> tag & 1 == 1 { emitTag(.tagLeft, name: names.tags[tag], decision) }
     }
 
-    /// Emits the effect that reports an id as erased or merged. `rungs` holds the names of the ladders (segmentations)
-    /// and rungs that the id was on.
+    /// Emits the event that reports an id as erased or merged. `rungs` holds the id's last segments, each as the name
+    /// of the segmentation followed by the name of the segment.
     private func emitDeparture(
         _ kind: EffectKind, of id: UnsafeRawBufferPointer, into survivor: UnsafeRawBufferPointer? = nil,
         rungs: [UInt8] = [], at now: Int64

@@ -15,7 +15,7 @@ extension Engine {
             .attribute: schema.names(of: .attribute), .clicks: schema.actions, .orderValue: schema.dimensions,
         ]
         // The values of one order and dimension are consecutive. `group` identifies the current run of values, and
-        // `storesValues` says whether they are copied to the survivor.
+        // `storesValues` says whether they are copied to the surviving customer.
         var (group, storesValues) = (nil as (order: UInt64, dimension: Int)?, false)
         for named in moved {
             guard let field = fields[named.item.kind]?.firstIndex(of: named.name) else { continue }
@@ -38,7 +38,8 @@ extension Engine {
         }
     }
 
-    /// Stores an attribute of the merged id if it is newer than the survivor's. Consents have their own precedence.
+    /// Stores an attribute of the merged id if it is newer than the surviving customer's. For a consent,
+    /// `Engine.consent(_:replaces:)` decides instead.
     private func uniteAttribute(_ moved: PortraitItem, text: [UInt8], _ ordinal: Int, mergedAt: Int64) {
         let type = rules.schema.attributes[Int(moved.field)].type
         var item = type == .consent ? Engine.redated(moved, to: mergedAt) : moved

@@ -68,7 +68,7 @@ extension CustomerReader {
     package func allIDs(of ordinal: Int) -> [[UInt8]] { [withID(ordinal) { Array($0) }] + formerIDs(of: ordinal) }
 
     /// Returns true while a merge into this customer is under way. Until it ends, the customer keeps their pre-merge
-    /// rungs (segments) and warnings, and a new customer has no rung yet.
+    /// segments and warnings, and a new customer is in no segment yet.
     package func isBeingMerged(_ ordinal: Int) -> Bool {
         !engine.suspensions.isEmpty && withID(ordinal) { engine.suspensions[Array($0)] != nil }
     }

@@ -5,8 +5,9 @@ import Model
 import Rules
 
 struct MovedCustomer {
-    /// One portrait item, together with its field name and its text. An item is an attribute, a click count or an
-    /// order's dimension value. For an attribute, `name` also includes the type.
+    /// One item of the customer's portrait, or profile, together with its field name and its text. An item is an
+    /// attribute, a click count, or a fact about an order such as its category. For an attribute, `name` also includes
+    /// the type.
     struct NamedItem {
         var item: PortraitItem
         var name: String
@@ -95,8 +96,8 @@ struct MovedCustomer {
             }
             buffer.append(named.item.kind.rawValue)
             buffer.appendLengthPrefixed(named.name)
-            // A text attribute's `value` is a code in this shard's table of texts. Write 0 instead, because codes are
-            // not part of the state and must not affect the encoding.
+            // A text attribute's `value` is a code in this shard's table of texts. Write 0 instead, because equal
+            // states may use different codes but must have the same encoding.
             buffer.append(named.item.kind == .attribute && !named.text.isEmpty ? 0 : named.item.value)
             buffer.append(named.item.kind == .orderValue ? 0 : named.item.time)
             named.text.withUnsafeBytes(buffer.appendLengthPrefixed)

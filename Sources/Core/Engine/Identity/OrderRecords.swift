@@ -1,6 +1,6 @@
 // Collects what a customer's stored entries say about one order: its amount, lines, refunds and updates. This
 // representation is independent of any shard. When two customer ids are merged and both have the same order, their
-// `OrderRecords` are combined as if the old id's events had been read before those of the surviving id (the survivor).
+// `OrderRecords` are combined as if the old id's events had been read before those of the surviving id.
 import Model
 import Rules
 
@@ -70,8 +70,8 @@ struct OrderRecords {
 
     // MARK: Union
 
-    /// Combines the old id's records (`self`) with the survivor's records of the same order (`later`). `keepsLater` is
-    /// true if the survivor's version of the order wins.
+    /// Combines the old id's records of an order (`self`) with the surviving id's records of the same order (`later`).
+    /// `keepsLater` is true if the surviving id's version of the order wins.
     func united(with later: OrderRecords) -> (records: OrderRecords, keepsLater: Bool) {
         var earlier = self
         let isReopened = isReopened(by: later)
@@ -101,16 +101,16 @@ struct OrderRecords {
     }
 
     /// Returns true if `later`'s version of the order wins over this one. The newer update wins, and a tie goes to the
-    /// version that is not voided. Ties occur when an order moves between customers: the same update voids it for one
-    /// id and counts it for the other.
+    /// version that is not voided (cancelled). Ties occur when an order moves between customers, because the same
+    /// update then voids the order for one id and makes it count for the other.
     private func yields(to later: OrderRecords) -> Bool {
         guard let order, let other = later.order else { return later.order != nil }
         if latest != nil || later.latest != nil {
             return (later.latest ?? .min, other.flags.contains(.voided) ? 0 : 1)
                 >= (latest ?? .min, order.flags.contains(.voided) ? 0 : 1)
         }
-        // Without updates, `later` wins if it has all of these lines and more. Its sum is then correct even if the
-        // amounts of the individual lines are unknown.
+        // If neither version has had an update, `later` wins if it has all of this version's lines and more. Its sum is
+        // then correct even if the amounts of the individual lines are unknown.
         return !lines.isEmpty && later.lines.count > lines.count && lines(notIn: later).isEmpty
     }
 
@@ -120,8 +120,8 @@ struct OrderRecords {
     }
 
     /// Returns amounts that add up to the total of the given lines, in the order's currency. A line stores its own
-    /// amount only if it was read while `identity` was configured. If `subset` has all of the order's lines, the
-    /// order's total is therefore used instead.
+    /// amount only if it was read while `identity` was configured, so some amounts may be missing. If `subset` has all
+    /// of the order's lines, the result is therefore just the order's total.
     private func amounts(of subset: [Entry]) -> [Int64] {
         if !subset.isEmpty && subset.count == lines.count { return [gross] }
         return subset.filter { $0.flags.contains(.hasAmount) }.map(\.payload)

@@ -12,20 +12,18 @@ struct Suspension: Equatable {
     private(set) var cause = Cause.deadline
     /// The id of the latest event if `cause` is `.event`, and otherwise empty.
     private(set) var event: [UInt8] = []
-    /// True if the suspension deferred the customer's first evaluation with a fit (the model learned from the shop's
-    /// customers).
+    /// True if the suspension deferred the customer's first evaluation with a fitted churn model or statistic.
     var isFirstFit = false
     /// The keys of the warnings that were open for the merged ids.
     var openWarnings: [UInt64] = []
 
     init(since: Int64, isLive: Bool) { (self.since, self.isLive) = (since, isLive) }
 
-    /// The causes, from the highest precedence to the lowest. A new rules version comes first, so that its changes do
-    /// not trigger playbooks (configured follow-up actions). This matches the behaviour for customers who are not
-    /// suspended.
+    /// The causes, from the highest precedence to the lowest. A new rules version comes first, because the changes that
+    /// it causes must not trigger automated campaigns, whether or not the customer is suspended.
     private static let precedence: [Cause] = [.version, .merge, .event, .deadline]
 
-    /// Records the cause of a deferred evaluation, unless an earlier cause takes precedence.
+    /// Records the cause of a deferred evaluation, unless the cause recorded so far takes precedence.
     mutating func note(_ cause: Cause, event: UnsafeRawBufferPointer? = nil) {
         self.cause = Suspension.precedence.first { $0 == cause || $0 == self.cause } ?? cause
         if self.cause != .event { self.event = [] } else if let event { self.event = Array(event) }

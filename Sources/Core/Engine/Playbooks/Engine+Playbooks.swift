@@ -1,18 +1,20 @@
 // Runs the playbooks, which are automated campaigns, for one customer (docs/playbooks.md).
 //
-// When a playbook's trigger fires, the customer first waits, and then enters the playbook unless they are skipped. Such
-// an entry is called a trial. On entry, the customer is assigned to an arm (a variant of the action) or to the holdout
-// (the control group). For an arm, the action becomes due immediately. An action that becomes pointless, for example
-// because the customer has ordered, is withdrawn. An effect is an output event, and an ordinal is the index of a
-// customer's row.
+// When a playbook's trigger fires, the customer first waits. They then enter the playbook, unless there is a reason to
+// skip them. Each entry is called a trial, because it assigns the customer either to the control group, called the
+// holdout, or to an arm, which is one variant of the playbook's action.
+//
+// For a customer in an arm, the action becomes due immediately. It is withdrawn if it becomes pointless, for example
+// because the customer has ordered.
 import Model
 import Rules
 
 extension Engine {
-    /// Records which playbooks a change has triggered, for `decidePlaybooks` at the end of the same decision. Changes
-    /// that are repeated during a rebuild also trigger playbooks, so that the rebuild produces the same entries.
-    /// Changes caused by a merge do not, because the same changes may already have happened under the person's other
-    /// id.
+    /// Records which playbooks a change has triggered, for `decidePlaybooks` at the end of the same evaluation.
+    ///
+    /// Changes that are repeated while the state is rebuilt also trigger playbooks, so that the rebuild produces the
+    /// same entries. Changes caused by a new rules version or by backfill do not. Nor do changes caused by a merge,
+    /// because the same changes may already have happened under the person's other id.
     @inline(never)
     func noteTriggers(_ decision: Decision, where isFired: (Playbook) -> Bool) {
         if decision.cause == .version || decision.cause == .merge || decision.mute == .backfill { return }
@@ -26,7 +28,7 @@ extension Engine {
         let (ordinal, fired) = (decision.ordinal, exchange(&firedTriggers, with: 0))
         if fired == 0 && !playbookStates.hasState(ordinal) { return .max }
         var features = features
-        // Storing the tags may have moved the portrait's items.
+        // Storing the customer's tags may have moved the profile data that `features` points to, so load it again.
         if portrait != nil { loadPortrait(ordinal, into: &features) }
         let before = playbookStates[ordinal]
         var pass = PlaybookPass(engine: self, features: features, decision: decision, state: before)
@@ -71,10 +73,10 @@ extension Engine {
             .feedback, campaign.name, arm: arm, word: campaign.kind.rawValue, at: input.occurredAt, features, decision)
     }
 
-    /// Emits an effect about a trial, an action or feedback. `name` is the playbook or campaign. `word` is the reason
+    /// Emits an event about a trial, an action or feedback. `name` is the playbook or campaign. `word` is the reason
     /// for a skip or a withdrawal, or the kind of feedback. EffectTrial.swift describes the other arguments.
     ///
-    /// Backfill does not mute these effects, because backfill never triggers a playbook, and a withdrawal must always
+    /// Backfill does not mute these events, because backfill never triggers a playbook, and a withdrawal must always
     /// reach the action's destination.
     fileprivate func emitTrial(
         _ kind: EffectKind, _ name: String, arm: String = "", word: String = "", at time: Int64, triggeredAt: Int64 = 0,
@@ -94,7 +96,7 @@ extension Engine {
     }
 }
 
-/// One decision about one customer's playbooks.
+/// One evaluation of one customer's playbooks.
 private struct PlaybookPass {
     let engine: Engine
     let features: Features

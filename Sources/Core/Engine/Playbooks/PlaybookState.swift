@@ -47,8 +47,8 @@ package struct PlaybookState: Equatable, Sendable {
     }
 }
 
-/// Holds the playbook states of one engine's customers, by ordinal (row number). It allocates nothing until a trigger
-/// fires.
+/// Holds the playbook states of one engine's customers, by ordinal (row number). It allocates no slots until a state is
+/// first assigned.
 struct PlaybookStore {
     private final class Box {
         var state = PlaybookState()

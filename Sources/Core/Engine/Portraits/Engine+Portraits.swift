@@ -32,8 +32,8 @@ extension Engine {
                 if isFirst { storesValues = beginDimension(dimension, of: order, input, outcome, ordinal) }
                 guard storesValues else { continue }
                 count = isFirst ? 1 : count + 1
-                // Repeated values count towards this limit too, because each value has to be compared with the order's
-                // other values.
+                // This limit bounds the work for one event. Repeated values count towards it too, because each value
+                // has to be compared with the order's other values.
                 if count > 2 * Limits.valuesPerOrder {
                     droppedPortraitValues += 1
                 } else {
@@ -92,7 +92,8 @@ extension Engine {
             } else if old == nil {
                 return false
             }
-            // If there is no room for the new string, the outdated value is cleared.
+            // If there was no room for the new string, `new` is still marked as cleared, so the outdated value is
+            // removed.
         } else if old == nil && type != .consent && !hasRoomForItem() {
             return false
         }
@@ -105,8 +106,9 @@ extension Engine {
         return old?.value != new.value
     }
 
-    /// Returns whether a new consent value replaces the stored one. An explicit value beats an implied one. Ties go to
-    /// the later value, and then to a refusal. The result therefore does not depend on arrival order.
+    /// Returns whether a new consent value replaces the stored one. An explicit value beats an implied one. If both are
+    /// explicit or both are implied, the later one wins, and at equal times a refusal wins. The result therefore does
+    /// not depend on arrival order.
     static func consent(_ new: PortraitItem, replaces old: PortraitItem) -> Bool {
         func rank(_ item: PortraitItem) -> (Int, Int64, Int) {
             (item.value == PortraitItem.impliedConsent ? 0 : 1, item.time, item.value == 0 ? 1 : 0)
@@ -189,8 +191,8 @@ extension Engine {
         }
         guard hasRoomForItem() else { return }
         portraits.insert(click, at: next, of: ordinal)
-        // One extra day is kept, because the date can move backwards. The latest item always stays, because the `since`
-        // rule function needs it.
+        // Drop the counts of expired days. One extra day is kept, because the date can move backwards. The latest item
+        // always stays, because the `since` rule function needs it.
         let lastExpiredDay = day(at: now).day - Limits.actionDays - 1
         let expired = portraits.items(ordinal)[days].prefix { zone.day(of: $0.time) <= lastExpiredDay }
         portraits.remove(expired.indices, of: ordinal)
@@ -223,7 +225,8 @@ extension Engine {
 
     // MARK: Reading
 
-    /// Creates a view whose orders come from this engine. It must not outlive the engine or the zone.
+    /// Creates the view through which rules read portraits, with orders supplied by this engine. It must not outlive
+    /// the engine or `zone`.
     func makePortrait(zone: ZoneCalendar) -> Portrait {
         Portrait(zone: zone) { [unowned self] ordinal, orders in
             store.forEach(of: table.row(ordinal)) { entry in

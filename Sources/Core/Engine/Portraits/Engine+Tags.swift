@@ -1,6 +1,6 @@
-// Evaluates a customer's tags, and emits an effect (an output event) for each tag that they gain or lose. A tag is a
-// named rule, and a customer has it while the rule is true. The tags are stored as a bit mask in the customer's
-// portrait, which is their list of attributes and preferences.
+// Evaluates a customer's tags, and emits an output event for each tag that they gain or lose. A tag is a named rule,
+// and a customer has it while the rule is true. The tags are stored as a bit mask in the customer's portrait, which is
+// their list of attributes and preferences.
 import Model
 import Rules
 

@@ -1,24 +1,25 @@
-// Computes, one customer at a time, what would change if different rules took effect now: the customer's rung (segment)
-// on each ladder (segmentation), and their warnings.
+// Computes, one customer at a time, how their segments and warnings would change if different rules took effect now. A
+// segmentation is called a ladder, and its segments are called rungs.
 import Model
 import Rules
 
 extension CustomerReader {
     /// How one customer would change under the query's rules.
     package struct Change {
-        /// For each ladder, the string ids of the customer's rung before and after. -1 means no rung, or a rung that
-        /// the query's rules do not have.
+        /// For each ladder, the customer's rung before and after, as indexes into `Ruleset.texts`. -1 means no rung, or
+        /// a rung that the query's rules do not have.
         ///
         /// A downgrade counts as a change even if it would have to wait out a grace period. A downgrade that is already
         /// pending does not count.
         ///
-        /// `selected` is the rung that the rules alone select, without a margin, a hold or a grace period.
+        /// `selected` is the rung that the rules alone select, ignoring the ladder's settings that delay a downgrade
+        /// (`margin`, `hold` and `grace`).
         package var rungs: [(before: Int32, after: Int32, selected: Int32)]
         /// The number of warnings that would be raised or resolved.
         package var warnings: Int
         package var hasOrder = false
-        /// The number of warnings that would be raised without an event, because these are the first rules with a fit
-        /// (the model and statistics learned from the shop's customers).
+        /// The number of warnings that would be raised without an event, because the query's rules are the first to
+        /// have a fitted churn model or statistic.
         package var mutedWarnings = 0
     }
 
@@ -69,7 +70,8 @@ extension CustomerReader {
         for (index, warning) in rules.warnings.enumerated() {
             let isOpen = features.openWarnings & 1 << UInt32(index) != 0
             let holds = warning.compiled.holds(features, constants)
-            // A warning raised by backfill emits no resolution and starts no cooldown.
+            // A warning that was raised without an event, for example by backfill, emits no resolution and starts no
+            // cooldown.
             let emittedAt = warningEntries[index].flatMap { $0.flags.contains(.muted) ? nil : $0.time }
             let isCooldownOver = emittedAt.map { $0 + warning.source.cooldown <= timestamp } ?? true
             if isOpen && !holds && emittedAt != nil { change.warnings += 1 }

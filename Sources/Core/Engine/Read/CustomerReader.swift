@@ -1,11 +1,13 @@
-// Reads customers' state for queries: their orders, their warnings, and their rung (segment) on each ladder
-// (segmentation). A customer is addressed by ordinal, which is their index in the engine's table. A reader has its own
-// time, windows and scratch memory, so a query never changes the engine.
+// Reads customers' state for queries: their orders, their warnings and their segments. A segmentation is called a
+// ladder, and its segments are called rungs.
+//
+// A customer is addressed by ordinal, which is their index in the engine's table. A reader has its own time and scratch
+// memory, including the totals for time windows such as the last 90 days, so a query never changes the engine.
 import Model
 import Rules
 
-/// A read-only view of one engine. Use it only on the engine's thread, and never while a slice of records is being
-/// applied.
+/// A read-only view of one engine. Use it only on the engine's thread, and never while the engine is part-way through a
+/// group of records (see `Engine.finishSlice`).
 package final class CustomerReader {
     let engine: Engine
     package let query: Query
@@ -25,7 +27,7 @@ package final class CustomerReader {
     /// The most recent day that is outside the longest window of the query and its rules.
     private var lastDayBeforeWindows: Int64 = 0
     private let rungs: RungStringIDs
-    /// The mapping for customers who have not been re-evaluated under the current rules version yet.
+    /// The counterpart of `rungs` for customers who have not been re-evaluated under the current rules version yet.
     private let previousRungs: RungStringIDs?
     private let portraits: PortraitReader
     private let readsPortraits: Bool
@@ -84,8 +86,8 @@ package final class CustomerReader {
         engine.table.withID(ordinal, body)
     }
 
-    /// Computes one customer's features for the query's rules. The result points into the reader's memory, so it is
-    /// valid only until the next call, and while the reader exists.
+    /// Computes one customer's features, which are the values that the query's rules read. The result points into the
+    /// reader's memory, so it is valid only until the next call, and while the reader exists.
     package func features(_ ordinal: Int) -> Features {
         let row = engine.table.row(ordinal)
         var features = Features(
@@ -152,8 +154,8 @@ package final class CustomerReader {
         return (Int64(totals.count), Int64(totals.days), totals.net, totals.first, totals.last)
     }
 
-    /// Returns true if the longest window is missing some of the customer's orders because a limit rolled them up
-    /// early.
+    /// Returns true if the longest window is missing some of the customer's orders, because a size limit forced the
+    /// engine to reduce them to totals early.
     package func hasIncompleteWindow(_ ordinal: Int) -> Bool {
         rolledUp(of: ordinal).map { constants.zone.day(of: $0.last) > lastDayBeforeWindows } ?? false
     }
@@ -170,10 +172,10 @@ package final class CustomerReader {
         return endsAt
     }
 
-    /// Returns the rung that a ladder selects for a customer who is on `current`. This includes the margin, which
-    /// loosens the current rung's thresholds, and the hold, which delays a downgrade after an unpaid or refunded order.
-    /// `heldUntil` is the end of the hold, and is set only if the hold is preventing a downgrade. `features` must
-    /// belong to the same customer.
+    /// Returns the rung that a ladder selects for a customer who is on `current`, after applying the ladder's margin
+    /// and hold. The margin loosens the current rung's thresholds, and the hold delays a downgrade after an unpaid or
+    /// refunded order. `heldUntil` is the end of the hold, and is set only if the hold prevents or softens a downgrade.
+    /// `features` must belong to the same customer.
     package func placement(of ordinal: Int, on ladder: Int, from current: Int, _ features: Features) -> (
         placement: LadderCode.Placement, heldUntil: Int64?
     ) {
@@ -276,8 +278,8 @@ package final class CustomerReader {
         return raised
     }
 
-    /// Returns the names of the customer's open warnings that were raised by backfill. Such warnings emit no event when
-    /// they are raised or resolved.
+    /// Returns the names of the customer's open warnings that were raised without an event, for example by backfill.
+    /// Such warnings emit no event when they are resolved either.
     package func mutedWarnings(of ordinal: Int) -> [String] {
         var keys: [UInt64] = []
         engine.store.forEach(of: engine.table.row(ordinal)) { entry in
@@ -296,8 +298,8 @@ package final class CustomerReader {
         return raised
     }
 
-    /// Returns the customer's next deadline in ms, or nil if there is none. Until then, only an event can change their
-    /// rungs or warnings.
+    /// Returns the time in ms at which the customer's timer fires, or nil if they have none. Until then, only an event
+    /// can change their rungs or warnings.
     package func due(_ ordinal: Int) -> Int64? {
         let due = engine.table.row(ordinal).pointee.due
         return due == CustomerRow.never ? nil : due

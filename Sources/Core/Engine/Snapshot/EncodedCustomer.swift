@@ -38,9 +38,9 @@ struct EncodedCustomerHeader: BitwiseCopyable {
     enum Section: UInt16 {
         /// `RolledUpOrders.days`, if it differs from `estimatedDays`.
         case rolledUpDays = 1
-        /// The portrait items, if there are any.
+        /// The customer's attributes, tags, click counts and order dimensions, if there are any.
         case portrait
-        /// The `PlaybookState`, unless it is empty.
+        /// The customer's progress through automated campaigns (`PlaybookState`), unless it is empty.
         case playbooks
         /// The ids that were merged into the customer, if there are any.
         case formerIDs

@@ -1,6 +1,8 @@
 // Writes and restores snapshots of the engine's state. A snapshot is written incrementally, using copy-on-write, while
-// the state keeps changing. Customers are identified by ordinal, which is their index in the customer table. A sweep is
-// the re-evaluation of all customers after the rules have changed.
+// the state keeps changing. Customers are identified by ordinal, which is their index in the customer table.
+//
+// After the rules change, the engine re-evaluates all customers in a pass called a sweep. A snapshot may be taken
+// during a sweep, and then records its progress.
 import CXXHash
 import Model
 import Rules
@@ -39,7 +41,7 @@ extension Engine {
 
     // MARK: Writing
 
-    /// Begins a snapshot and writes its header. Never call it while a slice of records is being applied.
+    /// Begins a snapshot and writes its header. Never call it between `apply` and the following `finishSlice`.
     package func beginSnapshot(into buffer: ByteBuffer) {
         endSnapshot()
         var cursor = SnapshotCursor(count: table.count)
@@ -58,7 +60,7 @@ extension Engine {
         if !suspensions.isEmpty { buffer.appendSection(HeaderSection.suspensions) { suspensions.append(to: buffer) } }
     }
 
-    /// Appends the header without its sections. The header holds all state that does not belong to a single customer.
+    /// Appends the header without its sections. The header holds the state that does not belong to a single customer.
     func appendHeader(
         to buffer: ByteBuffer, customers: Int, fireCursor: Int = 0, sweepCursor: Int = 0, pruneCursor: Int = 0
     ) {
@@ -73,7 +75,7 @@ extension Engine {
         appendCursorAndRates(to: buffer, pruneCursor: pruneCursor)
     }
 
-    /// Appends the prune cursor and the exchange rates of the orders.
+    /// Appends the ordinal of the next customer to prune, and the exchange rates of the orders.
     private func appendCursorAndRates(to buffer: ByteBuffer, pruneCursor: Int) {
         buffer.append(UInt32(pruneCursor))
         buffer.append(UInt32(paidRates.count))
@@ -232,7 +234,8 @@ extension Engine {
                 hasSweep == 1 ? sweepClock <= clock : sweepCursor == 0 && sweepClock == 0
             else { throw Engine.headerOutOfRange }
             self.clock = hasClock == 1 ? clock : nil
-            // Advance the wheel before any customer is scheduled. Otherwise each of them would be scheduled twice.
+            // Advance the timing wheel before any customer is scheduled. Otherwise each of them would be scheduled
+            // twice.
             if hasClock == 1 { wheel.collect(upTo: clock, table.rows) }
             // Do not reserve memory for the customers yet, because a corrupt file may claim any number of them.
             restoring = RestoreState(expected: Int(count))
@@ -358,7 +361,7 @@ extension Engine {
         self.restoring = nil
     }
 
-    /// The bookkeeping for a restore in progress.
+    /// The bookkeeping for a restore in progress. A customer is "placed" once their row has been filled in.
     final class RestoreState {
         /// The number of customers according to the header.
         let expected: Int
@@ -385,9 +388,10 @@ extension Engine {
 
         deinit { placed.deallocate() }
 
-        /// Rows are allocated only below this ordinal. A snapshot starts with the customers who changed while it was
-        /// being written, and those can have any ordinal. The rest follow in order. The limit therefore runs ahead of
-        /// the number of customers placed so far, but by a bounded amount.
+        /// Rows are allocated only below this ordinal, so that a corrupt ordinal cannot cause a huge allocation. Most
+        /// customers appear in ordinal order, but those who changed while the snapshot was being written appear early,
+        /// and can have any ordinal. The limit therefore runs ahead of the number of customers placed so far, but by a
+        /// bounded amount.
         var ordinalLimit: Int { isComplete ? expected : placed.count * 16 + 1 << 18 }
 
         /// True once enough customers have been placed to justify allocating an index for the expected number.

@@ -3,8 +3,9 @@
 // "pending" if it arrived before its order.
 import Model
 
-/// Half of a refund's amount is stored in the low bits of the event key, and half in the low bits of the order key. The
-/// remaining bits are still enough to tell an order's refunds apart, and likewise a customer's orders
+/// An `appliedEvent` entry holds two hashes, the event key and the order key, and has no room for an amount. The amount
+/// therefore overwrites part of each: its low 24 bits go into the event key, and its high 23 bits into the order key.
+/// The remaining bits of the keys are still enough to tell an order's refunds apart, and likewise a customer's orders
 /// (docs/development/decisions/0028).
 extension Entry {
     private static let eventBits: UInt64 = 24
@@ -59,8 +60,8 @@ extension Entry {
         isRefund && (key ^ event) >> Entry.eventBits == 0 && orderTag == Entry.tag(ofOrder: order)
     }
 
-    /// A hash that distinguishes this pending refund from the order's other pending refunds. Refunds with the same hash
-    /// deduct the same amount.
+    /// For a `pendingRefund` entry, a hash that distinguishes it from the order's other pending refunds. Refunds with
+    /// the same hash deduct the same amount.
     var pendingID: Int64 {
         let hash = Engine.mix(UInt64(bitPattern: value) ^ (flags.contains(.voided) ? .max : 0))
         return Int64(hash >> (64 - Entry.eventBits - Entry.orderBits))

@@ -1,5 +1,6 @@
-// Counts the customers on each rung (segment) of each ladder (segmentation), and the customers who have a timer set.
-// The counts are updated whenever the rules are evaluated, so reading them does not require a scan.
+// Counts the customers in each segment, and the customers who have a timer set. A segmentation is called a ladder, and
+// its segments are called rungs. The counts are updated whenever the rules are evaluated, so reading them does not
+// require a scan.
 import Model
 import Rules
 

@@ -27,10 +27,11 @@ struct CustomerRow: BitwiseCopyable {
     var version: UInt8
     var contents: Contents
     private var packedLastEvent: PackedTimestamp
-    /// True if in-order clicks cannot affect this customer's decisions until `due` (see
+    /// True if clicks that arrive in time order cannot change the result of any rule for this customer until `due` (see
     /// `Engine.countClickWithoutDeciding`).
     var ignoresClicks: Bool
-    /// The epoch that the times of packed entries are relative to (see PackedEntry). Valid if the entries are packed.
+    /// Identifies the base time that the times of packed entries are relative to (see PackedEntry). Valid if the
+    /// entries are packed.
     var entryEpoch: UInt8
     /// The block that holds the entries, or a marker that they are in the store's scratch buffer (see EntryStore). It
     /// is valid if `entryCount` > 0, or between `EntryStore.open` and `close`.

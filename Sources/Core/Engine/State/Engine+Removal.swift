@@ -9,7 +9,8 @@ extension Engine {
     func removeCustomer(_ ordinal: Int) {
         let (row, last) = (table.row(ordinal), table.count - 1)
         // The last customer is about to move, so preserve them for any snapshot in progress and bring them up to date.
-        // A sweep (the re-evaluation of all customers after a rules change) may already have passed their new ordinal.
+        // If all customers are being re-evaluated under new rules, that pass may already be beyond their new ordinal
+        // and would miss them.
         preserveForSnapshot(last)
         catchUpVersion(last, table.row(last))
 

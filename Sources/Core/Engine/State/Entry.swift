@@ -64,8 +64,8 @@ struct Entry: BitwiseCopyable {
         static let muted = Flags(rawValue: 2 << firstWarningFlag)
         /// Set on a downgrade that was triggered by a new rules version.
         static let causedByVersion = Flags(rawValue: 1 << firstWarningFlag)
-        /// Set on a downgrade that was triggered by the first fit. Any resulting warnings are raised without emitting
-        /// events. A fit is the churn model and statistics learned from the shop's data.
+        /// Set on a downgrade that was triggered when the rules first gained a fitted churn model or statistic. Any
+        /// resulting warnings are raised without emitting events.
         static let causedByFirstFit = Flags(rawValue: 4 << firstWarningFlag)
     }
 
@@ -177,7 +177,7 @@ struct Entry: BitwiseCopyable {
 
     @inline(__always) var utcDay: Int64 { CivilTime.floorDivide(time, CivilTime.millisecondsPerDay) }
 
-    /// The UTC day on which an order was last read or was placed, whichever is later.
+    /// The UTC day on which an order's latest record was consumed, or on which the order was placed if that is later.
     var readDay: Int64 { utcDay + readDelayDays }
 
     /// Changes the time at which an order was placed, without changing `readDay`.
@@ -195,7 +195,8 @@ struct Entry: BitwiseCopyable {
     /// True for an entry that expires based on its own date: an order or a pending refund.
     @inline(__always) var isOrderOrPendingRefund: Bool { kind == .order || kind == .pendingRefund }
 
-    /// True for an entry that the rules created. Such entries are few, so no limit applies to storing them.
+    /// True for a warning, a delayed downgrade, or the unpaid order that is stored like one. A customer has few such
+    /// entries, so they do not count towards the limit on entries.
     var isWarningOrDowngrade: Bool { kind == .warning || kind == .downgrade }
 
     /// True for an entry that expires together with its order.

@@ -149,7 +149,8 @@ struct EntryStore {
     }
 
     /// Calls `body` with the customer's entries in their snapshot encoding, regardless of how they are stored in
-    /// memory. The entries are packed if possible, in which case `body` also receives their epoch.
+    /// memory. The entries are packed if possible, in which case `body` also receives their epoch, the base time that
+    /// packed entries are relative to.
     func withStoredEntries(
         of row: UnsafeMutablePointer<CustomerRow>, _ body: (_ entries: UnsafeRawBufferPointer, _ epoch: UInt8?) -> Void
     ) {
@@ -255,7 +256,7 @@ struct EntryStore {
         rebuildTags(of: row)
     }
 
-    /// Writes the tags of all entries to the customer's summary, if there is one.
+    /// Writes the tags (shortened keys) of all entries to the customer's summary, if there is one.
     private func rebuildTags(of row: UnsafeMutablePointer<CustomerRow>) {
         guard let summary = summary(of: row) else { return }
         for (index, entry) in entries(of: row).enumerated() { summary.setTag(index, key: entry.key) }
@@ -325,7 +326,7 @@ struct EntryStore {
         canPack(entries.count) ? PackedEntry.epoch(of: entries) : nil
     }
 
-    /// Allocates a block. Only its summary, if it has one, is cleared.
+    /// Allocates a block. Its memory is not initialised, except that its summary, if it has one, is cleared.
     mutating func allocate(sizeClass: Int) -> UInt32 {
         let block = takeBlock(sizeClass: sizeClass)
         if sizeClass >= EntryStore.summarizedSizeClass { summary(block, sizeClass: sizeClass).clear() }

@@ -45,7 +45,7 @@ struct OrderSums: BitwiseCopyable {
 /// Invalidated sums are recomputed from the entries. This happens at most once a day if the only changes are new and
 /// expiring orders.
 struct OrderSummary {
-    /// The size of the summary, excluding the per-entry tags.
+    /// The size of the summary, excluding `tags`.
     static let bytes = MemoryLayout<Header>.stride + Limits.windows * MemoryLayout<Window>.stride
 
     private struct Header: BitwiseCopyable {
@@ -67,7 +67,8 @@ struct OrderSummary {
 
     private let header: UnsafeMutablePointer<Header>
     private let windows: UnsafeMutablePointer<Window>
-    /// The top 16 bits of each entry's key, by entry index. They let a lookup skip entries without reading them.
+    /// The tag of each entry, which is the top 16 bits of its key, by entry index. Tags let a lookup skip entries
+    /// without reading them.
     private let tags: UnsafeMutableRawPointer
     static let tagBytes = MemoryLayout<UInt16>.size
     /// Tags are loaded eight at a time even when fewer are left, so the last tag must be followed by padding.
@@ -158,8 +159,9 @@ struct OrderSummary {
         let latestDay = header.pointee.sums.count == 0 ? .min : Int64(header.pointee.sums.lastDay)
         guard header.pointee.sums.add(order, net: net) else { return }
         let (day, today) = (order.day, Int64(header.pointee.day))
-        // It would take a scan to find out whether an earlier day already has an order. The same goes for the day after
-        // `latestDay`, because the clocks may have been set back across midnight.
+        // If this order is on a day before `latestDay`, only a scan could show whether that day already has an order,
+        // so the count of days becomes unknown. The same goes for the day directly after `latestDay`, because the
+        // clocks may have been set back across midnight.
         if let days = purchaseDays, day != latestDay { purchaseDays = day > latestDay + 1 ? days + 1 : nil }
         for window in lengths.indices where day > today - Int64(lengths[window]) {
             windows[window].orders += 1

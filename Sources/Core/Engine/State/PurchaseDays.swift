@@ -59,9 +59,9 @@ extension Engine {
     /// that still has a retained order is left out. It is counted when the last of its orders is rolled up.
     ///
     /// Earlier releases did not count these days, so restoring one of their snapshots yields only an estimate.
-    /// Replaying their batches must yield the same state. A state that they may have written therefore keeps using the
-    /// estimate until its rules have a scorer. The scorer computes predictions and scores, and did not exist in those
-    /// releases.
+    /// Replaying the journal must yield the same state as restoring such a snapshot. A state that those releases may
+    /// have written therefore keeps using the estimate until its rules have a scorer. The scorer computes predictions
+    /// and scores, and did not exist in those releases, so exact counting can safely begin then.
     func countRolledUpDays(_ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>) {
         let rolledUp = table.rolledUpOrders(ordinal)
         if predatesPurchaseDays && scorer == nil {

@@ -12,14 +12,15 @@ package enum StateSize {
     package static let customer = 144
     /// Ids up to this length are stored in the row. A longer id is charged at its full length.
     package static let shortID = 16
-    /// The bytes per entry slot: an unpacked entry (24) and one byte in a summary. Packed entries take less, and blocks
-    /// of unpacked entries take up to 25% more.
+    /// The bytes per entry slot: an unpacked entry (24) and one byte towards the `OrderSummary` that large blocks have.
+    /// Packed entries take less, and blocks of unpacked entries take up to 25% more.
     package static let slot = 25
-    /// Refunds and updates of known orders may exceed the budget by `budget / refundOverrunDivisor`. No other event
-    /// may.
+    /// Refunds and updates of known orders may exceed the budget by `budget / refundOverrunDivisor`. Purchases, clicks
+    /// and new orders may not exceed it at all.
     static let refundOverrunDivisor = 8
     /// An upper bound on the bytes that one event can add. While at least this much is free, the exact check is
-    /// skipped. The factor of 2 allows for one attached entry per order.
+    /// skipped. The factor of 2 allows for the foreign-currency entry that each order may have in addition to the limit
+    /// on entries.
     static let maxGrowthPerEvent = 2 * slot * Limits.entriesPerCustomer + customer + Limits.customerIDBytes
     /// The state is low on space when less than `budget / lowSpaceDivisor` is free. Orders outside the rules' time
     /// windows are then rolled up (reduced to totals), so they are all gone before the budget is used up.
@@ -50,8 +51,8 @@ package enum StateSize {
 }
 
 extension Engine {
-    /// True if orders are kept only while a window needs them. Retaining orders for longer must never cause the budget
-    /// to refuse an event.
+    /// True if so little of the budget is left that orders are kept only while a rule's time window needs them. This
+    /// ensures that no event is refused merely because older orders take up space.
     @inline(__always)
     var isLowOnSpace: Bool {
         guard let budget = limits.bytes else { return false }

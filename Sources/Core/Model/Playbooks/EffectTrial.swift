@@ -1,10 +1,11 @@
-// The extra data carried by playbook and campaign feedback effects. An effect is an encoded engine decision. A playbook
-// is an automated campaign. A trial is one customer's entry into a playbook, and an arm is the action variant assigned
-// to that customer.
+// The extra data that the engine's encoded decisions (see Effect.swift) carry if they concern a campaign. An automated
+// campaign is called a playbook. When a customer enters one, they are assigned to an arm, which is a variant of its
+// action, and that entry is called a trial.
 //
-// In such an effect, `name` is the playbook or the campaign, and `to` is the arm, which may be empty. `from` is the
-// reason for a skip or a withdrawal, or the kind of feedback. `raisedAt` is when the customer entered the playbook. For
-// a skip it is when the trigger fired, and for feedback it is when the feedback occurred.
+// These decisions use the common fields of `Effect` as follows. `name` is the playbook or the campaign, and `to` is the
+// arm, which may be empty. `from` is the reason for a skip or a withdrawal, or the kind of feedback. `raisedAt` is when
+// the customer entered the playbook. For a skip it is when the trigger fired, and for feedback it is when the feedback
+// occurred.
 
 /// Why a customer does not enter a playbook, or why their action is withdrawn, in order of precedence.
 package enum PlaybookReason: String, Sendable, CaseIterable {
@@ -25,7 +26,7 @@ public struct EffectTrial {
     public var triggeredAt: Int64
     /// The customer's lifetime spend after refunds, in minor units.
     public var spendTotal: Int64
-    /// The customer's rung (segment) on the first ladder (segmentation). It is empty if there is none.
+    /// The customer's segment in the first configured segmentation. It is empty if there is none.
     public var rung: UnsafeRawBufferPointer
     /// The most frequent value of an order dimension in the customer's orders, such as their favourite category. It is
     /// set only for a due action, and is empty if there is no such value.

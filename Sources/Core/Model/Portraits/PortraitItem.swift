@@ -1,7 +1,8 @@
 // The stored form of a portrait, which is a customer's profile: their attributes, tags, click counts and order details
-// such as categories. Each customer has one sorted array of fixed-size items. Strings are stored once per shard, and
-// items refer to them by a numeric code. A shard is the state of one partition. A field is the index of a name in
-// `PortraitSchema`.
+// such as categories. Each customer has one sorted array of fixed-size items.
+//
+// An item names its attribute, action or dimension by `field`, which is an index into the lists in `PortraitSchema`. It
+// refers to a string by a numeric code, which is an index into a table that all customers of a partition share.
 
 package struct PortraitItem: BitwiseCopyable, Sendable {
     /// Items are sorted by kind first.
@@ -91,7 +92,7 @@ extension UnsafeBufferPointer<PortraitItem> {
     }
 }
 
-/// A string referenced by a shard's portrait items. Its code is its index in the shard's string table.
+/// One string in the table that portrait items refer to. Its code is its index in that table.
 package struct PortraitText: BitwiseCopyable {
     package var start: UnsafeRawPointer?
     /// The number of items that refer to this string.

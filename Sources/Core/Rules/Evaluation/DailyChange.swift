@@ -1,15 +1,17 @@
-// Timers for the features that change from one day to the next: predictions, the recency score, and today's date.
+// Computes when to set a timer for a comparison whose value changes from one day to the next, such as a prediction or
+// the recency score. Values that rules read are called features.
 import Model
 
 extension RuleCode {
-    /// Evaluates a comparison that reads a `.daily` feature, and returns a lower bound on when the result will change.
+    /// Evaluates a comparison that reads a feature whose `TimeBehaviour` is `.daily`, and returns a lower bound on when
+    /// the result will change.
     ///
     /// Such a feature is monotonic in recency, and so is the difference between the two sides. Bisection therefore
     /// finds the first day on which the sign of that difference changes.
     ///
-    /// Most customers order again before that day. The search therefore has a limited lookahead, which grows with the
-    /// recency. If a single evaluation shows no change within the lookahead, a timer resumes the search from that
-    /// point.
+    /// Most customers order again before that day. The search therefore looks only a limited number of days ahead, and
+    /// that number grows with the recency. It first evaluates the last of those days. If the sign is still the same
+    /// then, it returns the start of the following day, and the search continues when that timer fires.
     @inline(never)
     func evaluateDailyComparison(_ comparison: UnsafePointer<Node>, _ features: Features, _ constants: RuleConstants)
         -> (holds: Bool, until: Int64)

@@ -110,9 +110,9 @@ package struct WarningCode: BitwiseCopyable, @unchecked Sendable {
     package let key: UInt64
     /// The cooldown in ms, counted from the time the warning was raised.
     package let cooldown: Int64
-    /// True if the rule depends on the fit, either directly or through a ladder. The fit is the learned model and
-    /// statistics. Such a warning is raised at most once between two orders. If the very first fit raises it, no event
-    /// is emitted.
+    /// True if the rule depends on the fitted churn model or statistics, either directly or through a ladder. Such a
+    /// warning is raised at most once between two orders. If it is raised as soon as the first fitted values arrive, no
+    /// event is emitted.
     package let readsFit: Bool
     /// True if the warning is raised at most once between two orders.
     package let isOncePerSilence: Bool

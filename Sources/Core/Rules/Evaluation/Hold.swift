@@ -1,5 +1,7 @@
-// Holds back warnings and downgrades for a customer whose recent order does not count because it is unpaid or was
-// refunded (docs/rules.md, "Hold"). A downgrade is a move to a worse rung (segment) of a ladder (segmentation).
+// Delays warnings and downgrades for a customer whose recent order does not count because it is unpaid or was refunded.
+// This delay is called a hold (docs/rules.md, "Hold").
+//
+// A downgrade is a move to a worse segment. A segmentation is called a ladder, and its segments are called rungs.
 import Model
 
 /// The times of a customer's latest unpaid and refunded orders, in ms. Only orders that were placed after the last

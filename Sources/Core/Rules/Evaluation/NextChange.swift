@@ -102,8 +102,8 @@ extension RuleCode {
         if let value = comparedInteger(of: node, features) { result.holds = integerHolds(node, value) }
         switch node.pointee.clickEffect {
         case .resets:
-            // While the value is below its threshold, a reset to 0 only postpones the change, so the existing timer is
-            // still valid.
+            // A click resets this feature to 0, as with `idle`. While the value is below its threshold, that only
+            // postpones the change, so the existing timer is still valid.
             if node.pointee.comparison.impliesLeftIsNotGreater(if: result.holds) { result.dependsOnClicks = false }
         case .unaffected, .raises, .raisesIfInOrder: break
         }
