@@ -47,7 +47,7 @@ package final class Query: Sendable {
                 })
         }
 
-        /// Returns the customer's value, or nil if it is absent or out of range.
+        /// Returns the customer's value, or nil if it is undefined for this customer or out of range.
         package func measure(_ features: Features, _ constants: RuleConstants) -> Int64? {
             let code = rule.code
             if unit == .text { return rungIndexes[code.stringID(code.root, features)] }
@@ -56,7 +56,8 @@ package final class Query: Sendable {
     }
 
     package let source: Source
-    /// The ruleset that the query was compiled against. The query's windows start with the ruleset's windows.
+    /// The ruleset that the query was compiled against. The query's list of time windows starts with the ruleset's, so
+    /// a window has the same index in both.
     package let rules: Ruleset
     private let condition: CompiledRule?
     package let order: Value?
@@ -105,12 +106,13 @@ package final class Query: Sendable {
         }
     }
 
-    /// True if the filter, the order or the sum reads the churn model, a score or a statistic.
+    /// True if the filter, the sort order or the sum reads the churn model, a score or a statistic.
     package var readsFit: Bool { reads.contains(where: \.mayUseFit) }
 
     package var readsModel: Bool { reads.contains(where: \.model) }
 
-    /// True if the query or any rule in its ruleset reads the customer's portrait.
+    /// True if the query or any rule in its ruleset reads the customer's portrait (their attributes, tags, clicks by
+    /// action and order details).
     package var readsPortraits: Bool {
         rules.readsPortraits || (reads + values.map(\.rule.reads)).contains(where: \.portrait)
     }

@@ -31,8 +31,8 @@ package struct WarningSource: Sendable, Equatable {
     }
 }
 
-/// Why a ruleset is invalid. Each integer is the index of the offending ladder, rung, warning, tag or playbook
-/// definition.
+/// The reason that a ruleset is invalid. Each integer is the index of the offending ladder, rung, warning, tag or
+/// playbook definition.
 package enum RulesetProblem: Error, Equatable, Sendable {
     case rung(ladder: Int, rung: Int, RuleProblem)
     case warning(Int, RuleProblem)
@@ -83,7 +83,7 @@ package final class Warning: Sendable {
     }
 }
 
-/// All compiled ladders and warnings. It is immutable after `init`, so the worker and the committer can share it.
+/// All compiled ladders, warnings, tags and playbooks. It is immutable after `init`, so threads can share it.
 package final class Ruleset: Sendable {
     package let ladders: [Ladder]
     package let warnings: [Warning]
@@ -131,7 +131,8 @@ package final class Ruleset: Sendable {
     /// The longest window that can be computed from the retained orders, in days.
     package var retentionDays: Int { max(longestWindow, Limits.orderRetentionDays) }
 
-    /// The length of each window in days, by window index. The state and the effects list windows in this order.
+    /// The length of each window in days, by window index. The customer state and the engine's output list windows in
+    /// this order.
     package var windows: [Int] { shared.windows }
     package var zone: ZoneTable { shared.zone }
 
@@ -222,8 +223,8 @@ package final class Ruleset: Sendable {
         "typical_gap", "activity", "activity_trend", "true", "false",
     ]
 
-    /// Returns whether a ladder has this name. A customer's row has a field for each ladder, so a built-in field added
-    /// by a later release must be omitted if a ladder already uses its name.
+    /// Returns whether a ladder has this name. A row of customer data has a field for each ladder, so a built-in field
+    /// added by a later release must be omitted if a ladder already uses its name.
     package func hasLadder(named name: String) -> Bool { ladders.contains { $0.source.name == name } }
 
     /// Returns one problem for each invalid rule, in definition order.

@@ -31,8 +31,8 @@ extension Importer {
         }
     }
 
-    /// Links addresses to accounts in chronological order, as the daemon's mapping stage, the intake, would if the
-    /// orders arrived live. Call this after the shop's id prefixes have been added.
+    /// Links addresses to accounts in chronological order, as the daemon would if the orders arrived through Kafka.
+    /// Call this after the shop's id prefixes have been added.
     func linkGuests() {
         if links.addresses.isEmpty { return }
         for order in (finalOrders.orders + finalOrders.cancellations).sorted(by: { $0.time < $1.time }) {
@@ -70,8 +70,8 @@ extension Importer {
 
     // MARK: Sending
 
-    /// Applies the merges and erasures that rfmd has already carried out. Call this before the files are compared with
-    /// the records in Kafka.
+    /// Applies the customer merges and erasures that the daemon has already carried out. Call this before the files are
+    /// compared with the records in Kafka.
     package func use(_ aliases: AliasTable, _ erased: ErasedList) {
         links.use(erased)
         // Mark the orders before the links are recomputed. The files' own links still apply at this point, so the

@@ -56,7 +56,7 @@ struct ParsedTable {
     var isExportTimeKnown = true
     /// The UTC offset of the file's time zone at `exportTime`, in ms.
     var utcOffset: Int64
-    /// The number of continuation rows whose amount equals their own price times quantity.
+    /// The number of `continuationRows` whose amount equals their own price times quantity.
     var lineTotalRows: Int
     /// The number of rows that follow the first row of their order.
     var continuationRows: Int
@@ -145,7 +145,8 @@ package final class Importer {
         let buyers = Set(finalOrders.orders.map { ledger.orders[Int($0.ledgerIndex)].customer })
         selectCancellations { buyers.contains(self.ledger.orders[Int($0.ledgerIndex)].customer) }
         refusals.attempt(about: .currency, refuseWithoutCurrency)
-        // Stop if anything had to be guessed, because the remaining checks would report false errors.
+        // Stop if there has been a refusal. The import has continued with guessed values since then, so the remaining
+        // checks would report false errors.
         try refusals.throwIfAny()
         try refuseUnreadableRows()
         try refuseIfMostlyRefunds()
@@ -340,8 +341,8 @@ package final class Importer {
         return tables.firstIndex { $0.table.file == table.file && $0.table.sheet == table.sheet } ?? tables.count
     }
 
-    /// Returns when the file was exported. The time comes from `--exported`, or else from the file's name or titles.
-    /// The fallback is the latest time in any row.
+    /// Returns the time at which the file was exported. The time comes from `--exported`, or else from the file's name
+    /// or titles. The fallback is the latest time in any row.
     private func exportTime(
         of table: Table, _ latestRowTime: Int64, _ zone: ZoneTable, _ order: DateOrder?
     ) -> (time: Int64, isKnown: Bool) {

@@ -1,5 +1,6 @@
 // Evaluates rule comparisons whose numbers may overflow Int128, and computes when their results change. These "wide"
-// comparisons use arbitrary-precision numbers (WideExact.swift), which are stored as 64-bit limbs.
+// comparisons use arbitrary-precision numbers (WideExact.swift), which are stored as 64-bit limbs in a temporary block
+// of memory, the arena. A value is "absent" if it is undefined, as after a division by zero.
 //
 // The type checker marks such comparisons by setting `Node.wideLimbs`. No other comparison uses wide numbers.
 
@@ -15,7 +16,8 @@ extension RuleCode {
         }
     }
 
-    /// Evaluates an exact subexpression within a decaying comparison, and converts the result to Double.
+    /// Evaluates a subexpression exactly, and converts the result to Double. It is used in comparisons that are
+    /// computed in floating point because they read a decaying value, such as `activity`.
     func double(ofExact nodeIndex: Int, _ features: Features) -> Double {
         let node = pointer(nodeIndex)
         if node.pointee.wideLimbs == 0 { return exact(nodeIndex, features).double }
@@ -59,8 +61,8 @@ extension RuleCode {
         }
     }
 
-    /// Returns the time at which the result of a wide comparison next changes. It solves for the time-varying feature
-    /// by undoing each operation, from the outermost inwards.
+    /// Returns the time at which the result of a wide comparison next changes. It solves the comparison for the one
+    /// value that changes with time, such as `recency`, by undoing each operation, from the outermost inwards.
     func wideCrossing(
         _ comparison: UnsafePointer<Node>, _ features: Features, _ constants: RuleConstants
     ) -> Int64 {
@@ -77,8 +79,8 @@ extension RuleCode {
                 }
                 let inLeft = nodes[Int(node.left)].timeVaryingNode >= 0
                 let other = wideExact(Int(inLeft ? node.right : node.left), features, &arena)
-                // There is no crossing if an operand is absent, because the comparison is then always false. Nor is
-                // there one if a factor is 0, because time then has no effect.
+                // The result never changes if an operand is absent, because the comparison is then always false. Nor
+                // does it change if a factor is 0, because time then has no effect.
                 if other.isAbsent { return .max }
                 switch node.kind {
                 case .add: target = .sum(target, -other, &arena)

@@ -45,8 +45,8 @@ package enum Exponential {
             m /= 2
             exponent += 1
         }
-        // ln m = 2 artanh((m-1)/(m+1)), |s| <= 0.1716, so s^25/25 is below 1e-20. The terms are added in pairs (Estrin's
-        // scheme), so that the processor can work on several at once.
+        // ln m = 2 artanh((m-1)/(m+1)), |s| <= 0.1716, so s^25/25 is below 1e-20. The terms are added in pairs
+        // (Estrin's scheme), so that the processor can work on several at once.
         let s = (m - 1) / (m + 1)
         let square = s * s
         let (fourth, eighth) = (square * square, (square * square) * (square * square))

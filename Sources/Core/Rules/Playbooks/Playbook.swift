@@ -64,9 +64,9 @@ package final class Playbook: Sendable {
         customer.refused & consents == 0 && (!policy.requiresConsent || customer.granted & consents != 0)
     }
 
-    /// Returns the customer's first entry time that is at or after `earliest` and outside the quiet hours. Each
-    /// customer has a fixed offset into the hour, so a state rebuild computes the same entry time even though its clock
-    /// differs slightly.
+    /// Returns the first time at which the customer can enter the playbook, at or after `earliest` and outside the
+    /// quiet hours. A customer enters only at a fixed offset into the hour, which is derived from their id. A rebuild
+    /// of the state therefore computes the same entry time, even though its clock differs slightly.
     package func entryTime(of customer: UnsafeRawBufferPointer, from earliest: Int64, in zone: ZoneTable) -> Int64 {
         let hour: Int64 = 3_600_000
         let offset =

@@ -1,4 +1,5 @@
-// Parses the filter in an expression such as `orders(90d, category == "shoes" && hour >= 22)`, and the lists after `in`.
+// Parses the filter in an expression such as `orders(90d, category == "shoes" && hour >= 22)`, and the lists after
+// `in`. A dimension is a property of an order that the configuration declares, such as `category` or `coupon`.
 import Model
 
 extension Parser {

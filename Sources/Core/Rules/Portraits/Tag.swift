@@ -13,7 +13,7 @@ package struct Tag: Sendable {
     package let compiled: CompiledRule
 }
 
-/// A tag in raw memory. It is valid for the lifetime of its rule.
+/// A tag's compiled rule in raw memory, for fast evaluation. It is valid for the lifetime of the `CompiledRule`.
 package struct TagCode: BitwiseCopyable, @unchecked Sendable {
     package let rule: RuleCode
     /// Bit n is set if the rule refers to the nth ladder (segmentation).

@@ -1,4 +1,6 @@
-// The settings for converting recency, frequency and monetary value to scores from 1 to 5.
+// The settings for converting recency, frequency and monetary value to scores from 1 to 5. Four cut points divide each
+// of these three dimensions into five scores. The cut points are either configured or taken from the fit, which holds
+// the statistics learned from the shop's customers.
 
 package struct ScoreSettings: Sendable, Equatable {
     package struct Dimension: Sendable, Equatable {

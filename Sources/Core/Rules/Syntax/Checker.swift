@@ -1,6 +1,9 @@
 // The type checker of the rule language. It works out each syntax node's type, its size in bits and whether it changes
-// with time. An invalid rule is rejected with a byte offset and a reason. A feature is a per-customer value that rules
-// read, such as `recency`.
+// with time. An invalid rule is rejected with a byte offset and a reason.
+//
+// A feature is a per-customer value that rules read, such as `recency`. Some features change with time alone, and rfmd
+// sets a timer for the moment at which a comparison's result will change. It must be able to compute that moment, so a
+// comparison may normally contain only one such feature.
 import Model
 
 /// Values of up to this many bits are computed in Int128, which leaves one bit for the sign and one for the carry of a
@@ -257,7 +260,8 @@ extension Parser {
         max(node.numeratorBits, node.denominatorBits) <= maxNarrowBits
     }
 
-    /// Returns a limb count that is large enough to evaluate `top`, or to solve it for its time-varying feature.
+    /// Returns a number of 64-bit words (limbs) that is large enough to evaluate `top`, or to solve it for its
+    /// time-varying feature.
     ///
     /// For each operand, take the longer of its numerator and denominator. No intermediate integer is longer than the
     /// total of those lengths plus one bit for each sum, and no operation allocates more than four such integers.
@@ -369,8 +373,8 @@ extension Parser {
         return isOnLeft ? (moved, right) : (left, moved)
     }
 
-    /// Returns the approximate value of an expression, or nil if it reads a feature. If the value is absent, the result
-    /// is meaningless.
+    /// Returns the approximate value of an expression, or nil if it reads a feature. If the value is undefined, as
+    /// after a division by zero, the result is meaningless.
     private func constantValue(of node: Node) -> Double? {
         if node.kind == .constant { return Double(node.constant.numerator) / Double(node.constant.denominator) }
         guard node.left >= 0, let left = constantValue(of: nodes[Int(node.left)]) else { return nil }

@@ -4,8 +4,9 @@ import Model
 /// A value that rfmd computes for each customer and that rules refer to by name (docs/rules.md).
 ///
 /// Every switch over this enum is exhaustive on purpose. A new case does not compile until it has a descriptor (below),
-/// a value (CompiledRule.swift) and a timer (NextChange.swift). Do not add `default:` to those switches: a feature that
-/// changes with time would then get no timer, and its rules would silently stop firing for inactive customers.
+/// a value (CompiledRule.swift) and a timer (NextChange.swift). A timer makes rfmd evaluate a rule again when a value
+/// changes without an event. Do not add `default:` to those switches: a feature that changes with time would then get
+/// no timer, and its rules would silently stop firing for inactive customers.
 package enum Feature: UInt8, Sendable, CaseIterable {
     case orders, spend, averageOrder
     case ordersTotal, spendTotal

@@ -1,5 +1,5 @@
 // The nodes of a rule's syntax tree. The parser creates them, the checker annotates them and `CompiledRule` evaluates
-// them.
+// them. A feature is a per-customer value that a rule reads, such as `recency` or `orders(90d)`.
 
 /// The type of an expression in a rule.
 package enum ValueType: UInt8, BitwiseCopyable, Sendable {
@@ -92,8 +92,8 @@ package struct Node: Sendable {
     var clickEffect: FeatureDescriptor.ClickEffect = .unaffected
     /// True if the feature's `TimeBehaviour` is `.daily`. Also copied from the descriptor.
     var changesDaily = false
-    /// The meaning depends on the node. For a feature, this is the index of its window or half-life. For a ladder or
-    /// `warned`, it is the index of the ladder or warning. For a string constant, it is an index into
+    /// The meaning depends on the node. For a feature, this is the index of its window, half-life or click action. For
+    /// a ladder or `warned`, it is the index of the ladder or warning. For a string constant, it is an index into
     /// `RuleScope.texts`. For `today`, it is 1 if the date has no year.
     var index: Int32 = 0
     var constant = Exact.absent

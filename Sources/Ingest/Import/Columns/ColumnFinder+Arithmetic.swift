@@ -1,5 +1,6 @@
-// Checks the amount column, which was chosen by name, against the other numbers in its rows. The column may turn out to
-// be a unit price, a quantity, or only part of the total.
+// Checks the amount column of an imported table, which was chosen by its name, against the other numbers in its rows.
+// The column may turn out to be a unit price, a quantity, or only part of the total. If the numbers leave this unclear,
+// the import refuses the table and asks the user.
 import Codec
 
 extension ColumnFinder {
@@ -52,7 +53,8 @@ extension ColumnFinder {
         }
     }
 
-    /// Checks whether the real total is in a column whose name is not recognised.
+    /// Switches the amount to a column with an unrecognised name if the arithmetic shows that it holds the real total.
+    /// Refuses the table if such a column merely looks more like money than the chosen one.
     private func checkForUnrecognisedTotal(_ columns: inout Columns) throws(Refusal) {
         let amount = columns.amounts[0]
         let unknown = unknownColumns(given: columns).filter {
@@ -183,7 +185,7 @@ extension ColumnFinder {
         var hasAdjustments = false
     }
 
-    /// Returns the candidate formulas for a total. The first one is the `base` column unchanged.
+    /// Returns the candidate formulas for a total. The first formula is the `base` column unchanged.
     private func formulas(startingFrom base: Int) -> [Formula] {
         let parsed = table.parsed
         var formulas = [Formula(sums: parsed.numbers(base), summary: "'\(names[base].text)'")]

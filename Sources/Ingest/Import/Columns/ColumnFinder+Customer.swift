@@ -1,11 +1,13 @@
-// Finds the columns that identify the customer.
+// Finds the columns of an imported table that identify the customer. Each column gets a score from its header and its
+// values, and the highest score wins. A guest is a buyer who has no id, and is identified by their personal name.
 
 extension ColumnFinder {
     func customers() -> [Int] {
         if let chosen = userColumn(for: .buyer) { return [chosen] }
         let scores = customerScores
         guard var first = bestColumn({ scores[$0] }) else { return [] }
-        // Prefer an unambiguous name, unless both columns group the rows identically.
+        // Among columns with the same score, prefer one whose header clearly means the buyer, unless both columns group
+        // the rows identically.
         if isVague(first),
             let unambiguous = names.indices.first(where: { scores[$0] == scores[first] && !isVague($0) }),
             !isDetermined(unambiguous, by: first) || !isDetermined(first, by: unambiguous)
@@ -18,7 +20,8 @@ extension ColumnFinder {
         return scores[first] < ColumnFinder.lowestIDScore ? [first] : [first] + others
     }
 
-    /// Finds the guest name columns in a table that identifies all other customers by id.
+    /// Finds the columns that hold a guest's name, in a table that identifies all other customers by id. Also collects
+    /// all columns that describe the buyer in `buyerColumns`.
     func findGuestName(_ columns: inout Columns) {
         let (scores, people, id) = (customerScores, personColumns, columns.customers[0])
         let name = bestColumn { column in
@@ -39,8 +42,9 @@ extension ColumnFinder {
     /// Returns true for a column such as `User` or `Account name`, which may hold the cashier or a bookkeeping account.
     private func isGenericAccount(_ column: Int) -> Bool { names[column].has(.customer) && isGenericParty(column) }
 
-    /// The lowest possible score for an id column. Ids are numbers, logins, email addresses or phone numbers. Columns
-    /// of personal names score lower.
+    /// The lowest score at which a column counts as a column of ids. Ids are customer numbers, logins, email addresses
+    /// or phone numbers. Columns of personal names score lower, and so do email and phone columns that are filled in
+    /// only a few rows.
     private static let lowestIDScore = 30
 
     /// How well each column identifies the customer. A score of 0 rules the column out.
@@ -78,7 +82,7 @@ extension ColumnFinder {
             if profile.isAmount && ["payable", "receivable", "balance"].contains(where: name.normalised.contains) {
                 return 0
             }
-            // If few rows have an email address or phone number, names distinguish more customers.
+            // If few rows have an email address or phone number, personal names distinguish more customers.
             let isRare = profile.filledRows * 2 < rowsWithName ?? 0
             if name.has(.email) { return profile.isEmail ? (isRare ? 20 : name.has(.customer) ? 48 : 45) : 0 }
             if name.has(.incidental) { return 0 }
@@ -109,16 +113,16 @@ extension ColumnFinder {
         return names.indices.map(score)
     }
 
-    /// Returns true if the column name may refer to something other than the buyer. An account may be a bank account, a
-    /// user may be the cashier, and `Ped Cliente` is the customer's order.
+    /// Returns true if the header may refer to something other than the buyer. An account may be a bank account, a user
+    /// may be the cashier, and the Spanish `Ped Cliente` is the customer's order number.
     func isVague(_ column: Int) -> Bool {
         let name = names[column]
         return !name.hasAny([.email, .phone, .login, .name])
             && (name.hasUnknownWord || name.has(.paid) || isGenericParty(column))
     }
 
-    /// Returns true if the column name refers to the customer only by generic words, such as "account" or "user", which
-    /// need not mean the buyer.
+    /// Returns true if the header refers to the customer only by generic words, such as "account" or "user", which need
+    /// not mean the buyer.
     func isGenericParty(_ column: Int) -> Bool {
         names[column].normalised.split(separator: " ").filter { ColumnName(String($0)).has(.customer) }
             .allSatisfy(ColumnFinder.genericPartyWords.contains)
@@ -167,7 +171,7 @@ extension ColumnFinder {
     ]
 
     /// Returns true for an attribute of the customer, such as `Customer age` or `Notas del comprador`. Such a column
-    /// has an unknown word in its name, and its values are not ids. In addition, another column must identify the
+    /// has an unknown word in its header, and its values are not ids. In addition, another column must identify the
     /// customer by email address or name.
     private func isCustomerAttribute(_ column: Int) -> Bool {
         if profiles[column].endsInDigit && profiles[column].valueCounts.keys.contains(where: { $0.count > 3 }) {

@@ -1,4 +1,6 @@
-// Checks the customer column, which was chosen by name, against other columns that identify people.
+// Checks the customer column of an imported table, which was chosen by its header, against the other columns that
+// identify people. A rival is another column that could be the customer. If a rival fits the rows better, the import
+// stops and asks the user to choose.
 
 extension ColumnFinder {
     func checkCustomer(_ columns: Columns) throws(Refusal) {
@@ -39,7 +41,8 @@ extension ColumnFinder {
     private func rival(beside columns: Columns) -> (column: Int, reason: String)? {
         let (selected, used) = (columns.customers[0], Set(columns.used))
         let (selectedName, rivals) = (names[selected].text, personColumns.filter { !used.contains($0) })
-        // Names do not compete with ids or email addresses, because a row that has only a name is a guest.
+        // A column of personal names is no rival to a column of ids or email addresses, because a row that has only a
+        // name is simply a guest order.
         let comparable = rivals.filter { profiles[$0].isEmail || profiles[selected].isTextWithoutDigits }
         if !choices.inheritsCustomerFromAbove,
             let (rival, count, orderCount) = bestFallback(of: comparable, beside: columns)
@@ -65,8 +68,9 @@ extension ColumnFinder {
         }
         for rival in rivals where !names[rival].has(.otherParty) && names[rival].hasAny([.customer, .company]) {
             let isCustomer = names[rival].has(.customer)
-            // The choice is weak if its name does not refer to the customer, or if it is a vaguely named numeric
-            // column such as `Fee paid by the customer`. A rival with more distinct values then challenges it.
+            // The selected column is a weak choice if its header does not refer to the customer, or if it is a vaguely
+            // named numeric column such as `Fee paid by the customer`. A rival with more distinct values is then more
+            // likely to be the customer.
             let isWeak =
                 !names[selected].hasAny([.customer, .email, .phone, .login])
                 || isVague(selected) && !names[selected].has(.number) && profiles[selected].isAmount
@@ -92,7 +96,7 @@ extension ColumnFinder {
         return nil
     }
 
-    /// Returns a column that groups the rows differently from `selected`, although its name indicates the customer at
+    /// Returns a column that groups the rows differently from `selected`, although its header indicates the customer at
     /// least as clearly.
     private func equallyLikelyColumn(to selected: Int, beside columns: Columns) -> Int? {
         let isQualified = names[selected].hasUnknownWord && !names[selected].has(.name) && isGenericParty(selected)

@@ -1,4 +1,6 @@
-// Finds the columns that hold an order's amount and currency.
+// Finds the columns of an imported table that hold an order's amount and currency. The amount is a single column, a
+// unit price times a quantity, or a sum of parts. If several columns are equally likely, the import refuses the table
+// and asks the user to choose.
 import Intake
 import Model
 
@@ -6,7 +8,8 @@ extension ColumnFinder {
     func amount() throws(Refusal) -> Columns.Amount? {
         if let column = userColumn(for: .amount) {
             if let quantity = userColumn(for: .quantity) { return .product(price: column, quantity: quantity) }
-            // Here `--amount` only selects one of several competing price columns.
+            // If the user chose one of several competing price columns with `--amount`, that column is still only the
+            // price, and the amount is calculated from it.
             let isPrice = quantity != nil && itemTotals.isEmpty && !names[column].has(.total)
             if isPrice && priceCandidates.count > 1 && priceCandidates.contains(column) {
                 return sumOfParts(price: column)
@@ -210,7 +213,8 @@ extension ColumnFinder {
         parseAmount(one).map { $0.withoutFloatNoise == parseAmount(other)?.withoutFloatNoise } ?? false
     }
 
-    /// True if prices already include tax, which is the convention outside North America.
+    /// True if prices already include tax, which is the convention outside North America. This is assumed if the table
+    /// has a currency column without US or Canadian dollars.
     private var pricesIncludeTax: Bool {
         guard let column = names.indices.first(where: { names[$0].has(.currency) && profiles[$0].currencyWords > 0 })
         else { return false }

@@ -1,5 +1,6 @@
-// Finds the order number column. Candidates are chosen by name, and their values must confirm the choice. A visit is a
-// group of rows with the same customer and the same day.
+// Finds the order number column of an imported table. Candidates are chosen by name, and their values must confirm the
+// choice. A visit is a group of rows with the same customer and the same day. All rows of an order normally belong to
+// one visit.
 
 extension ColumnFinder {
     /// The candidates for `Columns.orderKey` and `Columns.firstRowOrderID`, chosen by name alone.
@@ -49,8 +50,9 @@ extension ColumnFinder {
             $0 != key && names[$0].hasAll([.paid, .number]) && profiles[$0].isMostlyDistinct
                 && profiles[$0].filledRows == profiles[$0].rows
         }
-        // A row without a number counts as an order only if the rows are payments or many of them lack a number. An
-        // occasional row without one is more likely to be an opening balance.
+        // Unless the column is named as an order number, a row without a number can still be an order, but only if the
+        // rows are payments or many of them lack a number. An occasional row without a number is more likely to be an
+        // opening balance.
         columns.isNumberOptional =
             !names[key].has(.order)
             && (rowsArePayments || !names[key].has(.invoice) && profiles[key].filledRows * 5 < profiles[key].rows * 4)

@@ -1,4 +1,4 @@
-// Finds the columns that describe refunds.
+// Finds the columns of an imported table that describe refunds: their amounts, quantities, dates and flags.
 import Model
 
 extension ColumnFinder {
@@ -39,7 +39,8 @@ extension ColumnFinder {
     }
 
     /// Looks for refunds in a column with an unrecognised name. Such a column has amounts for only a few orders, and
-    /// those amounts never exceed the order total.
+    /// those amounts never exceed the order total. The column is used if the statuses confirm it. Otherwise, if one of
+    /// its amounts equals the order total, the import stops and asks the user.
     func findUnnamedRefunds(_ columns: inout Columns) throws(Refusal) {
         guard case .column(let amount) = columns.amount, !isSpecified(.refunded),
             columns.refunded ?? columns.remaining ?? columns.refundList == nil

@@ -1,4 +1,6 @@
-// Finds the columns that determine whether an order counts.
+// Finds the columns of an imported table that determine whether an order counts as a sale: statuses, payments,
+// cancellations and test markers. The user can list the statuses that count with `--sales`, or the statuses that do not
+// with `--no-sales`. A status that rfmd does not know stops the import with an error, a `Refusal`.
 import Model
 
 extension ColumnFinder {
@@ -74,7 +76,7 @@ extension ColumnFinder {
                 throw unknownStatus(column)
             }
         }
-        // A won deal keeps its last pipeline stage, so the stage must not be used to exclude the deal.
+        // In a CRM export, a won deal keeps its last pipeline stage, so the stage must not be used to exclude the deal.
         if columns.statuses.contains(where: {
             profiles[$0].valueCounts.keys.contains { ColumnName.normalised($0) == "won" }
         }
@@ -354,8 +356,8 @@ extension ColumnFinder {
     /// Returns the refusal for unknown statuses. `values` holds statuses from the column, at least one of which is
     /// unknown.
     static func unknownStatus(_ table: Table, _ column: Int, _ values: [String]) -> Refusal {
-        // List all statuses at once. The user may copy the suggested option, which also affects the statuses that it
-        // omits.
+        // List all statuses at once. The user may copy the suggested option as it is, and that option also decides the
+        // meaning of every status that it omits.
         let all = Set(values + table.profiles[column].valueCounts.keys.sorted().prefix(maxStatuses))
         let unknown = all.filter { StatusWords.meaning($0) == nil && !StatusWords.isPlaceholder($0) }.sorted()
         let sales = all.filter { StatusWords.meaning($0) == .sale }.sorted()

@@ -1,4 +1,4 @@
-// Finds the columns that hold the time at which an order was placed.
+// Finds the columns of an imported table that hold the time at which an order was placed.
 
 extension ColumnFinder {
     /// Returns the time columns in order of preference. For each row, the first one that holds a time is used.
@@ -80,7 +80,7 @@ extension ColumnFinder {
             let isSerial = profile.isSerialTime && name.has(.time) && !name.hasAny([.zone, .price, .total])
             guard profile.isTime || isSerial, !name.has(.dueOrBirthDate) else { return 0 }
             if name.has(.laterEvent) { return name.has(.created) ? 30 : 5 }
-            // A deal becomes a sale when it is closed.
+            // In a CRM export, a deal becomes a sale when it is closed.
             if isDealTable && ["close", "closing", "won", "gewonnen"].contains(where: name.normalised.contains) {
                 return 65
             }

@@ -1,6 +1,8 @@
 // Determines the role of each column of an imported table, such as customer, time or amount. If the table is ambiguous,
 // the finder throws a `Refusal`. This import error names the columns in question and the option that resolves the
 // ambiguity.
+//
+// The finder judges each column by its name and by its profile, which counts the kinds of value in a sample of rows.
 
 struct ColumnFinder {
     let table: Table

@@ -1,4 +1,4 @@
-// Recognises the concepts in a column name, in the languages that shop exports use.
+// Recognises the concepts in a column name, such as "order" or "time", in the languages that shop exports use.
 
 /// A column name and its concepts. For example, `OrderDate`, `order_date`, `Bestelldatum` and `下单时间` all refer to an
 /// order and a time.
@@ -126,7 +126,8 @@ struct ColumnName {
         ("iva esclusa", "ex tax"), ("iva excluido", "ex tax"),
     ]
 
-    /// Removes "before discount" and "after discount", because such a column holds a total and not a discount.
+    /// Replaces "before discount" with "subtotal", and the whole name "after discount" with "total", because such a
+    /// column does not hold a discount.
     private static func withoutDiscounts(_ normalised: String) -> String {
         guard normalised.contains("discount") else { return normalised }
         let singular = normalised.replacing("discounts", with: "discount")

@@ -1,7 +1,7 @@
 // Classifies the values of a column, independently of its name.
 import Model
 
-/// Counts how many values of each kind a column has in the sample.
+/// Counts how many values of each kind a column has in the sample, which is the first rows of the table.
 struct ColumnProfile {
     /// The number of rows in the sample, including those in which this column is empty.
     private(set) var rows = 0

@@ -1,4 +1,5 @@
-// The role of each column of a table, as determined from its name and its values.
+// The role of each column of an imported table, as determined from its name and its values. Columns are identified by
+// their index.
 
 struct Columns {
     enum Amount: Equatable {
@@ -98,10 +99,10 @@ struct Columns {
     /// Why each column was chosen. Columns that were chosen by name have no entry.
     var reasons: [Int: String] = [:]
 
-    /// True if some column says whether an order counts, and not merely whether it was cancelled or returned.
+    /// True if some status column says whether an order counts, and not merely whether it was cancelled or returned.
     var hasStatus: Bool { statuses.count > deliveryStatuses.count }
 
-    /// All columns that hold amounts.
+    /// The columns that determine an order's amount and refunds. The first one is the main amount or the unit price.
     var amounts: [Int] {
         let orderAmounts: [Int] =
             switch amount {

@@ -1,4 +1,5 @@
-// Scans a whole table to establish its date order and decimal separator, and to check that no id was truncated.
+// Scans a whole imported table to establish its date order (day first or month first) and its decimal separator, and to
+// check that no id was truncated.
 import Model
 
 struct TableEvidence {
@@ -140,7 +141,8 @@ struct DateOrderEvidence {
     private var days: [(dayFirst: Int64, monthFirst: Int64, number: Int64)] = []
 
     private static let maxDays = 20_000
-    /// The number of native spreadsheet dates, and how many of them have a day above 12.
+    /// The number of native dates, which the spreadsheet stores as dates rather than as text, and how many of them have
+    /// a day above 12.
     private var (nativeDates, unambiguousNativeDates) = (0, 0)
     /// An unambiguous date that is stored as text.
     private var textDate: (text: String, row: Int, column: Int)?

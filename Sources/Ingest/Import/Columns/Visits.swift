@@ -1,5 +1,5 @@
-// Groups the rows of a sample into visits, each with one customer and one day. A column of order numbers must agree
-// with these groups.
+// Groups the first rows of an imported table into visits, each with one customer and one day. A column of order numbers
+// must agree with these groups.
 
 struct Visits {
     /// Statistics on how well a column's values agree with the visits.

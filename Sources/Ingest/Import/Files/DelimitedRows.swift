@@ -95,7 +95,7 @@ final class DelimitedRows: RowSource {
     }
 
     /// Reads a quoted cell, in which a literal quote is doubled. A lone quote is also kept as text unless a separator
-    /// follows it, as in `"say "hi" to her"`.
+    /// or a line break follows it. An example is `"say "hi" to her"`.
     private func readQuoted() throws(Refusal) {
         let startLine = line
         cursor += 1
@@ -125,7 +125,7 @@ final class DelimitedRows: RowSource {
                 row.append(0x22)
             }
         }
-        // The cell has swallowed the rows below it.
+        // The file ended inside the quotes. If the cell spans several lines, it has swallowed the rows below it.
         if line > startLine + 1 { throw unclosedQuote(in: startLine, "before the file ends") }
     }
 

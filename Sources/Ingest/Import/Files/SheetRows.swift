@@ -28,7 +28,7 @@ final class SheetRows: RowSource, XMLHandler {
     private var isInPhoneticRun = false
 
     /// The last row of each vertically merged range, keyed by column and first row. XLSX lists merged ranges after the
-    /// rows, so the ranges are not known until the second pass.
+    /// rows, so the ranges apply only after the sheet has been read to its end once.
     private var mergedRanges: [Int: [Int: Int]] = [:]
     private var mergedCount = 0
     /// The most recently started merged range of each column, with its value.
@@ -72,7 +72,7 @@ final class SheetRows: RowSource, XMLHandler {
         if !reader.parse(UnsafeRawBufferPointer(rebasing: buffer[..<count]), isLast: isAtEnd) {
             throw Refusal("'\(entryPath)' in the workbook is damaged: open it in a spreadsheet and save it again")
         }
-        // Release the parser to avoid a reference cycle.
+        // The parser is no longer needed. `rewind` creates a new one.
         if isAtEnd { self.reader = nil }
     }
 

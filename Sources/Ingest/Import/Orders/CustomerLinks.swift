@@ -5,8 +5,8 @@ import Codec
 import Intake
 import Model
 
-/// The links of one import. They take effect only if the configuration has `identity` or `erasure`. All stored ids
-/// include the shop's id prefixes.
+/// The links of one import. A link merges an email address into the account that it belongs to. They take effect only
+/// if the configuration has `identity` or `erasure`. All stored ids include the shop's id prefixes.
 final class CustomerLinks {
     /// Evidence from one row that an email address belongs to an account.
     struct Claim {

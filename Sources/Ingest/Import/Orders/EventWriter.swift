@@ -7,14 +7,14 @@ package struct ImportedEvent {
     package var customer: String
     /// The event time, in ms since 1970.
     package var time: Int64
-    /// True if the live topics contain this order, or may have contained it earlier.
+    /// True if rfmd's Kafka input topics contain this order, or may have contained it earlier.
     package var isAlreadyKnown: Bool
     /// The encoded event. The bytes are valid until the next event is encoded.
     package var json: UnsafeRawBufferPointer
 }
 
 extension Importer {
-    /// The currencies of the orders that count.
+    /// The currencies of the orders that count as sales.
     package var currencies: [String] {
         let used = Set(finalOrders.orders.map { ledger.orders[Int($0.ledgerIndex)].currency })
         return ledger.currencies.indices.filter { used.contains(Int16($0)) }.map { ledger.currencies[$0].code }
@@ -89,8 +89,8 @@ extension Importer {
         }
     }
 
-    /// Appends a refund event. The order event already includes the amount, so this event only records when the
-    /// customer was active.
+    /// Appends a refund event. The order event already includes the amount, so this event only adds the date of the
+    /// refund.
     private func append(_ refund: FinalRefund, to buffer: ByteBuffer) {
         let order = ledger.orders[Int(finalOrders.orders[Int(refund.order)].ledgerIndex)]
         append("refund", refund.id, of: order, refund.time, refund.minorUnits, to: buffer)

@@ -1,5 +1,8 @@
-// Computes the final state of the imported orders after all rows are read: which orders count, their amounts, and their
-// refunds. Its input is the ledger, which holds the orders as they were read.
+// Computes the final state of the imported orders after all rows are read: which orders count as sales, their amounts,
+// and their refunds. Its input is the ledger, which holds the orders as they were read.
+//
+// A return is a row that records a refund, usually with a negative amount. A credit note is a ledger entry that
+// consists of returns. The reconciliation accounts for every row and amount as either imported or left out.
 import Model
 
 /// An order's final state, ready to be encoded as an event.
@@ -34,7 +37,7 @@ struct FinalOrders {
     private(set) var cancellations: [FinalOrder] = []
     /// The dated refunds, sorted by time.
     private(set) var returns: [FinalRefund] = []
-    /// Indexes into `returns`, keyed by the refunded order and the source of the refund.
+    /// Indexes into `returns`, keyed by the refunded order and by the ledger entry or cell that the refund came from.
     private var returnIndexes: [Int64: Int] = [:]
     private let ledger: OrderLedger
     private let now: Int64
@@ -295,7 +298,8 @@ struct FinalOrders {
         if note.status == .open || note.status == .gone { return note.status == .open ? .open : .gone }
         if note.reversedRefunds >= note.deducted && note.reversedRefunds > 0 { return .reversed }
         if namesSale {
-            // A sale that is not in the files was not counted, so its refund must not reduce the customer's other orders.
+            // A sale that is not in the files was not counted, so its refund must not reduce the customer's other
+            // orders.
             guard let sale = sales.sale(named: refund.original) else { return .orphanRefund }
             guard sales.haveSameCurrency(refund, orders[sale]) else { return .otherCurrency }
             subtract(&rest, of: refund, from: sale)

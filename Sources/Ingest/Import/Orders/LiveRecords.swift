@@ -9,7 +9,7 @@ import Model
 package final class LiveRecords {
     /// The customer that the topics assign an order to.
     private struct Owner {
-        /// An index into the ledger's customers.
+        /// An index into the customers of the ledger, which holds everything that was read from the files.
         var customer: Int32
         /// False if the order only appears in records of an earlier import.
         var isLive: Bool
@@ -161,7 +161,7 @@ package final class LiveRecords {
     /// Assigns each order to the customer that it already has in the topics, and moves that customer's other orders
     /// with it. Returns a summary for the user.
     ///
-    /// Throws without changing anything if one person would be split into two customers or a refund might be deducted
+    /// Throws without changing any order if one person would be split into two customers or a refund might be deducted
     /// twice.
     package func reconcile() throws(Refusal) -> String {
         let matchedIDs = matchedCustomers()

@@ -1,4 +1,5 @@
-// The orders and returns from all imported tables. Memory use grows with the number of orders, not with the size of the files.
+// The ledger of an import, which collects the orders and returns from all tables as their rows are read. Memory use
+// grows with the number of orders, not with the size of the files.
 import Model
 
 /// An order, accumulated from the rows read so far. Amounts are in minor units of its currency.
@@ -158,8 +159,9 @@ final class OrderLedger {
     /// Returns the lookup key for an id. Personal names, which contain a space, are compared case-insensitively.
     private static func key(_ id: String) -> String { id.utf8.contains(0x20) ? id.lowercased() : id }
 
-    /// Resolves aliases. Some tables give only an e-mail address, and others link that address to a customer
-    /// id. `appliesToTable` selects the tables whose customers are resolved.
+    /// Replaces each order's customer id with the customer's main id, if it is an alias (see `addAlias`). Some tables
+    /// give only an e-mail address, and others link that address to a customer id. `appliesToTable` selects the tables
+    /// whose customers are resolved.
     func resolveAliases(_ appliesToTable: [Bool]) {
         for index in orders.indices where orders[index].customer >= 0 && appliesToTable[Int(orders[index].table)] {
             if let known = customer(withAlias: customers[Int(orders[index].customer)]) {
@@ -168,8 +170,8 @@ final class OrderLedger {
         }
     }
 
-    /// Records another identifier of a customer, such as an e-mail address or a telephone number. Records in Kafka may
-    /// identify the customer by it.
+    /// Records an alias, which is another identifier of a customer, such as an e-mail address or a telephone number.
+    /// Records in Kafka may identify the customer by it.
     func addAlias(_ name: String, of customer: Int32) {
         if customers[Int(customer)] == name || aliases[name] == customer { return }
         aliases[name] = aliases[name] == nil ? customer : -1
@@ -248,7 +250,7 @@ final class OrderLedger {
     }
 
     /// Returns whether two orders with the same number are the same order. If the number was reused, as when numbering
-    /// restarts every year or month, this appends the date to the second order's id.
+    /// restarts every year or month, this appends the date to the id of the order at `index`, which was read later.
     private func isSame(_ index: Int, _ other: Int, _ layouts: [Int]) -> Bool {
         let (one, two) = (orders[index], orders[other])
         if one.customer >= 0 && two.customer >= 0 && one.customer != two.customer {

@@ -1,4 +1,5 @@
-// Parses the cells of one row: the customer, the time, the amount and the status.
+// Parses the cells of one row of an imported table: the customer, the time, the amount and the status. A guest is a
+// buyer without a customer id. An order is "open" if it is unpaid or undecided, and it "counts" if it is a sale.
 import Model
 
 /// The values of one row.
@@ -15,7 +16,8 @@ struct RowValues {
     var isPartlyRefunded: Bool
     var isReturn: Bool
 
-    /// Returns one of this row's amounts with the sign that the reconciliation uses.
+    /// Returns one of this row's amounts with the sign that it has in the report's totals: negative for a return, and
+    /// positive for a reversed refund.
     func signed(_ amount: Int64) -> Int64 { status == .refundReversed ? abs(amount) : isReturn ? -abs(amount) : amount }
 }
 
@@ -85,8 +87,8 @@ extension OrderReader {
         return inheritsCustomerFromAbove && !namesAnotherBuyer(row) ? lastCustomer : nil
     }
 
-    /// Returns whether any buyer cell has text that differs from the same cell in the previous customer's row. Any text
-    /// counts, even `guest`.
+    /// Returns whether any cell that describes the buyer has text that differs from the same cell in the row that named
+    /// the previous customer. Any text counts, even `guest`.
     private func namesAnotherBuyer(_ row: Row) -> Bool {
         zip(columns.buyerColumns, lastBuyerCells).contains { !row[$0].isEmpty && row.text($0) != $1 }
     }
@@ -110,7 +112,7 @@ extension OrderReader {
         return id
     }
 
-    /// Records the row's email address if it differs from the id `customer`, so that the two can be linked later.
+    /// Records the row's email address if it differs from the customer id, so that the two can be linked later.
     func noteAddress(_ row: Row, ofOrder index: Int32, customer: String) {
         guard let links, columns.customers.count > 1 || !knownCustomers.file.isEmpty else { return }
         let ids = columns.customers.map { identifier(row, $0) }

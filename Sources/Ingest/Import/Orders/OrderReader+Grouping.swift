@@ -1,4 +1,5 @@
-// Finds the order that a row belongs to.
+// Finds the order that a row of an imported table belongs to. An order is identified by its index in the ledger, which
+// collects the orders of all tables. A guest is a buyer who has a name but no customer id.
 import Codec
 import Model
 
@@ -96,7 +97,8 @@ extension OrderReader {
     }
 
     /// Finds or creates the order for a number. Tills restart their numbering at 1 every day, so the same number refers
-    /// to a different order if the customer differs or the dates are months apart. `time` is only set for a sale.
+    /// to a different order if the customer differs or the dates are months apart. `time` is nil for a return, because
+    /// a return may be dated long after its sale.
     private func order(_ key: String, _ customer: String?, _ time: Int64?, _ row: Row) -> Int {
         if let lastOrder, key == lastKey, matches(customer, lastOrder), matches(time, lastOrder),
             matchesDay(time, lastOrder)

@@ -21,7 +21,7 @@ final class OrderReader {
     /// The names of guests by order index. A name applies only if no row of the order has a customer id.
     private var guests: [Int: String] = [:]
     private(set) var rowCount = 0
-    /// The count and sum of the amounts since the last subtotal.
+    /// The count and sum of the amounts since the last subtotal that was recognised by its sum.
     private var rowsAbove: (count: Int, sum: Int64) = (0, 0)
     /// The sum of all amounts in the table so far.
     private var runningTotal: Int64 = 0
@@ -64,7 +64,7 @@ final class OrderReader {
     /// The links between email addresses and accounts. This is set only if `identity` is configured.
     var links: CustomerLinks?
 
-    /// A refusal lists at most this many unknown statuses per column.
+    /// The error message lists at most this many unknown statuses per column.
     static let maxUnknownStatuses = 20
 
     init(
@@ -261,9 +261,9 @@ final class OrderReader {
         return table.columns.indices.count { !row[$0].isEmpty && row.text($0) == table.columns[$0].text } > 1
     }
 
-    /// Returns whether the row is a total, such as `2025-09-30, Total September, 70.00`. The customer cell must be a
-    /// word such as `Total`. A cell that merely contains such a word qualifies only if the rows above add up to the
-    /// row's amount.
+    /// Returns whether the row is a total, such as `2025-09-30, Total September, 70.00`. A row qualifies if its
+    /// customer cell is a label such as `Total`. If the cell merely contains such a word, the row qualifies only if the
+    /// rows above add up to the row's amount.
     private func isSubtotal(_ row: Row, _ amount: Int64?) -> Bool {
         guard let amount else { return false }
         // A row with an order number is an order, whatever its customer is called.

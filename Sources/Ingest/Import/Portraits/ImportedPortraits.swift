@@ -31,8 +31,8 @@ final class ImportedPortraits {
     var profiles: [Profile] = []
     /// The timestamp for the profiles, in ms since 1970, or nil if there is no indication of when they were exported.
     var profileTime: Int64?
-    /// The timestamp for refused consents, in ms since 1970. It is the time of the customer export, or nil if that is
-    /// unknown.
+    /// The timestamp for the marketing consents that customers have refused, in ms since 1970. It is the time of the
+    /// customer export, or nil if that is unknown.
     var consentRefusalTime: Int64?
     /// The number of customer export rows that have values but lack the kind of id that the orders use.
     var unidentifiedRows = 0

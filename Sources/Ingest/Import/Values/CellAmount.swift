@@ -1,4 +1,5 @@
-// Detects a column's decimal separator from its unambiguous amounts.
+// Recognises amounts in the cells of an imported table, and detects a column's decimal separator from its unambiguous
+// amounts.
 import Intake
 import Model
 

@@ -19,8 +19,8 @@ enum OrderStatus: Equatable {
 }
 
 package enum StatusWords {
-    /// Returns the name that a mapping uses for this status (`counts`, `gone` or `pending`), or nil if the word is
-    /// unknown or ambiguous.
+    /// Returns the status of rfmd's own order events that the text stands for (`counts`, `gone` or `pending`), or nil
+    /// if the word is unknown or ambiguous.
     package static func mappingStatus(_ text: String) -> String? {
         switch meaning(text) {
         case .sale, .partlyReturned, .refundReversed: "counts"
@@ -221,7 +221,7 @@ package enum StatusWords {
 
     private static func stems(_ text: String) -> [Vocabulary.Stem] { Vocabulary.stems(text) }
 
-    /// The stems for each status. The first matching entry wins.
+    /// The word stems for each status. The first matching entry wins.
     private static let meanings: [(OrderStatus, [Vocabulary.Stem])] = [
         // These are not sales: deleted rows, and the shop's own card spending, which a PayPal statement also lists.
         (.gone, stems("删除, pal debit card, card cash back")),

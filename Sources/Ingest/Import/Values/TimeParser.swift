@@ -3,7 +3,7 @@ import Intake
 import Model
 
 /// A parsed time, and the latest moment that it could mean. For a date without a time, `timestamp` is noon and `latest`
-/// is the end of the day.
+/// is the end of the day, but neither is later than now. In a column whose header says UTC, both are midnight instead.
 struct ParsedTime {
     var timestamp: Int64
     var latest: Int64

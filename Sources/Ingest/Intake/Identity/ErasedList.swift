@@ -14,8 +14,8 @@ package struct ErasedList: Sendable {
         /// The time of the first order after the cutoff, if any. That order starts a new customer with the same id.
         package var returnedAt: Int64?
 
-        /// Returns true if an event dated `time` must be dropped. `isOrder` is true for a purchase or an order that
-        /// counts.
+        /// Returns true if an event dated `time` must be dropped. `isOrder` is true for a purchase or a paid order.
+        /// After the cutoff, only such an event can bring the customer back.
         package func drops(at time: Int64, isOrder: Bool) -> Bool {
             time <= cutoff || !isOrder && time < returnedAt ?? .max
         }
@@ -45,8 +45,8 @@ package struct ErasedList: Sendable {
     package subscript(id: UnsafeRawBufferPointer) -> Erasure? { isEmpty ? nil : erasures[digest(id)] }
     package subscript(id: [UInt8]) -> Erasure? { id.withUnsafeBytes { self[$0] } }
 
-    /// Loads one record from the `rfm.erased` topic. Records in any other format are ignored, such as the placeholder
-    /// that an aborted transaction writes.
+    /// Loads one record from the `rfm.erased` topic. Records in any other format are ignored, such as the tombstone
+    /// that rfmd writes in order to abort a hanging transaction.
     package mutating func load(key: UnsafeRawBufferPointer?, value: UnsafeRawBufferPointer?) {
         guard let key, let value else { return }
         if key.elementsEqual(ErasedList.saltKey) {

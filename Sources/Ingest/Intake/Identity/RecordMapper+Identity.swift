@@ -1,5 +1,6 @@
 // Maps requests to erase or merge customers. It also handles moved orders: with `identity`, an order moves when a newer
-// update names a different customer. The order must then be removed from its former owner.
+// update names a different customer. The order must then be removed from its former owner, the customer who had it
+// before. The owner of an order that has never been paid is only provisional.
 import Codec
 import Model
 
@@ -50,7 +51,7 @@ extension RecordMapper {
         }
         let lastUpdatedAt = lastUpdateTime(of: order, isProvisional: false)
         if rule.kind == .refund { return lastUpdatedAt == nil ? nil : (owner, nil) }
-        // An unpaid order changes nothing, and an older update must not take the order back.
+        // An unpaid update does not move the order, and an older update must not move it back.
         guard status != "pending", let namedID = try fields.identifier(rule, .customerID),
             namedID.count <= Limits.customerIDBytes, !fields.bytes(namedID).hasSameBytes(as: fields.bytes(owner)),
             try fields.time(rule, .updatedAt) ?? .max >= lastUpdatedAt ?? .min

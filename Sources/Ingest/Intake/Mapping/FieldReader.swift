@@ -1,4 +1,5 @@
-// Extracts the fields of one event from a record, according to a mapping rule.
+// Extracts the fields of one event from a Kafka record, according to a mapping rule. The rule lists the sources of each
+// field, such as a path into the record or a constant, and the first source that has a value is used.
 import Codec
 import Model
 
@@ -16,8 +17,8 @@ final class MappingRule: Sendable {
     let isOptional: Bool
     private let sources: [[SourceMapping.Source]]
 
-    /// Prepares a rule. `links` is true if a customer's additional ids should be linked (merged). A profile rule
-    /// becomes `skip` unless there are attributes to set or ids to link.
+    /// Prepares a rule. `links` is true if the additional ids that an event lists should be linked, which means merged
+    /// into its customer. A profile rule becomes `skip` unless there are attributes to set or ids to link.
     init(_ event: SourceMapping.Event, schema: PortraitSchema = PortraitSchema(), links: Bool = false) {
         kind =
             event.kind == .profile && schema.attributes.isEmpty && (!links || event.also.isEmpty) ? .skip : event.kind
@@ -34,8 +35,8 @@ final class MappingRule: Sendable {
 
     func sources(_ field: Field) -> [SourceMapping.Source] { sources[field.rawValue] }
 
-    /// The rule to use instead when the row is marked as deleted. That rule removes the row's order. The value is nil
-    /// if the row is not a whole order.
+    /// The rule to use instead when the record is a database row that is marked as deleted. That rule removes the row's
+    /// order. The value is nil if the row is not a whole order.
     var deletionRule: MappingRule? {
         guard kind == .order || kind == .purchase && !addsToOrder else { return nil }
         var event = SourceMapping.Event(kind: .order)
@@ -134,13 +135,14 @@ final class FieldReader {
 
     func status(_ rule: MappingRule) throws(Rejection) -> String { try statusAndPath(rule).name }
 
-    /// Returns the order status (`counts`, `gone` or `pending`) and the path at which it was found. The path is nil if
-    /// the status comes from the mapping itself.
+    /// Returns the order status and the path at which it was found. The status is `counts` (a valid order), `gone`
+    /// (cancelled or fully refunded) or `pending` (unpaid). The path is nil if the status comes from the mapping
+    /// itself.
     func statusAndPath(_ rule: MappingRule) throws(Rejection) -> (name: String, path: RecordPath?) {
         let sources = rule.sources(.status)
         if sources.isEmpty { return ("counts", nil) }
         var defaultStatus: String?
-        // The status value that no list has matched so far, and its path.
+        // A value that is in none of the mapping's lists of statuses so far, and its path.
         var unmatched: (text: UnsafeRawBufferPointer, path: RecordPath)?
         // The first value that fell through a source with `else: next`. It is reported if no source yields a status.
         var firstFallThroughValue: (text: UnsafeRawBufferPointer, path: RecordPath)?
@@ -160,8 +162,8 @@ final class FieldReader {
                     defaultStatus = defaultStatus ?? options.statuses.name(of: \.matchesAbsent)
                     continue
                 }
-                // If the path has several values, the status with the highest precedence wins. For example, one payment
-                // may have failed before another succeeded.
+                // If the path has several values, the most favourable status wins. For example, one payment may have
+                // failed before another succeeded.
                 if !path.isSingleValued, let name = highestPrecedenceStatus(path, options.statuses) {
                     return (name, path)
                 }
@@ -188,8 +190,8 @@ final class FieldReader {
         return (defaultStatus, nil)
     }
 
-    /// Returns the status with the highest precedence among the values at a path: `counts`, then `pending`, then
-    /// `gone`. Returns nil if any value is unknown.
+    /// Returns the most favourable status among the values at a path. `counts` takes precedence over `pending`, and
+    /// `pending` over `gone`. Returns nil if any value is unknown.
     private func highestPrecedenceStatus(_ path: RecordPath, _ statuses: SourceMapping.Statuses) -> String? {
         let names = view.all(path, in: item).compactMap(nonBlankScalar).map {
             statuses.name(of: $0.bytes.withoutZeroFraction)
@@ -329,8 +331,8 @@ final class FieldReader {
 
     // MARK: Times
 
-    /// Returns a time in ms since 1970, or nil if there is none. If the first value is a date without a time of day,
-    /// and a later path has a time on the same date, that time is used.
+    /// Returns a time in ms since 1970, or nil if there is none. If the first value is a date without a time of day (or
+    /// is exactly midnight), and a later path has a time on the same date, that time is used.
     func time(_ rule: MappingRule, _ field: Field) throws(Rejection) -> Int64? {
         // The date-only value found so far, with its zone and the milliseconds still to be subtracted from it.
         var dateOnly: (milliseconds: Int64, zone: ZoneTable, subtractedMilliseconds: Int64)?

@@ -19,7 +19,8 @@ extension RecordMapper {
     struct NewOwner {
         var order: Range<Int>
         var customer: Range<Int>
-        /// True if the order is unpaid or cancelled. Nothing has been counted for it, so it can still go to another customer.
+        /// True if the order is unpaid or cancelled. Nothing has been counted for it, so it can still go to another
+        /// customer.
         var isProvisional: Bool
         /// The time of the order update that names this owner, or 0 if the update is undated. It is set only if orders
         /// can move between customers (`SourceMapping.movesOrders`).
@@ -70,7 +71,8 @@ extension RecordMapper {
         return start..<fields.buffer.count
     }
 
-    /// Returns the time of the order's latest update, even if the order has never counted. Returns nil if none is known.
+    /// Returns the time of the order's latest update, even if the order has never counted. Returns nil if none is
+    /// known.
     func lastUpdateTime(of order: Range<Int>) -> Int64? {
         [false, true].compactMap { lastUpdateTime(of: order, isProvisional: $0) }.max()
     }
@@ -105,7 +107,8 @@ extension RecordMapper {
         newOwners.append(NewOwner(order: order, customer: anonymousOwner(), isProvisional: false))
     }
 
-    /// Returns true if an earlier record for the order named a different customer than the current record does.
+    /// Returns true if `customer` comes from an earlier record of the order, and the current record names either a
+    /// different customer or none.
     func isCustomerOverridden(by order: Range<Int>, _ rule: MappingRule, _ customer: Range<Int>) throws(Rejection)
         -> Bool
     {

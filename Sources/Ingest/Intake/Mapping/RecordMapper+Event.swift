@@ -1,4 +1,5 @@
-// One result of mapping a source record: a native event, or a request to erase or merge.
+// One result of mapping a source record: an event in rfmd's own (native) format, or a request to erase or merge
+// customers.
 
 extension RecordMapper {
     /// A mapped event or request. Its buffers are valid until the next call to `read`.
@@ -22,8 +23,8 @@ extension RecordMapper {
         /// The paths from which attributes, order dimensions and the click action were read. They are set only if
         /// `recordsExplanations` is true.
         package var portraitPaths: PortraitPaths?
-        /// True if the event adds to the customer's totals: it is a purchase, or an order update with the status
-        /// `counts`.
+        /// True for a purchase, or for an order update whose record says that the order counts. It is true even if the
+        /// mapper then changes the status to `gone`, because the order is free or wholly excluded.
         package var isOrder = false
         /// Other ids of the same customer, from the strongest (such as an account) to the weakest (such as a cookie).
         package var also: [[UInt8]] = []

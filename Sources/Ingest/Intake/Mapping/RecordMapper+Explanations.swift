@@ -1,4 +1,5 @@
-// Explains which parts of a record produced its events, for users who are testing a mapping.
+// Explains which parts of a record produced its events, for users who are testing a mapping. An item is the part of a
+// record that holds one event.
 import Codec
 
 extension RecordMapper {
@@ -67,7 +68,8 @@ extension RecordMapper {
         return Explanation(kind: nil, decidingValues: decidingValues, paths: [:])
     }
 
-    /// Returns a possible status value that the mapping ignores, for an order that counts only by default.
+    /// Returns a possible status value that the mapping ignores, for an order that counts as a sale only because no
+    /// status was read.
     private func ignoredStatus(_ rule: MappingRule) -> PathValue? {
         guard (try? fields.status(rule)) == "counts" else { return nil }
         // Paths with `else: next` are treated as unread, because they ignore unlisted values.

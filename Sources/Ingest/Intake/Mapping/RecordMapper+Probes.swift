@@ -2,7 +2,8 @@
 // results.
 
 extension RecordMapper {
-    /// One item of the most recently read record. It is valid until the next call to `read`.
+    /// Reads values from one item of the most recently read record. An item is the part of a record that holds one
+    /// event. It is valid until the next call to `read`.
     package struct Probe {
         fileprivate let fields: FieldReader
         fileprivate let item: TypedNode

@@ -23,7 +23,7 @@ package final class RecordMapper {
         case deleted
         /// The amount is zero, and the mapping skips free orders.
         case free
-        /// The whole amount is excluded.
+        /// The mapping excludes the whole amount, as in an order of gift cards only.
         case excluded
         /// The record describes a customer, but lacks a usable id or time.
         case unusableProfile
@@ -50,8 +50,9 @@ package final class RecordMapper {
         var customer: Range<Int>
         var json: Range<Int>
         var item: TypedNode
-        /// The rule used to read the event's portrait data. It is nil for feedback and unpaid orders, which have no
-        /// portrait data.
+        /// The rule used to read the event's portrait data. It is nil if no such data is read: for feedback, for erase
+        /// and merge requests, for unpaid orders, and if `identity` is configured and the order's owner overrides the
+        /// customer in the record.
         var portraitRule: MappingRule?
     }
 
@@ -67,7 +68,8 @@ package final class RecordMapper {
     private let portraits: PortraitWriter?
     /// True if the customer of each order is stored, so that it can be looked up by order id.
     let tracksOwners: Bool
-    /// The shop name under which `owners` stores provisional owners, for orders that have not counted yet.
+    /// The shop name under which `owners` stores provisional owners. An owner is provisional until the order is paid
+    /// and counts as a sale.
     let pendingShop: String
     /// Whether `read` keeps the details that `explanations` needs. It must be set before the call to `read`.
     package var recordsExplanations = false
@@ -193,7 +195,8 @@ package final class RecordMapper {
             ? UnsafeRawBufferPointer(start: object.utf8Start, count: object.utf8CodeUnitCount) : nil
     }
 
-    /// Returns the parts of the record that contain events, from the first path in `eventPaths` that matches anything.
+    /// Returns the record's items, which are the parts that each hold one event. They come from the first path in
+    /// `eventPaths` that matches anything.
     func items(of root: TypedNode) -> [TypedNode] {
         if mapping.eventPaths.isEmpty { return [root] }
         for path in mapping.eventPaths {
@@ -329,8 +332,8 @@ package final class RecordMapper {
         event.isUndated = updatedAt != statedUpdateTime || updatedAt != nil && hasHeader(SourceRecord.undatedHeader)
         event.isLinkOnly = rule.kind == .profile && mapping.schema.attributes.isEmpty
         event.addsToOrder = rule.addsToOrder || rule.kind == .purchase && hasHeader("rfm-adds-to-order")
-        // If the order's stored owner is used instead of the customer in the record, the record's additional ids and
-        // attributes are ignored, because they may be someone else's.
+        // If `identity` is configured and the order's stored owner is used instead of the customer in the record, the
+        // record's additional ids and portrait data are ignored, because they may be someone else's.
         let namedID = mapping.identity == nil ? nil : try? fields.identifier(rule, .customerID)
         let isOverruled = namedID.map { !fields.bytes($0).hasSameBytes(as: fields.bytes(customer)) } ?? false
         // An unpaid order links no ids, because its customer may still be corrected.
