@@ -9,16 +9,16 @@ extension Importer {
     private static let maxListedRows = 20
 
     var reconciliationSection: String {
-        let account = ledger.reconciliation
-        var lines: [Line] = [(account.read, "in the files")]
+        let reconciliation = ledger.reconciliation
+        var lines: [Line] = [(reconciliation.read, "in the files")]
         for adjustment in Reconciliation.Adjustment.allCases {
-            if let tally = account.adjustments[adjustment] { lines.append((tally, adjustment.rawValue)) }
+            if let tally = reconciliation.adjustments[adjustment] { lines.append((tally, adjustment.rawValue)) }
         }
-        if lines.count > 1 { lines.append((account.total, "in all")) }
-        lines.append((account.orders, "imported as orders"))
+        if lines.count > 1 { lines.append((reconciliation.total, "in all")) }
+        lines.append((reconciliation.orders, "imported as orders"))
         let others: [Line] =
-            [(account.refunds, "imported as refunds")] + exclusionLines
-            + [(account.difference, "not accounted for: please report this bug")]
+            [(reconciliation.refunds, "imported as refunds")] + exclusionLines
+            + [(reconciliation.difference, "not accounted for: please report this bug")]
         return "Reconciliation\n" + aligned(lines + others.filter { !$0.tally.isEmpty }) + fillDownCustomerHint
     }
 

@@ -363,10 +363,10 @@ extension Parser {
         let threshold = nodes[Int(isOnLeft ? left : right)]
         let isUpperBound = comparison.impliesLeftIsNotGreater(if: !isNegated) != isOnLeft
         let isNegative = (constantValue(of: threshold) ?? 0) < 0
-        let (wide, narrow) = (Int128(margin), Int128(LadderSource.noMargin))
+        let (larger, smaller) = (Int128(margin), Int128(LadderSource.noMargin))
         let factor =
             isUpperBound != isNegative
-            ? Exact(numerator: wide, denominator: narrow) : Exact(numerator: narrow, denominator: wide)
+            ? Exact(numerator: larger, denominator: smaller) : Exact(numerator: smaller, denominator: larger)
         let offset = Int(threshold.offset)
         let moved = try arithmetic(
             .multiply, isOnLeft ? left : right, constant(factor, .number, offset: offset), offset: offset)

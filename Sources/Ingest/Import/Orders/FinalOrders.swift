@@ -43,7 +43,7 @@ struct FinalOrders {
     private let now: Int64
     /// Maps a ledger index to an index into `orders`, or to -1 if the order does not count.
     private var finalIndexes: [Int32] = []
-    private var account: Reconciliation { ledger.reconciliation }
+    private var reconciliation: Reconciliation { ledger.reconciliation }
 
     /// Computes the final state of each order. Also records every row and amount as either imported or left out in the
     /// ledger's reconciliation.
@@ -52,12 +52,12 @@ struct FinalOrders {
         finalIndexes = Array(repeating: -1, count: ledger.orders.count)
         matchPayments()
         for (index, order) in ledger.orders.enumerated() {
-            if order.isReplaced { account.leaveOut(order, as: .duplicate) }
+            if order.isReplaced { reconciliation.leaveOut(order, as: .duplicate) }
             if order.isReplaced || order.isReturn { continue }
             switch finalState(order, index, tables[Int(order.table)]) {
             case .success(let order): orders.append(order)
             case .failure(let reason):
-                account.leaveOut(order, as: reason == .gone && order.isPayment ? .payment : reason)
+                reconciliation.leaveOut(order, as: reason == .gone && order.isPayment ? .payment : reason)
                 if reason == .gone, let order = cancellation(order, index, tables[Int(order.table)]) {
                     cancellations.append(order)
                 }
@@ -78,8 +78,8 @@ struct FinalOrders {
         returns.sort { ($0.time, $0.order) < ($1.time, $1.order) }
         for order in orders {
             let currency = ledger.orders[Int(order.ledgerIndex)].currency
-            account.orders.add(order.amount, in: currency)
-            account.refunds.add(-order.returned, in: currency)
+            reconciliation.orders.add(order.amount, in: currency)
+            reconciliation.refunds.add(-order.returned, in: currency)
         }
     }
 
@@ -186,13 +186,13 @@ struct FinalOrders {
         if order.status == .returned && returned == 0 { returned = amount }
         if let left = remaining(order, parsed), left < amount { returned = max(returned, amount - left) }
         guard amount >= 0, amount <= Limits.amountMinorUnits else { return .failure(.noAmount) }
-        account.orders.rows += Int(order.rows + (isRefund ? 0 : order.returnRows))
-        account.refunds.rows += Int(isRefund ? order.returnRows : 0)
-        account.adjust(.shipping, by: shipping, in: order.currency)
-        account.adjust(.refunds, by: refundedInRows - returned, in: order.currency)
-        account.leaveOut(order.amount.sum - amountOfRows, of: order, as: .repeated)
-        account.leaveOut(entry.sumOfRows - (order.amount.sum - order.deducted), of: order, as: .reversed)
-        account.leaveOut(min(0, amount - returned), of: order, as: .excessRefund)
+        reconciliation.orders.rows += Int(order.rows + (isRefund ? 0 : order.returnRows))
+        reconciliation.refunds.rows += Int(isRefund ? order.returnRows : 0)
+        reconciliation.adjust(.shipping, by: shipping, in: order.currency)
+        reconciliation.adjust(.refunds, by: refundedInRows - returned, in: order.currency)
+        reconciliation.leaveOut(order.amount.sum - amountOfRows, of: order, as: .repeated)
+        reconciliation.leaveOut(entry.sumOfRows - (order.amount.sum - order.deducted), of: order, as: .reversed)
+        reconciliation.leaveOut(min(0, amount - returned), of: order, as: .excessRefund)
         return .success(
             FinalOrder(
                 ledgerIndex: Int32(index), time: time, amount: amount, returned: min(returned, amount),
@@ -249,9 +249,10 @@ struct FinalOrders {
     private mutating func applyReturns(_ tables: [ParsedTable]) {
         dateRefundsInOrders()
         // In a credit note, a row that is not a return either has no amount or reverses the refund.
-        for note in ledger.orders where note.isReturn && !note.isReplaced {
-            let reason: ExclusionReason = note.reversedRefunds > 0 ? .reversed : note.returnRows > 0 ? .repeated : .gone
-            account.leaveOut(rows: note.rows, note.reversedRefunds, of: note, as: reason)
+        for creditNote in ledger.orders where creditNote.isReturn && !creditNote.isReplaced {
+            let reason: ExclusionReason =
+                creditNote.reversedRefunds > 0 ? .reversed : creditNote.returnRows > 0 ? .repeated : .gone
+            reconciliation.leaveOut(rows: creditNote.rows, creditNote.reversedRefunds, of: creditNote, as: reason)
         }
         let sales = SaleMatcher(ledger, orders, finalIndexes)
         let repeated = repeatedReturns(tables)
@@ -270,19 +271,20 @@ struct FinalOrders {
         }.sorted { $0.namesSale == $1.namesSale ? ($0.time, $0.index) < ($1.time, $1.index) : $0.namesSale }
         for (index, _, namesSale) in queue {
             let refund = ledger.returns[index]
-            let note = ledger.orders[Int(refund.order)]
+            let creditNote = ledger.orders[Int(refund.order)]
             if refund.statusDescribesOrder && !repeated.contains(index) {
                 // The order may have counted as a sale in an earlier export.
-                if let order = cancellation(note, Int(refund.order), tables[Int(note.table)]) {
+                if let order = cancellation(creditNote, Int(refund.order), tables[Int(creditNote.table)]) {
                     cancellations.append(order)
                 }
             }
             var rest = refund.minorUnits
             if let reason = repeated.contains(index) ? .repeated : apply(refund, &rest, namesSale: namesSale, sales) {
-                account.leaveOut(
-                    Tally(rows: 1, -rest, in: note.currency), as: reason, table: note.table, row: Int(refund.row))
+                reconciliation.leaveOut(
+                    Tally(rows: 1, -rest, in: creditNote.currency), as: reason, table: creditNote.table,
+                    row: Int(refund.row))
             } else {
-                account.refunds.rows += 1
+                reconciliation.refunds.rows += 1
             }
         }
     }
@@ -292,11 +294,13 @@ struct FinalOrders {
     private mutating func apply(_ refund: Return, _ rest: inout Int64, namesSale: Bool, _ sales: SaleMatcher)
         -> ExclusionReason?
     {
-        let note = ledger.orders[Int(refund.order)]
+        let creditNote = ledger.orders[Int(refund.order)]
         if refund.statusDescribesOrder { return .refundedWithoutSale }
-        if note.isTest { return .test }
-        if note.status == .open || note.status == .gone { return note.status == .open ? .open : .gone }
-        if note.reversedRefunds >= note.deducted && note.reversedRefunds > 0 { return .reversed }
+        if creditNote.isTest { return .test }
+        if creditNote.status == .open || creditNote.status == .gone {
+            return creditNote.status == .open ? .open : .gone
+        }
+        if creditNote.reversedRefunds >= creditNote.deducted && creditNote.reversedRefunds > 0 { return .reversed }
         if namesSale {
             // A sale that is not in the files was not counted, so its refund must not reduce the customer's other
             // orders.
@@ -304,7 +308,7 @@ struct FinalOrders {
             guard sales.haveSameCurrency(refund, orders[sale]) else { return .otherCurrency }
             subtract(&rest, of: refund, from: sale)
         } else {
-            guard note.customer >= 0 else { return .noCustomer }
+            guard creditNote.customer >= 0 else { return .noCustomer }
             guard sales.hasOrder(before: refund, orders) else { return .orphanRefund }
             while rest > 0, let sale = sales.earlierSale(for: rest, of: refund, orders) {
                 subtract(&rest, of: refund, from: sale)
@@ -315,10 +319,11 @@ struct FinalOrders {
 
     /// Subtracts `rest` from a final order, up to the order's remaining amount.
     private mutating func subtract(_ rest: inout Int64, of refund: Return, from sale: Int) {
-        let (note, part) = (ledger.orders[Int(refund.order)], min(rest, orders[sale].remaining))
+        let (creditNote, part) = (ledger.orders[Int(refund.order)], min(rest, orders[sale].remaining))
         rest -= part
         orders[sale].returned += part
-        add(part, at: refund.time, to: sale, source: refund.order, id: note.id)
-        account.restate(-part, from: note.currency, to: ledger.orders[Int(orders[sale].ledgerIndex)].currency)
+        add(part, at: refund.time, to: sale, source: refund.order, id: creditNote.id)
+        reconciliation.restate(
+            -part, from: creditNote.currency, to: ledger.orders[Int(orders[sale].ledgerIndex)].currency)
     }
 }

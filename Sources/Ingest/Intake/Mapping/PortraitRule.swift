@@ -35,9 +35,9 @@ struct PortraitRule: Sendable {
     init(_ event: SourceMapping.Event, _ schema: PortraitSchema) {
         typealias Target = SourceMapping.PortraitSource.Target
         func sources(_ name: String, _ namedTarget: Target, _ wildcardTarget: Target) -> [SourceMapping.Source] {
-            event.portrait.compactMap { offer in
-                if offer.target == namedTarget { return offer.source }
-                guard offer.target == wildcardTarget, case .at(let objects, let options) = offer.source else {
+            event.portrait.compactMap { candidate in
+                if candidate.target == namedTarget { return candidate.source }
+                guard candidate.target == wildcardTarget, case .at(let objects, let options) = candidate.source else {
                     return nil
                 }
                 return .at(objects.compactMap { try? RecordPath("\($0.text == "/" ? "" : $0.text)/\(name)") }, options)
