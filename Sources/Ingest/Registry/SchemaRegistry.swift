@@ -76,7 +76,8 @@ package final class SchemaRegistry: SchemaSource {
         guard case .number = id else { return "/schemas/guids/\(id)" }
         // With a subject, the registry searches all contexts. Without one, it searches only the default context.
         let withSubject = "/schemas/ids/\(id)?subject=\(SchemaRegistry.escaped(subject))"
-        // The producer may use a different subject, in which case ours may be unknown or forbidden.
+        // The producer may have registered the schema under a different subject. The registry may then report `subject`
+        // as unknown or forbidden, so fall back to a request without it.
         return [400, 403, 404, 422].contains(try response(withSubject).status) ? "/schemas/ids/\(id)" : withSubject
     }
 

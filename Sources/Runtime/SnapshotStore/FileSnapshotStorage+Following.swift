@@ -3,8 +3,8 @@ import Glibc
 import Worker
 
 extension FileSnapshotStorage {
-    /// Opens `folder` without creating or changing it. The folder need not exist yet. Replay mismatch reports are
-    /// written to `diagnosticsFolder` instead.
+    /// Opens `folder` without creating or changing it. The folder need not exist yet. If a replayed batch differs from
+    /// the one that the daemon committed, the report is written to `diagnosticsFolder`.
     package convenience init(
         following folder: String, diagnosticsFolder: String, calls: FileCalls = .system,
         executors: any ExecutorFactory = ThreadExecutorFactory()

@@ -8,12 +8,12 @@ import Worker
 /// The storage has no mutable state, so any thread may use it. Several processes of a group may share one folder.
 package final class FileSnapshotStorage: SnapshotStorage {
     private let folder: SnapshotFolder
-    /// The folder for replay mismatch reports.
+    /// The folder for the reports that are saved when a replayed batch differs from the committed one. It defaults to
+    /// the snapshot folder.
     private let diagnosticsFolder: String
 
-    /// Creates the folder if it is missing. `instance` is unique among the running processes of a group, and `writer`
-    /// also changes with each restart. Replay mismatch reports go to the same folder, unless `diagnosticsFolder` is
-    /// set.
+    /// Creates the folder if it is missing. `instance` and `writer` both identify this process within its consumer
+    /// group. `instance` stays the same across restarts, and `writer` changes with each one.
     package init(
         folder: String, diagnosticsFolder: String? = nil, instance: String,
         writer: String = FileSnapshotStorage.processToken,
@@ -38,8 +38,9 @@ package final class FileSnapshotStorage: SnapshotStorage {
         FileSnapshotSink(try SnapshotWriter(identity, in: folder))
     }
 
-    /// Waits until every snapshot has been published or its temporary file removed. It blocks until every open sink has
-    /// been published or dropped. Benchmarks and tests call this before they remove the folder.
+    /// Waits until every snapshot that is being written either has its final name or has had its temporary file
+    /// removed. The call therefore blocks for as long as any sink is neither published nor dropped. Benchmarks and
+    /// tests call this before they remove the folder.
     package func waitForWriters() { folder.waitForWriters() }
 
     package func list(group: String, shard: Int32) -> (usable: [SnapshotIdentity], damaged: [SnapshotFailure]) {
@@ -133,7 +134,7 @@ package final class FileSnapshotStorage: SnapshotStorage {
     }
 
     /// Removes all of a group's snapshots and returns how many there were. This covers every shard, and includes
-    /// snapshots taken before a rebuild.
+    /// snapshots of earlier states that a rebuild has replaced.
     package func removeAll(group: String) throws(SnapshotFailure) -> Int {
         let groupPrefix = SnapshotName.prefix(ofGroup: group)
         let names = try folder.names().filter { SnapshotName($0)?.group == groupPrefix }

@@ -1,5 +1,5 @@
-// The snapshot folder that all processes of a group share. This class creates, lists and syncs the folder, and removes
-// abandoned temporary files.
+// The snapshot folder that all processes of a consumer group share. This class creates, lists and syncs the folder, and
+// removes abandoned temporary files.
 import Glibc
 import Model
 import Worker

@@ -35,7 +35,8 @@ enum SnapshotFormat {
 
     // MARK: Header
 
-    /// Encodes the file header. Returns nil if the identity is longer than `Limits.snapshotIdentityBytes`.
+    /// Encodes the file header. It holds the snapshot's identity, which says whose state the file captures and after
+    /// which committed batch. Returns nil if the identity is longer than `Limits.snapshotIdentityBytes`.
     static func header(_ identity: SnapshotIdentity) -> ByteBuffer? {
         let buffer = ByteBuffer(capacity: 4_096)
         buffer.append(magic)

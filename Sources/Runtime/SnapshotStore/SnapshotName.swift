@@ -2,8 +2,9 @@
 import Model
 import Worker
 
-/// A name of the form `GROUP.GROUPDIGEST.TOPICSDIGEST.SHARD.BATCH.CHAIN.snapshot`. Names with the same shard and topics
-/// sort by batch.
+/// A name of the form `GROUP.GROUPDIGEST.TOPICSDIGEST.SHARD.BATCH.CHAIN.snapshot`. The snapshot holds the customers of
+/// partition number `SHARD` after the committed batch `BATCH`, and `CHAIN` is a hash of all batches up to that one.
+/// Names with the same shard and topics sort by batch.
 struct SnapshotName: Equatable {
     static let suffix = "snapshot"
     var group: String

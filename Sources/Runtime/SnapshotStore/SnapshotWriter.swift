@@ -7,7 +7,8 @@ import Worker
 /// executor stops once the snapshot has been published or dropped, or has failed. By then the temporary file is gone.
 /// `lock` guards all mutable state except `output`, which only the executor uses.
 final class SnapshotWriter: @unchecked Sendable {
-    /// The stages that a file goes through, in order.
+    /// The stages that a file goes through, in order. It is durable once it is complete and synced under its temporary
+    /// name, and published once it has its final name.
     enum Stage: Int, Comparable {
         case writing, durable, published
 
@@ -93,7 +94,8 @@ final class SnapshotWriter: @unchecked Sendable {
 
     func drop() {
         lock.withLock {
-            // Publishing means that the snapshot's batch is committed, so the file is kept.
+            // Publishing is requested only after the snapshot's state has been committed to Kafka, so the file is valid
+            // and is kept.
             if requestedStage == .published { return }
             isDropped = true
             discardQueue()

@@ -12,7 +12,8 @@ final class WorkerControl: Sendable {
     private let recovered = Atomic<Bool>(false)
     /// A reloaded rules version that replaces the configured one. Only workers use it.
     let nextVersion = Mailbox<Version>()
-    /// Reloaded options for reading the sources. Only the intake uses them.
+    /// Reloaded options for reading the sources. Only the intake uses them. The intake is the stage that maps and
+    /// repartitions source records, and its thread is controlled in the same way as a worker.
     let nextIntakeOptions = Mailbox<IntakeOptions>()
     let statusStore: StatusStore
     let ending = Mutex<WorkerEnding?>(nil)
@@ -46,8 +47,8 @@ package final class Worker: Sendable {
     private let number: Int
     private let ports: WorkerPorts
     private let control: WorkerControl
-    /// Tells the operator how to reset all state. A journal topic belongs to one consumer group, so a new group also
-    /// needs new output topics.
+    /// Tells the operator how to reset all state. The journal topic, which logs the committed batches, belongs to one
+    /// consumer group, so a new group also needs new output topics.
     static let resetInstructions =
         "stop every rfmd instance in the group, run 'rfmd recount' (which deletes all state) and start rfmd again; or use a new kafka.group with new "
         + "outputs.topics"

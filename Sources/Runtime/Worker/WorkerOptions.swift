@@ -7,14 +7,15 @@ package struct WorkerOptions: Sendable {
     /// The worker's index within the process, starting at 0.
     package var number: Int
     package var group: String
-    /// The partition count of each input when the process started. The journal has the same count.
+    /// The partition count of each input when the process started. The journal topic, which logs the committed batches,
+    /// has the same count.
     package var partitions: Int32
     package var topics: OutputTopics
     package var format: EventEncoder.Format
     /// The CloudEvents `source` attribute: `/rfmd/<cluster>/<group>`.
     package var source: String
-    /// The configured rules version. Every shard should be running it with the current fit, which holds the published
-    /// statistics that the rules use.
+    /// The configured rules version. Every shard, the customer state of one partition, should be running it with the
+    /// current fit. A fit holds the fitted churn model and the statistics that the rules use.
     package var version: Version
     /// The time from which events are emitted, in ms. `.min` means `earliest`, and nil means the time at which the
     /// shard's state is first created.

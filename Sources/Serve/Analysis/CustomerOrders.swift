@@ -13,7 +13,7 @@ package struct CustomerOrders: Sendable {
         package var spend: Int64
     }
 
-    /// The totals of the orders that are no longer kept individually.
+    /// The totals of the rolled-up orders, which are the old orders that are no longer kept individually.
     package struct RolledUp: Sendable, Equatable {
         package var orders: Int64
         package var days: Int64

@@ -1,5 +1,5 @@
-// Gives analyses access to all of a shop's customers, who are spread across engines, one per shard. Also defines the
-// deterministic sample that bounds the work on a large shop.
+// Gives analyses access to all of a shop's customers, who are spread across several instances of the rules engine, one
+// per Kafka partition. Also defines the deterministic sample that bounds the work on a large shop.
 import Engine
 import Model
 
@@ -19,7 +19,7 @@ extension [Engine]: CustomerSource {
     }
 }
 
-/// Selects customers by a hash of their id, so that the choice is independent of sharding and event order.
+/// Selects customers by a hash of their id, so that the choice is independent of partitioning and event order.
 struct Sample: Sendable {
     private let maxHash: UInt64
 

@@ -27,7 +27,8 @@ package struct FitReport: Sendable, Equatable {
         return buffer.array
     }
 
-    /// Decodes the output of `encoded`. Returns nil for anything else.
+    /// Decodes the output of `encoded`. Returns nil for anything else. The encoding omits `customersWithWarningEvent`
+    /// and `customersWithoutOrder`, so they are 0 in the decoded `moves`.
     package init?(encoded bytes: UnsafeRawBufferPointer) {
         var reader = ByteReader(bytes)
         func number() throws(ByteReader.CorruptDataError) -> Int { Int(try reader.read(Int64.self)) }

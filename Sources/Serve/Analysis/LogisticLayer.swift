@@ -18,8 +18,8 @@ struct Logistic {
 }
 
 struct LogisticLayer {
-    /// One training example: a customer's inputs on a past day, and whether the customer then went without ordering for
-    /// the prediction horizon.
+    /// One training example: a customer's inputs on a past day, and whether the customer then placed no order during
+    /// the period that the model predicts.
     struct Row {
         var inputs: SIMD4<Double>
         var churned: Bool

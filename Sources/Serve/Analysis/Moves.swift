@@ -1,5 +1,5 @@
-// Counts the customers who would change rung on each ladder if a newly fitted churn model and statistics took effect
-// now. A ladder is a segmentation, and its rungs are the segments.
+// Counts the customers who would change rung on each ladder if a new fit took effect now. A fit is the churn model and
+// statistics learnt from the customers. A ladder is a segmentation, and its rungs are the segments.
 import Engine
 import Rules
 

@@ -1,5 +1,6 @@
 // Fits the churn model to a shop's customers (docs/risk.md), and explains when there is too little data for one. The
-// model predicts whether a customer will order within a given number of days, called the horizon.
+// model predicts whether a customer will order within a given number of days, called the horizon. The model is stored
+// in a fit, together with the customer statistics that rules can use.
 import Glibc
 import Model
 import Rules
@@ -23,7 +24,7 @@ extension ChurnModel {
 }
 
 extension Fit {
-    /// A human-readable reason why the fit has no model, or nil if it has one.
+    /// A human-readable reason why this fit holds only statistics and no model, or nil if it has a model.
     package var missingModelReason: String? {
         if model != nil { return nil }
         return Population.shortfall(customers: customers, historyDays: historyDays) ?? "the fit was written without one"

@@ -9,7 +9,7 @@ package struct Population: Sendable {
     /// model's ten parameters.
     package static let sampleSize = 30_000
 
-    /// The sampled customers, in an order that does not depend on the shards.
+    /// The sampled customers, in an order that does not depend on how they are spread across engines.
     package private(set) var customers: [CustomerOrders]
     /// The number of customers with an order, including those outside the sample.
     package private(set) var customerCount: Int
@@ -47,8 +47,8 @@ package struct Population: Sendable {
     /// Returns true if the shop can be reconstructed as of `day`.
     ///
     /// A customer has to be left out if that day falls among their old orders, which are only kept as totals. All such
-    /// customers ordered again later, so leaving out more than one in a hundred would make the others look too likely
-    /// to churn.
+    /// customers ordered again later, so leaving them out makes the shop's customers look more likely to churn than
+    /// they were. At most one in a hundred may be left out.
     package func isKnown(on day: Int64) -> Bool {
         customers.count { $0.isUnknown(on: day) } * 100 <= customers.count { $0.firstDay <= day }
     }
@@ -117,8 +117,8 @@ extension Features {
 }
 
 extension Ruleset {
-    /// Returns a ruleset with the same constants but no ladders or warnings. Such a ruleset makes reading a customer
-    /// cheaper, and leaves room for a query's own time windows.
+    /// Returns a ruleset with the same constants but no rules for segments, warnings, tags or campaigns. Such a ruleset
+    /// makes reading a customer cheaper, and leaves room for a query's own time windows.
     func withoutRules(fit: Fit?) -> Ruleset {
         do {
             return try Ruleset(

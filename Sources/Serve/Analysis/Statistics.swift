@@ -1,4 +1,5 @@
-// Computes the percentiles and means that rules and scores refer to, over the customers who ordered in the last year.
+// Computes the percentiles and means that rules and the RFM scores refer to, over the customers who ordered in the last
+// year.
 import Engine
 import Model
 import Rules

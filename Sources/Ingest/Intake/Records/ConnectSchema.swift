@@ -43,7 +43,7 @@ package enum TimeScale: String, Sendable, CaseIterable, BitwiseCopyable {
     }
 
     /// Infers the unit from the number of digits, which is unambiguous for times from 1997 onwards. Numbers with 8, 14
-    /// or 17 digits are compact dates, such as 20250914161231.
+    /// or 17 digits are compact dates, such as 20250914161231, so the result for them is nil.
     static func inferred(fromDigitsOf text: UnsafeRawBufferPointer) -> TimeScale? {
         switch text.prefix(while: { $0 &- 0x30 < 10 }).count {
         case 5: .days

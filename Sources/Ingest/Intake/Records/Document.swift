@@ -88,7 +88,7 @@ package struct Node: BitwiseCopyable {
     }
 }
 
-/// A member name from a mapping, prepared for comparison with the keys in records.
+/// A member name from a path in the configuration, prepared for comparison with the keys in records.
 package struct MemberName: Sendable, Equatable {
     private let bytes: [UInt8]
     /// The form for loose matching, in which `ORDER_ID`, `orderId` and `order-id` are equal.

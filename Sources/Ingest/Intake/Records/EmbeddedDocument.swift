@@ -45,8 +45,8 @@ enum EmbeddedDocument {
     // MARK: URLs
 
     /// Returns true if `text` looks form-encoded. Form encoding writes a space as `+` and escapes everything except the
-    /// characters listed below as `%XX`. Other encoders leave `:` and `,` unescaped, and treat `+` as a literal plus
-    /// sign.
+    /// characters listed below as `%XX`. Other encoders leave `:` and `,` unescaped, write a space as `%20`, and treat
+    /// `+` as a literal plus sign.
     private static func isForm(_ text: UnsafeRawBufferPointer) -> Bool {
         for (index, byte) in text.enumerated() {
             switch byte {

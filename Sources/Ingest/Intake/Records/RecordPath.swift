@@ -1,9 +1,10 @@
 // Parses the paths that a mapping uses to address parts of a record, such as `/order/lines/*/price`, `header/type` and
-// `key/id`.
+// `key/id`. A mapping is the part of the configuration that says how to convert a topic's records to rfmd's events.
 
 package struct RecordPath: Sendable, Equatable {
     enum Root: Sendable, Equatable {
-        /// The part of the record that describes one event. This is the whole record unless the mapping has `each`.
+        /// The part of the record that describes one event. This is the whole record, unless the mapping's `each`
+        /// setting splits the record into several items.
         case item
         case record
         case header([UInt8])

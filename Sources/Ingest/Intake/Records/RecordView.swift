@@ -1,4 +1,5 @@
-// Gives a mapping access to one record: its value, key and headers, and the documents embedded in its strings.
+// Gives a mapping access to one record: its value, key and headers, and the documents embedded in its strings. A
+// mapping is the part of the configuration that says how to convert a topic's records to rfmd's events.
 import CSimdJSON
 import Codec
 import Model
@@ -67,8 +68,8 @@ final class RecordView {
     /// Closes the current record. No value is available until the next record is opened.
     func close() { (root, payload) = (nil, nil) }
 
-    /// Opens a record. `value` is the record's value converted to JSON. Returns false unless it is an object or an
-    /// array.
+    /// Opens a record. `value` is the record's value converted to JSON. Returns false unless that JSON is an object or
+    /// an array.
     func open(_ record: SourceRecord, _ value: UnsafeRawBufferPointer, encoding: WireFormatDecoder.Encoding) -> Bool {
         reset()
         self.encoding = encoding
@@ -81,7 +82,8 @@ final class RecordView {
 
     // MARK: Paths
 
-    /// Returns the first non-null value at a path.
+    /// Returns the first non-null value at a path. `item` is the part of the record that describes one event, and a
+    /// path that begins with `/` starts there.
     func first(_ path: RecordPath, in item: TypedNode) -> TypedNode? {
         guard let start = start(of: path, in: item) else { return nil }
         if !path.isSingleValued { return all(path, in: item).first }

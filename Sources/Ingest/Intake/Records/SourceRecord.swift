@@ -1,4 +1,5 @@
-// The mapper's inputs: a source record, and an index from orders to customers.
+// The inputs of the mapper, which converts records of any shape to rfmd's events: a source record, and an index from
+// orders to customers.
 
 /// A record from a source topic. Its bytes are borrowed.
 package struct SourceRecord {
@@ -15,9 +16,11 @@ package struct SourceRecord {
     package var headers: [Header]
     /// The latest acceptable event time, in ms. The caller must reject the record if any of its events is later.
     package var latestEventTime = Int64.max
-    /// The latest acceptable `updated_at` of an order update, in ms.
+    /// The latest acceptable `updated_at` of an order update, in ms. An order update is an event that carries the whole
+    /// current state of an order.
     package var latestUpdateTime = Int64.max
-    /// The time to use for an order update without `updated_at`, in ms. If nil, the engine assigns the time.
+    /// The time to use for an order update without `updated_at`, in ms. If nil, the time is assigned later, when the
+    /// update is applied to the customer.
     package var defaultUpdateTime: Int64?
 
     package init(
@@ -33,22 +36,24 @@ package struct SourceRecord {
         self.headers = headers
     }
 
-    /// The header that marks an order update whose source record had no `updated_at`. The field was filled in by the
-    /// intake, the stage that maps and repartitions source records.
+    /// The header that marks an order update whose source record had no `updated_at`, so that rfmd filled the field in
+    /// while mapping the record.
     package static let undatedHeader = "rfm-undated"
 
     /// The header of a replayed dead letter that holds the offset of the original rejected record.
     package static let originalOffsetHeader = "rfmd-original-offset"
 
-    /// The offset from which event ids are derived. A replayed dead letter uses the offset of its original record.
-    /// `rfmd recount` reads both records again, and can then recognise the duplicate.
+    /// The offset from which event ids are derived. A replayed dead letter uses the offset of its original record. The
+    /// two records then get the same event ids, so the duplicate is recognised when `rfmd recount` reads both of them
+    /// again.
     var originalOffset: Int64 {
         let header = headers.last { $0.name.elementsEqual(SourceRecord.originalOffsetHeader.utf8) }
         return header?.value.flatMap { Int64(String(decoding: $0, as: UTF8.self)) } ?? offset
     }
 }
 
-/// Stores the customer of each order, for mappings whose refunds contain only an order id.
+/// Stores the owner of each order, meaning the customer who placed it. It is needed for sources whose refunds contain
+/// only an order id.
 package protocol OrderOwners: AnyObject {
     func owner(of order: UnsafeRawBufferPointer, source: String) -> [UInt8]?
     func remember(owner: UnsafeRawBufferPointer, of order: UnsafeRawBufferPointer, source: String)

@@ -15,7 +15,7 @@ package struct AmountText: Equatable {
     }
 
     /// Parses an amount. `decimalSeparator` is the configured separator, if there is one. `digits` is called with the
-    /// candidate currencies, and returns the expected number of decimal places.
+    /// currencies that the text may indicate, and returns their number of decimal places if that is known.
     package init(
         _ text: UnsafeRawBufferPointer, decimalSeparator: UInt8?,
         digits: (_ currencies: [String]) -> Int? = { _ in nil }

@@ -10,7 +10,7 @@ enum BinaryDecimal {
     private static let maxPaddedScale = 18
 
     /// Appends a number such as `-129.90`, with `scale` decimal places. Returns false and appends nothing if the number
-    /// is empty or longer than any database column allows.
+    /// is empty, or if its length or scale is beyond what any database column allows.
     static func append(_ number: UnsafeRawBufferPointer, scale: Int, to text: ByteBuffer) -> Bool {
         guard let first = number.first, number.count <= maxBytes, (-maxScale...maxScale).contains(scale) else {
             return false

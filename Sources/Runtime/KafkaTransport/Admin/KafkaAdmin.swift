@@ -143,6 +143,8 @@ package final class KafkaAdmin: @unchecked Sendable {
         }
     }
 
+    /// Asks the brokers to delete topics. It does not check the result for each topic, so a topic may still exist
+    /// afterwards.
     package func delete(_ topics: [String]) throws(TransportFailure) {
         if topics.isEmpty { return }
         var list = topics.map { rd_kafka_DeleteTopic_new($0) }

@@ -26,7 +26,9 @@ final class ClientCallbacks {
 /// Owns a librdkafka client handle and its callbacks, and destroys the handle exactly once.
 final class Client {
     enum Kind {
+        /// A consumer that fetches from its partitions continuously.
         case consumer(PrefetchLimits)
+        /// A consumer that joins no group, for reading offset ranges and querying metadata.
         case reader
         /// The producer is not transactional if `transactionalID` is nil.
         case producer(transactionalID: String?)
@@ -113,8 +115,8 @@ final class Client {
                 settings += [("queued.min.messages", "20000"), ("fetch.wait.max.ms", "5")]
             }
         case .producer:
-            // A transaction stays open from the time a batch is sealed until it is committed. If its producer dies, the
-            // next owner of the shard waits for the transaction to time out.
+            // The transaction timeout is a compromise. It must cover the time from a batch's first message to its
+            // commit. But if the producer dies, whoever takes over its partitions has to wait for that timeout.
             //
             // Messages linger until there are enough for a request. This never delays the last messages of a
             // transaction, because the commit flushes them at once.

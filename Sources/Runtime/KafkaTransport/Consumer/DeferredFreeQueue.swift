@@ -4,10 +4,11 @@ import Model
 import Synchronization
 import Worker
 
-/// A librdkafka broker thread allocates an object for each record that it fetches. If the worker freed these objects,
-/// the two threads would contend for the same malloc arena, and the freed memory would be cold in the broker thread's
-/// cache. Messages are therefore queued here, grouped by broker. An interceptor frees them on the broker thread when
-/// the next fetch response arrives, just before that thread allocates new ones (docs/development/decisions/0024).
+/// A librdkafka broker thread allocates a message object for each record that it fetches. If the worker thread that
+/// consumes the records freed these messages, the two threads would contend for the same malloc arena, and the freed
+/// memory would be cold in the broker thread's cache. Messages are therefore queued here, grouped by broker. An
+/// interceptor frees them on the broker thread when the next fetch response arrives, just before that thread allocates
+/// new ones (docs/development/decisions/0024).
 ///
 /// The queue is bounded. The worker frees any excess itself, and frees everything when the assignment ends.
 final class DeferredFreeQueue: Sendable {

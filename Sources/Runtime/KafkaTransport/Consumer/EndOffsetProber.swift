@@ -1,5 +1,6 @@
-// Queries the end offset of every assigned partition a few times a second. These offsets tell a shard, the customer
-// state of one partition, that it has caught up. Its clock can then advance while its inputs are idle.
+// Queries the end offset of every assigned partition a few times a second. A shard, the customer state of one
+// partition, uses these offsets to tell that it has read all its input. It can then advance its clock, and so apply
+// time-based rules, even though no records arrive.
 import CRDKafka
 import Glibc
 import Synchronization
@@ -33,7 +34,7 @@ final class EndOffsetProber: Sendable {
     }
 
     private let state = Mutex(State())
-    /// Only passed to librdkafka, whose functions are thread-safe.
+    /// Sharing this handle is safe, because it is only passed to librdkafka, whose functions are thread-safe.
     nonisolated(unsafe) private let client: OpaquePointer
     private let threads = Mutex<[SystemThread]>([])
     /// The pause between queries, in µs.
@@ -44,7 +45,7 @@ final class EndOffsetProber: Sendable {
     private let now: @Sendable () -> Int64
     private let intake: IntakeInput?
 
-    /// `now` returns the trusted wall-clock time, in ms.
+    /// `now` returns the wall-clock time of a `TrustedClock`, in ms.
     init(_ client: OpaquePointer, intake: IntakeInput?, now: @escaping @Sendable () -> Int64) {
         self.client = client
         self.intake = intake
@@ -135,8 +136,8 @@ final class EndOffsetProber: Sendable {
         }
         let requestedAt = now()
         let progressReader = isIntakeOutput(partitions[0]) ? intake?.progressReader : nil
-        // Read the intake's progress first, so that the returned end offset covers every event committed up to that
-        // point.
+        // Get the time up to which the intake has read its sources before querying the end offsets. The end offsets
+        // then cover every event that the intake had committed by that time.
         let readUntil = progressReader?.readUntil
         let result =
             progressReader?.highWatermarks(of: partitions, timeout: EndOffsetProber.timeoutMilliseconds)

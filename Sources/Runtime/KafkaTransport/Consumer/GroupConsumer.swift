@@ -19,6 +19,7 @@ final class ConsumerMembership: Membership, @unchecked Sendable {
 package final class GroupConsumer: RecordSource {
     let client: Client
     let freeQueue: DeferredFreeQueue
+    /// Queries the end offsets of the assigned partitions in the background.
     private let prober: EndOffsetProber
     /// librdkafka signals this when a queue goes from empty to non-empty.
     private let wakeup: Wakeup
@@ -42,8 +43,8 @@ package final class GroupConsumer: RecordSource {
         var next: Int64
     }
 
-    /// `worker` is the zero-based worker index. `now` returns the trusted wall-clock time, in ms. `prefetch` limits how
-    /// much librdkafka queues for each partition.
+    /// `worker` is the zero-based worker index. `now` returns the wall-clock time of a `TrustedClock`, in ms.
+    /// `prefetch` limits how much librdkafka queues for each partition.
     package convenience init(
         _ options: ClientOptions, worker: Int, topics: [String], prefetch: PrefetchLimits, intake: IntakeInput? = nil,
         now: @escaping @Sendable () -> Int64

@@ -11,7 +11,7 @@ package final class PartitionReader: LogReader {
     /// 20 s watchdog timeout.
     private static let requestTimeout: Int32 = 4_000
     /// The maximum number of consecutive one-second polls without a record. This bounds the wait for an open
-    /// transaction.
+    /// transaction. It is checked only after a poll that returned nothing.
     private static let maxIdlePolls = 180
 
     /// With `endsAtLastStableOffset`, a range ends before any open transaction, so that reading it never waits for one.

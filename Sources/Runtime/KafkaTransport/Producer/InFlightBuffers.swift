@@ -9,7 +9,7 @@ import Model
 /// Only the producing thread uses this object, and that thread also serves the delivery reports. The object must
 /// outlive its client.
 final class InFlightBuffers {
-    /// A chunk ends with the message that takes it past 128 KiB, so a block is somewhat larger than that.
+    /// A chunk ends with the message that takes it past 128 KiB, so a block needs somewhat more room than 128 KiB.
     private static let defaultBlockBytes = 160 << 10
 
     private struct Block {

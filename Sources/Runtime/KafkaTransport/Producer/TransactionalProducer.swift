@@ -23,7 +23,8 @@ package final class TransactionalProducer: TransactionSink {
         var topics: [String] = []
         /// The number of messages in the transaction so far.
         var messages = 0
-        /// The offsets of tracked messages, by message index. An offset is -1 until the message is delivered.
+        /// The offsets of the tracked messages, by message index. A message is tracked if the caller wants to know its
+        /// offset after the commit. An offset is -1 until the message is delivered.
         var offsets: [Int: Int64] = [:]
         var tooLarge: [ProducerSizeLimits.RejectedMessage] = []
         /// A description of the first delivery failure.
@@ -286,8 +287,8 @@ package final class TransactionalProducer: TransactionSink {
         return oversized.isEmpty ? .retry : .refused(tooLarge: oversized.sorted())
     }
 
-    /// Aborts an abandoned transaction. Call this when no further transaction follows, because the open one blocks
-    /// `read_committed` consumers.
+    /// Aborts the transaction that `commit` leaves open when a message is too large. The next transaction would do that
+    /// too, so call this only if none follows. The open transaction would otherwise block `read_committed` consumers.
     package func abortAbandonedTransaction() throws(TransportFailure) { if needsClient { try replaceClient() } }
 
     private func replaceClient() throws(TransportFailure) {

@@ -1,6 +1,8 @@
-// Writes a worker's batch as the messages of one Kafka transaction: events, dead letters, journal records and rules
-// versions. The journal records let recovery replay the batch. A batch has one part per shard. Each part holds effects,
-// the engine's compact change records, and the writer encodes them as events.
+// Writes a worker's batch as the messages of one Kafka transaction: events, dead letters, journal records, rules
+// versions and the states of merged customers. The journal records let recovery replay the batch.
+//
+// A batch has one part for each shard, the customer state of one partition. Each part holds effects, which are the
+// rules engine's decisions in a compact form. The writer encodes each effect as an event.
 import Codec
 import Model
 
@@ -30,7 +32,8 @@ final class BatchWriter: TransactionWriter {
     func send(_ batch: SealedBatch, isCancelled: () -> Bool) throws(TransportFailure) -> CommitReport {
         let offsets = try commit(batch, isCancelled: isCancelled)
         var report = CommitReport(events: events, deadLetters: deadLetters, truncated: truncated, sent: sent)
-        // Only journal records are tracked, and each part has exactly one, so the offsets line up with the parts.
+        // The producer reports offsets only for the journal records, and each part has exactly one such record, so the
+        // offsets line up with the parts.
         for (part, offset) in zip(batch.parts, offsets) { report.journalOffsets[part.shard] = offset }
         return report
     }
@@ -38,8 +41,8 @@ final class BatchWriter: TransactionWriter {
     /// Writes and commits a batch, and returns the offsets of its journal records.
     ///
     /// If a message is too large, the largest dead letters are truncated and the batch is written again in a new
-    /// transaction, until the broker accepts all of it. The retries stop once `isCancelled` returns true, because
-    /// another attempt would fence the owner's next producer.
+    /// transaction, until the broker accepts all of it. The retries stop once `isCancelled` returns true, because the
+    /// worker may have created a new producer by then, which another attempt would fence.
     func commit(_ batch: SealedBatch, isCancelled: () -> Bool = { false }) throws(TransportFailure) -> [Int64] {
         deadLetterWriter.beginBatch()
         while true {
@@ -123,7 +126,8 @@ final class BatchWriter: TransactionWriter {
             guard let encoder = encoders[section.version] else {
                 preconditionFailure("the batch has no encoder for the rules version of its effects")
             }
-            // Caches the topic index of each event template (a ladder or a warning).
+            // Caches the topic index for each of the encoder's templates. All events with the same template go to the
+            // same topic.
             var topicIndexes = [Int?](repeating: nil, count: encoder.templateCount)
             var tally = EffectTally()
             defer { tally.add(to: &sent, encoder) }

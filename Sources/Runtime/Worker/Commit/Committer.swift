@@ -7,7 +7,8 @@ import Synchronization
 protocol TransactionWriter: AnyObject, SendableMetatype {
     associatedtype Batch: Sendable
     /// Writes and commits a batch, retrying in a new transaction until the broker accepts all of it. Stops between
-    /// attempts if `isCancelled` returns true, because another attempt would fence the owner's next producer.
+    /// attempts if `isCancelled` returns true, because the committer's owner may have created a new producer by then,
+    /// which another attempt would fence.
     func send(_ batch: Batch, isCancelled: () -> Bool) throws(TransportFailure) -> CommitReport
     /// Writes one message to each of `partitions`, adds the offsets in `inputs`, and then aborts that transaction.
     func abort(in partitions: [TopicPartition], _ inputs: InputOffsets) throws(TransportFailure)
@@ -86,8 +87,8 @@ final class Committer<Writer: TransactionWriter>: @unchecked Sendable {
             $0.isBusy = true
         }
         executor.run { [self] in
-            // The owner has stopped this committer. A job that started now could fence the producer of the owner's next
-            // session.
+            // The owner has stopped this committer. A job that started now could fence the new producer that the owner
+            // creates when it restarts.
             if state.withLock({ $0.stopRequested }) { return }
             let result = perform(job)
             var waitsForMarkers = false

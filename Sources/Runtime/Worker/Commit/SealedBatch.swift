@@ -12,15 +12,16 @@ struct SealedBatch: @unchecked Sendable {
         /// The id of the shard's genesis, the first journal record of its current state.
         var genesis: Digest
         var batch: UInt64
-        /// The engine's decisions, which the committer encodes as events.
+        /// The rules engine's decisions, which the committer encodes as events.
         var effects: ByteBuffer
         /// The byte offset in `effects` at which each rules version starts to apply.
         var sections: [(from: Int, version: Digest)]
         var deadLetters: [DeadLetter]
+        /// The encoded journal record, from which recovery can replay this part.
         var journal: [UInt8]
         var offsets: [(TopicPartition, Int64)]
         /// The state of each customer who is leaving this shard because of a merge. These states are written to the
-        /// relay topic.
+        /// relay topic, through which they reach the shard of the id that remains.
         var handovers: [(customer: [UInt8], value: [UInt8])] = []
     }
 

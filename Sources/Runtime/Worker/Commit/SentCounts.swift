@@ -8,14 +8,14 @@ package struct SentCounts: Sendable, Equatable {
         package var kind: EffectKind
         /// The CloudEvents `type` attribute.
         package var type: String
-        /// The name of the warning, ladder, tag or playbook. Empty for campaign feedback, merges and erasures. A ladder
-        /// is a customer segmentation, such as tiers, and a playbook is an automated campaign.
+        /// The name of the warning, tag, customer segmentation or automated campaign that the event is about. It is
+        /// empty for campaign feedback, merges and erasures.
         package var name: String
-        /// For a ladder, this is the old rung (segment), or empty for a new customer. For a playbook, it is the reason.
-        /// For campaign feedback, it is the kind of feedback.
+        /// For a segmentation, this is the old segment, or empty for a new customer. For a campaign, it is the reason
+        /// why the customer was skipped or the action was withdrawn. For campaign feedback, it is the kind of feedback.
         package var from: String
-        /// For a ladder, this is the new rung. For a warning, it is the severity. For a playbook, it is the arm
-        /// (campaign variant). Empty for campaign feedback.
+        /// For a segmentation, this is the new segment. For a warning, it is the severity. For a campaign, it is the
+        /// variant that the customer was assigned to. It is empty for campaign feedback, merges and erasures.
         package var to: String
     }
 
@@ -60,7 +60,7 @@ struct EffectTally {
                 kind: effect.kind, type: encoder.type(of: effect), name: text(effect.name), from: text(effect.from),
                 to: text(effect.to))
             // Drop the names that would make the number of groups unbounded: feedback can name any number of campaigns
-            // and arms, and a merge names a customer.
+            // and variants, and a merge names a customer.
             if effect.kind == .feedback || effect.kind.isMergeOrErasure { (change.name, change.to) = ("", "") }
             sent.events[change, default: 0] += count
         }

@@ -1,6 +1,6 @@
-// Polls the `rfm.versions` topic for newly published fits and caches them in a `FitCatalog`. A fit holds statistics and
-// model parameters that rules can use. The watcher has its own thread and client, because a read can block on open
-// transactions and slow brokers.
+// Polls the `rfm.versions` topic for newly published fits and caches them in a `FitCatalog`. A fit holds the fitted
+// churn model and the customer statistics that rules can use. The watcher has its own thread and client, because a read
+// can block on open transactions and slow brokers.
 import Synchronization
 
 package final class FitWatcher: Sendable {

@@ -64,7 +64,7 @@ package struct PublishedFits: Sendable, Equatable {
     package var heldBack: FitRecord? { records.first.flatMap { $0.heldBackShare == nil ? nil : $0 } }
 
     /// Checks whether these rules can use the newest fit that is not held back. Returns the fit's key and the problem,
-    /// or nil if the fit is usable.
+    /// or nil if the fit is usable or there is no such fit.
     package func ignored(by configured: VersionCompatibility.CompiledVersion) -> (key: String, reason: String)? {
         guard let newest = entries.first(where: { $0.record?.heldBackShare == nil }) else { return nil }
         guard let record = newest.record else { return (newest.key, "is damaged, or was written by a later release") }

@@ -1,6 +1,7 @@
 // A read-only copy of one of the daemon's shards (the customer state of one partition). The copy is restored from a
 // snapshot or from the genesis, the first record in the shard's journal topic. It then stays current by replaying each
 // batch that the daemon commits to that journal. No error is fatal: the state is discarded and restored again later.
+// The copy belongs to a follower, a thread that serves queries.
 import Codec
 import Engine
 import Model
@@ -263,8 +264,8 @@ final class FollowedShard {
     /// Whether the state is at a batch boundary, with no batch partly applied.
     var isBetweenBatches: Bool { shard?.pending.isEmpty ?? true }
 
-    /// Returns the latest time at which this state is known to equal the daemon's, or nil before the first accepted
-    /// record.
+    /// Returns the latest time at which this state is known to equal the daemon's. Returns nil if the state is not
+    /// loaded or has not accepted a record yet.
     ///
     /// This is normally the shard's clock. If the shard is idle and no timer is due, it is the last time that the
     /// journal was known to cover all input records.

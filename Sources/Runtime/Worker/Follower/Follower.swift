@@ -7,7 +7,7 @@ import Model
 import Synchronization
 
 /// A view of a shard at a batch boundary, for queries. It is valid only during the call that receives it, and the
-/// caller must not modify the engine.
+/// caller must not modify `engine`, which holds the customers.
 package struct ShardView {
     package let index: Int32
     package let engine: Engine
@@ -133,7 +133,8 @@ package final class Follower: Sendable {
 
     // MARK: Thread
 
-    /// The body of the thread. Runs one session after another until a stop is requested.
+    /// The body of the thread. Runs one session after another until a stop is requested. Each session has its own Kafka
+    /// clients, and ends when one of them fails.
     package func run() {
         while !stopRequested {
             do throws(TransportFailure) {

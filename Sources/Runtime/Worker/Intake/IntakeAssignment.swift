@@ -1,7 +1,10 @@
 // Runs the intake while the consumer group assigns it to this process. The intake maps records from source topics to
-// rfmd's events and repartitions them by customer, one transaction at a time. It stores its progress in a compacted
-// state topic. The stored progress includes the read-until time, a watermark up to which every source has been read
-// completely.
+// rfmd's events and repartitions them by customer, one transaction at a time. The workers then apply those events to
+// their shards, each of which is the customer state of one partition. A direct input is a topic that the shards read
+// themselves, without the intake.
+//
+// The intake stores its progress in a compacted state topic. The stored progress includes the read-until time, a
+// watermark up to which every source has been read completely.
 import Codec
 import Intake
 import Model
@@ -38,15 +41,16 @@ final class IntakeAssignment {
     private var nextStatusAt: Int64 = 0
     private var blockedReminder = Reminder()
     private var unresponsiveInputDetector = UnresponsiveInputDetector()
-    /// Why the next record cannot be mapped yet, for example because its schema is unavailable.
+    /// The reason why the next record cannot be mapped yet, for example because its schema is unavailable.
     private var blockedReason: String?
     /// The number of events committed during this assignment.
     private var events: UInt64 = 0
     /// The counts from before the current mapper was created, including this process's earlier assignments.
     private var previousCounts: IntakeStatus
 
-    /// How often partition counts are refreshed and the read-until time is written, in ms. A customer's timer fires
-    /// only after the read-until time has passed its due time.
+    /// How often partition counts are refreshed and the read-until time is written, in ms. The interval matters because
+    /// a time-based change to a customer is made only after the read-until time has passed the moment at which the
+    /// change is due.
     private static let refreshMilliseconds: Int64 = 500
     /// The limits on one transaction.
     private static let maxRecords = 20_000
@@ -240,8 +244,9 @@ final class IntakeAssignment {
         return offsets
     }
 
-    /// Returns the offset at which to start reading. This is `position`, which must still be within the partition's
-    /// range, or the log start offset if `position` is nil.
+    /// Returns the offset at which to start reading. This is `position`, or the log start offset if `position` is nil.
+    /// If `position` is no longer within the partition's range, records were lost, and the call throws unless
+    /// `--rebuild` accepts the loss.
     private func begin(_ partition: TopicPartition, at position: Int64?) throws(WorkerFailure) -> Int64 {
         let range: (first: Int64, end: Int64)
         do throws(TransportFailure) {
@@ -363,9 +368,9 @@ final class IntakeAssignment {
         return batch
     }
 
-    /// Adds merge and erasure work to the batch. This runs the periodic erasure cleanup, and forwards each merged
-    /// customer's state from the relay topic to the surviving customer's shard. Shards write these states to the relay
-    /// topic. Returns the indexes of the relay partitions that had records to process.
+    /// Adds merge and erasure work to the batch. This runs the periodic erasure cleanup. It also forwards the state of
+    /// each merged id, which that id's shard has written to the relay topic, to the shard of the id that remains.
+    /// Returns the indexes of the relay partitions that had records to process.
     private func addIdentityWork(_ identity: IntakeIdentity, at now: Int64, to batch: inout IntakeBatch)
         throws(TransportFailure) -> Set<Int>
     {

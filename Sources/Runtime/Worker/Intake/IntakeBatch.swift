@@ -16,7 +16,8 @@ struct IntakeBatch: @unchecked Sendable {
         var timestamp: Int64
         var isBackfill: Bool
         var addsToOrder: Bool
-        /// True for a backfill event that an earlier import may already have sent.
+        /// True for a backfill event that rfmd may already have received. Backfill is old data that updates customers
+        /// without causing output events.
         var isReimported = false
         /// True for an order update that had no `updated_at`, so the intake filled it in.
         var isUndated = false
@@ -25,7 +26,8 @@ struct IntakeBatch: @unchecked Sendable {
     let bytes = ByteBuffer(capacity: 1 << 16)
     var events: [Event] = []
     var stateRecords: [IntakeStateRecord] = []
-    /// The intake's clock, if this batch has advanced it. It is stored with the state records.
+    /// The time that the intake assigns to order updates without `updated_at`, if this batch has advanced that time. It
+    /// is stored with the state records.
     var clock: Int64?
     /// The records for the topic that lists erased customer ids.
     var erasedRecords: [ErasedList.Record] = []

@@ -2,8 +2,8 @@
 // customer. This class is used only if `identity` or `erasure` is configured. It connects the `CustomerRouter` to the
 // topics, and periodically removes erased ids from those topics.
 //
-// In a merge, the old id's shard writes that id's state to the relay topic, and the intake forwards it to the shard of
-// the surviving customer. Until then, the merge is open.
+// A shard is the customer state of one partition. In a merge, the old id's shard writes that id's state to the relay
+// topic, and the intake forwards the state to the shard of the id that remains. Until then, the merge is open.
 import Codec
 import Intake
 import Model
@@ -15,13 +15,14 @@ final class IntakeIdentity {
     private(set) var clock: Int64
     private let topics: OutputTopics
     private let owners: OrderOwnerIndex
-    /// True until the state topic is marked as format 2, which merges and erasures need.
+    /// True until the intake's state topic is marked as format 2, which merges and erasures need.
     private var needsFormat: Bool
     /// True once the state topic records that at least one id has been erased.
     private var hasStoredErasure: Bool
     /// True if the next batch must request the state of every open merge again.
     private var repeatsOpenMerges: Bool
-    /// Whether the state topic may still name an erased id as the owner of an order.
+    /// Whether the state topic may still name an erased id as the owner of an order, meaning the customer who placed
+    /// it.
     private var hasErasedOwners = false
     private var nextPeriodAt = Int64.min
     private var stalledReminder = Reminder()

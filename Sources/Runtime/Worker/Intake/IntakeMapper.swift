@@ -1,5 +1,6 @@
 // Maps records from the source topics to rfmd's own event format and partitions them by customer, for one transaction
-// of the intake stage. Rejected records become dead letters.
+// of the intake stage. Rejected records become dead letters. The shards, each of which is the customer state of one
+// partition, then consume the events.
 import Codec
 import Intake
 import Model
@@ -43,8 +44,8 @@ final class IntakeMapper {
         for (_, mapper) in mappers { mapper.router = identity?.router }
     }
 
-    /// Maps records from one partition, stopping at the first blocked record. Returns the number of records processed
-    /// and, if a record is blocked, the reason.
+    /// Maps records from one partition, stopping at the first blocked record, which is one that cannot be mapped yet.
+    /// Returns the number of records processed and, if a record is blocked, the reason.
     func map(
         _ records: ArraySlice<RawRecord>, of partition: TopicPartition, _ now: ClockReading,
         headers: (RawRecord) -> [RecordHeader], into batch: inout IntakeBatch

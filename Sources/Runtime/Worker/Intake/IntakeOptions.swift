@@ -1,5 +1,6 @@
 // The options, dependencies (ports) and status of the intake. The intake is the stage that maps records from source
-// topics to rfmd's events and repartitions them by customer, for the workers' shards to consume.
+// topics to rfmd's events and repartitions them by customer, for the workers' shards to consume. A shard is the
+// customer state of one partition.
 import Codec
 import Intake
 import Model
@@ -37,8 +38,8 @@ package struct IntakeOptions: Sendable {
     }
 }
 
-/// The intake's external dependencies. The consumers are created once per session. The sink is created each time the
-/// intake is assigned to this process.
+/// The intake's external dependencies. The consumers are created once per session, which lasts until the intake fails
+/// or stops. The sink is created each time the intake is assigned to this process.
 package struct IntakePorts: Sendable {
     /// Creates a member of the intake's own consumer group. That group assigns only the single partition of
     /// `OutputTopics.intake`, and the member that gets it runs the intake.

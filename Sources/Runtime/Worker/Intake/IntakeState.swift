@@ -49,7 +49,8 @@ enum IntakeStateRecord: Equatable {
         }
     }
 
-    /// Percent-encodes `/` and `%`. A shop's name may contain any character, but the key uses a slash as its separator.
+    /// Percent-encodes `/` and `%`. The source in an `owner` key can be a shop's name and so contain any character, but
+    /// the key uses a slash as its separator.
     private static func escaped(_ name: String) -> String {
         name.contains { $0 == "%" || $0 == "/" }
             ? name.replacing("%", with: "%25").replacing("/", with: "%2F") : name

@@ -1,5 +1,5 @@
 // Maps each order to its owner, the customer who placed it. The intake, which repartitions records by customer, needs
-// this mapping for refunds that contain only an order id.
+// this index for refunds that contain only an order id. It stores the index in its compacted state topic.
 import Codec
 import Intake
 import Model
@@ -25,8 +25,8 @@ final class OrderOwnerIndex: OrderOwners {
 
     var count: Int { owners.count }
 
-    /// Removes and returns the oldest pending records, up to `limit`. After a takeover, a year of orders may expire at
-    /// once, which is more than one transaction can hold.
+    /// Removes and returns the oldest pending records, up to `limit`. When a process takes over the intake and loads
+    /// the index, a year of orders may expire at once, which is more than one transaction can hold.
     func takePendingRecords(limit: Int = 50_000) -> [IntakeStateRecord] {
         let taken = pendingRecords.prefix(limit)
         pendingRecords.removeFirst(taken.count)
@@ -38,8 +38,8 @@ final class OrderOwnerIndex: OrderOwners {
     }
 
     func remember(owner: UnsafeRawBufferPointer, of order: UnsafeRawBufferPointer, source: String) {
-        // The first owner wins. Otherwise a guest who registers later would have the order twice. Only a placeholder id
-        // is replaced, by a real one.
+        // The first owner wins. Otherwise a guest who registers later would have the order twice. The exception is a
+        // placeholder id such as `0` or `-`, which a real id replaces.
         let known = self.owner(of: order, source: source)
         if let known, owner.isPlaceholderCustomer || !known.withUnsafeBytes(\.isPlaceholderCustomer) { return }
         replace(owner: owner, of: order, source: source)

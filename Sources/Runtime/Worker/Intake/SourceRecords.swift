@@ -1,4 +1,5 @@
-// Buffers records from all source partitions, and merges them in timestamp order.
+// Buffers the records of the source topics that rfmd maps and repartitions, and interleaves all their partitions in
+// timestamp order. Each partition is one input.
 import Model
 
 struct SourceRecords {
@@ -8,9 +9,10 @@ struct SourceRecords {
 
     private(set) var inputs: [InputBuffer]
     /// The number of source partitions, which come first in `inputs`. The rest belong to the relay topic, which carries
-    /// the state of merged customers between shards. Relay partitions are excluded from timestamp ordering and from
-    /// `caughtUpAt`. This lets a customer merge complete quickly during a backlog, and keeps one shard's open
-    /// transaction from holding up the other shards.
+    /// a merged customer's state from the shard that held it to another shard. A shard is the customer state of one
+    /// partition. Relay partitions are excluded from timestamp ordering and from `caughtUpAt`. This lets a customer
+    /// merge complete quickly during a backlog, and keeps one shard's open transaction from holding up the other
+    /// shards.
     private let sourceCount: Int
 
     /// `positions` contains the next offset to read in each partition.

@@ -22,7 +22,8 @@ final class ActiveShard {
     /// The commit time of the first batch after the snapshot in progress. It replaces `unsavedSince` once that snapshot
     /// is published.
     private var nextUnsavedSince: Int64?
-    /// The maximum delay before the first snapshot when a shard starts with batches that are not in a snapshot, in ms.
+    /// If a shard starts with batches that are not in any snapshot, its first snapshot is due after at most this many
+    /// ms.
     private static let earlySnapshotMilliseconds: Int64 = 30_000
 
     init(_ recovered: RecoveredShard, snapshotInterval: Int64, clock: TrustedClock) {
@@ -48,8 +49,8 @@ final class ActiveShard {
         committedBatch = shard.sealed.batch
         unsavedSince = unsavedSince ?? clock.elapsed()
         if let snapshot, snapshot.batch < committedBatch { nextUnsavedSince = nextUnsavedSince ?? clock.elapsed() }
-        // A snapshot can only start when its batch is submitted for commit. A batch that has none by now will never get
-        // one, so its offset is not needed.
+        // A snapshot can only start when its batch is submitted for commit. A batch without a snapshot by now will
+        // never get one, so its journal offset is not needed for trimming the journal.
         if snapshot?.batch == committedBatch { journalOffsets[committedBatch] = offset }
     }
 
@@ -76,8 +77,8 @@ final class ActiveShard {
         isCleanupDue = true
     }
 
-    /// Returns true once after each published snapshot. The worker calls this after a commit, so cleanup waits until a
-    /// later commit has succeeded in the same group generation.
+    /// Returns true once after each published snapshot. The worker calls this after a commit, so old snapshots and
+    /// journal records are deleted only once a later commit has succeeded in the same group generation.
     func takeCleanupDue() -> Bool {
         defer { isCleanupDue = false }
         return isCleanupDue

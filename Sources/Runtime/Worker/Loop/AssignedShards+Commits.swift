@@ -1,6 +1,6 @@
 // Commits the work of a worker's shards, one batch per Kafka transaction. A shard is the customer state of one
 // partition. A batch consists of slices, which are groups of records that were applied in one step. Once a batch is
-// sealed, no more slices can be added to it.
+// sealed, no more slices can be added to it, and the committer commits it on another thread.
 import Codec
 import Model
 

@@ -1,9 +1,9 @@
 // Runs the shards of one consumer group assignment. A shard is the customer state of one partition, and a slice is a
 // group of records that it applies in one step.
 //
-// In each loop iteration, every shard takes its fetched records and applies at most one slice. If the committer is
-// idle, the pending work of all shards is then submitted as one batch. Finally, each snapshot in progress advances by
-// one step.
+// In each loop iteration, every shard takes its fetched records and applies at most one slice. The pending work of all
+// shards is then submitted as one batch, provided that the committer is idle. The committer runs the Kafka transactions
+// on another thread. Finally, each snapshot in progress advances by one step.
 import Codec
 import Engine
 import Model
@@ -90,7 +90,7 @@ final class AssignedShards {
     }
 
     /// Returns true if the pending batch is still within its bounds. The bounds only matter while the previous batch is
-    /// being committed or the worker is lagging. Otherwise a batch is sealed after every iteration.
+    /// being committed or the worker is lagging. Otherwise a batch is submitted after every iteration.
     private func hasRoom(_ shard: Shard) -> Bool {
         if shard.pending.slices.count >= options.bounds.maxSlices { return false }
         if pacer.hasReachedMaxAge(at: ports.clock.elapsed()) { return false }

@@ -1,4 +1,5 @@
-// The delay before a failed session restarts. It doubles with each failure and resets after a healthy run.
+// The delay between two sessions of a thread that starts over with new Kafka clients after each failure. The delay
+// doubles with each failure and resets after a healthy run.
 
 struct RestartBackoff {
     /// The minimum and maximum delay, in ms.

@@ -7,7 +7,7 @@ extension SessionContext {
     ///
     /// A second process with the same instance name replaces both of them. In that case the result is `.fenced` and
     /// this process must exit, or the two would fence each other forever. If only one of them was replaced, the worker
-    /// starts a new session.
+    /// starts a new session, which means starting over with new Kafka clients.
     func diagnosis(ofFencing text: String) -> TransportFailure {
         if !member.isReplaced {
             // Check the member first. A transaction also fails with a fencing error when only the member was replaced.

@@ -1,5 +1,5 @@
-// The resources of one worker session: its Kafka clients and its cache of rules versions. They are created together and
-// closed together. A session lasts until the worker fails or stops.
+// The resources of one worker session: its Kafka clients and its cache of compiled rules versions. They are created
+// together and closed together. A session lasts until the worker fails or stops.
 import Codec
 import Model
 import Rules
@@ -40,14 +40,14 @@ struct SessionContext {
 
     func observe(_ event: WorkerEvent) { ports.observer.observe(event, worker: options.number) }
 
-    /// The configured rules version, which every shard should be running.
+    /// The configured rules version. Every shard, the customer state of one partition, should be running it.
     var configuredVersion: KnownVersion { versions.configured }
 
     /// The input topics of the configured rules version.
     var topics: [String] { configuredVersion.version.mappings.map(\.topic) }
 
-    /// Picks up a configuration reload and any newly published fits, which hold the statistics that rules can use. The
-    /// shards install the resulting rules version later.
+    /// Picks up a configuration reload and any newly published fit. A fit holds the fitted churn model and the
+    /// statistics that rules can use. The shards install the resulting rules version later.
     func takeReloadedVersion() {
         // Refresh the fit last. A reload caches the required fit before it publishes the new rules, so refreshing
         // afterwards always finds that fit.

@@ -1,12 +1,13 @@
-// The names of the topics that rfmd writes. Each ladder has its own topic for changes. A ladder is a customer
-// segmentation, such as tiers.
+// The names of the topics that rfmd writes. A ladder is a customer segmentation, such as tiers, and each ladder has its
+// own topic for changes. The intake is the stage that maps and repartitions source records.
 import Codec
 import Rules
 
 package struct OutputTopics: Sendable {
     package var ladders: [String: String]
     package var warnings: String
-    /// The topic for pending and withdrawn downgrades. It is used only if a ladder has a grace period.
+    /// The topic for pending and withdrawn downgrades. A downgrade to a worse segment is pending during the ladder's
+    /// grace period, so the topic is used only if a ladder has such a period.
     package var downgrades = "rfm.pending-downgrades"
     /// The topic for customers who gain or lose a tag. It is used while any tags are configured, and when the last tag
     /// is removed.
@@ -22,14 +23,15 @@ package struct OutputTopics: Sendable {
     /// The topic to which rfmd's commands write their events if `identity` or `erasure` is configured. The intake reads
     /// it like any other source. Without those settings, the commands write directly to `events`.
     package var requests = "rfm.requests"
-    /// The topic on which shards pass the states of merged customers to the intake.
+    /// The topic on which shards pass the states of merged customers to the intake. A shard is the customer state of
+    /// one partition.
     package var relay = "rfm.relay"
     /// The topic that stores the digests of erased ids.
     package var erased = "rfm.erased"
     package var deadLetters: String
     package var journal: String
     package var versions: String
-    /// The intake's output topic. The intake is the stage that maps and repartitions source records.
+    /// The intake's output topic.
     package var events = "rfm.events"
     /// The topic in which the intake stores its own state.
     package var intake = "rfm.intake"
@@ -96,7 +98,8 @@ package struct OutputTopics: Sendable {
     }
 }
 
-/// The outputs that only some rules need. They still receive events briefly after those rules have been removed.
+/// The outputs that only some configurations need. Such an output still receives events for a short time after the
+/// rules that needed it have been removed.
 package struct OptionalOutputs: OptionSet, Sendable {
     package let rawValue: UInt8
 

@@ -1,8 +1,9 @@
 // The interfaces through which a worker uses Kafka: a group consumer, a plain log reader and a transactional producer.
 //
 // Each protocol has a real implementation (KafkaTransport) and a simulated one (Simulator). Snapshot storage is in
-// SnapshotPort.swift, and threads are in BackgroundExecutor.swift. All times are in milliseconds. Unless a member says
-// otherwise, it may only be called from the thread that owns the object.
+// SnapshotPort.swift, and threads are in BackgroundExecutor.swift. A shard is the customer state of one partition. All
+// times are in milliseconds. Unless a member says otherwise, it may only be called from the thread that owns the
+// object.
 import Model
 
 /// The reason why a transport call failed. The set of cases is deliberately closed, because the worker has a defined
@@ -13,8 +14,8 @@ package enum TransportFailure: Error, Equatable, Sendable {
     /// The transaction failed, or its outcome is unknown. The worker discards its shards and its producer, and then
     /// recovers. Despite the name of this case, the worker does not call Kafka's abort API.
     case abort(String)
-    /// The producer or the static member was fenced, because another instance with the same name has taken over. The
-    /// worker reports this and exits.
+    /// The producer or the static member was fenced. If another process with the same instance name has taken over, the
+    /// worker reports this and exits. If the cause was a timeout or a delayed request, the worker recovers.
     case fenced(String)
     /// The brokers do not know the topic or partition. This can be temporary, because a broker's metadata can be stale.
     case missing(String)
@@ -177,7 +178,7 @@ package protocol RecordSource: AnyObject {
     /// after `close`.
     var wake: @Sendable () -> Void { get }
     /// Appends at most `limit` fetched records of `partition` to `records`, in offset order, without blocking. If the
-    /// read reaches the end of the partition, returns the end offset, which is past any trailing control records.
+    /// read reaches the end of the partition, returns the end offset, which is past any trailing transaction markers.
     func take(_ partition: TopicPartition, limit: Int, into records: inout [RawRecord]) throws(TransportFailure)
         -> Int64?
     /// Releases records that `take` returned. The caller must not read them again. Their memory may be freed later, and
@@ -200,11 +201,12 @@ package protocol RecordSource: AnyObject {
     func committedOffsets(_ partitions: [TopicPartition]) throws(TransportFailure) -> [TopicPartition: Int64]
 }
 
-/// Reads whole partitions without a consumer group. It is used for the journal, rules versions and dead letters, and in
-/// tests.
+/// Reads whole partitions without a consumer group. It is used, for example, for rules versions, dead letters and the
+/// journal, the topic that has a record for each committed batch.
 package protocol LogReader: AnyObject {
-    /// Returns the log start offset and the high watermark. Unlike the last stable offset, the high watermark lies past
-    /// any open transaction. Blocks for less than 20 s, and throws `.missing` if the partition does not exist.
+    /// Returns the log start offset and the high watermark, which lies past any open transaction. A reader can also be
+    /// created to return the last stable offset instead. Blocks for less than 20 s, and throws `.missing` if the
+    /// partition does not exist.
     func range(of partition: TopicPartition) throws(TransportFailure) -> (first: Int64, end: Int64)
     /// Returns the partitions that have an open transaction, meaning that their last stable offset is below the high
     /// watermark. Throws `.retriable` or `.missing` if any partition cannot be checked. Blocks for less than 20 s.

@@ -95,8 +95,8 @@ package protocol SnapshotStorage: AnyObject, Sendable {
     /// so if this throws, the caller must discard whatever it built from the earlier ones.
     func load(_ identity: SnapshotIdentity, body: (UnsafeRawBufferPointer) throws(SnapshotFailure) -> Void)
         throws(SnapshotFailure)
-    /// Keeps the shard's newest `keep` snapshots that satisfy `isCurrent`. Once there are that many, deletes all of the
-    /// shard's older files.
+    /// Keeps the shard's newest `keep` snapshots that satisfy `isCurrent`. Once there are that many, deletes the
+    /// shard's older files, except those that cannot be read at the moment or come from a newer rfmd.
     ///
     /// Returns the batch number of the oldest remaining snapshot. The journal may be trimmed up to that batch. Returns
     /// nil while there are fewer than `keep` snapshots, so that trimming always leaves `keep` recovery points.

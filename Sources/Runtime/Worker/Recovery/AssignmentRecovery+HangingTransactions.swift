@@ -1,5 +1,6 @@
-// Aborts hanging transactions from this worker's earlier sessions before recovery starts
-// (docs/development/decisions/0010).
+// Aborts hanging transactions from this worker's earlier producers before recovery starts
+// (docs/development/decisions/0010). Recovery restores each shard, the customer state of one partition, from its
+// journal, the log of its committed batches.
 import Codec
 import Model
 import Rules

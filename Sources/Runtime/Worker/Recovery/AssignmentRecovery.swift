@@ -53,11 +53,13 @@ struct AssignmentRecovery {
             session.ports.fits.updateIfNewer(fits)
         } catch { throw .transport(error) }
         // Also check output topics that were used by earlier rules but not by the current ones. Removing a tag or a
-        // playbook emits events, so those topics may still hold an open transaction from an earlier session.
+        // campaign from the configuration emits events, so those topics may still hold an open transaction from an
+        // earlier session.
         let used = journals.reduce(configured) { $0.union($1.optionalOutputs(in: session.versions.stored)) }
         if used != configured { _ = try stableOffsets(using: used) }
-        // Choose the fit, which holds the statistics that rules use. By the time the journals were read, every fit they
-        // refer to had been published, so no shard goes back to an older fit.
+        // Choose the fit, which holds the fitted churn model and the statistics that rules use. The fits were read
+        // after the journals, so they include every fit that a journal refers to, and no shard goes back to an older
+        // fit.
         session.versions.refreshFit(from: session.ports.fits)
         var recovered: [RecoveredShard] = []
         for (index, journal) in zip(shards, journals) {

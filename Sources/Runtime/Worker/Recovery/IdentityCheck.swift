@@ -25,8 +25,9 @@ package struct IdentityCheck: Sendable {
 
     private func lacksErasure(_ existing: [String: Int32]) -> Bool { !erases && existing[topics.erased] != nil }
 
-    /// Returns true if `identity` is being added to an existing state: there is a journal, but no relay topic. Merges
-    /// need that topic, and it is created only after this check has passed.
+    /// Returns true if `identity` is being added to an existing state: there is a journal of committed batches, but no
+    /// relay topic. Merges need the relay topic to move a customer's state between partitions, and it is created only
+    /// after this check has passed.
     private func addsIdentity(_ existing: [String: Int32]) -> Bool {
         merges && existing[topics.journal] != nil && existing[topics.relay] == nil
     }

@@ -5,8 +5,8 @@ import Engine
 import Model
 
 enum MismatchReport {
-    /// Saves both journal records and the replayed effects next to the snapshots, and returns an error message for the
-    /// operator. The effects are the engine's decisions.
+    /// Saves the committed and the replayed journal record in a diagnostic file, along with the effects of the replay,
+    /// which are the rules engine's decisions. Returns an error message for the operator.
     static func save(
         expected: JournalRecord, replayed: JournalRecord, _ shard: Shard, _ storage: any SnapshotStorage, group: String
     ) -> String {

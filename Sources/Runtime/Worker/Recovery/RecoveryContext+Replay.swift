@@ -76,8 +76,11 @@ extension Version {
 }
 
 extension JournalRecord {
-    /// Returns the start offset of an input that was added by the slice at `sliceIndex`. This is the start of the
-    /// input's range in the next slice, or failing that, the input's offset at the end of the batch.
+    /// Returns the start offset of an input that was added by the slice at `sliceIndex`. A batch consists of slices,
+    /// each of which either applies a range of offsets from every input or installs a rules version.
+    ///
+    /// The result is the start of the input's range in the next slice, or failing that, the input's offset at the end
+    /// of the batch.
     fileprivate func startOffset(of topic: String, after sliceIndex: Int, _ version: Version) -> Int64? {
         guard let input = version.mappings.firstIndex(where: { $0.topic == topic }) else { return nil }
         let next = slices[(sliceIndex + 1)...].first

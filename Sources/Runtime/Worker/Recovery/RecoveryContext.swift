@@ -1,5 +1,6 @@
-// The dependencies for recovering a shard (the customer state of one partition). Also wraps the broker requests that
-// recovery makes, adding retries.
+// The dependencies for recovering a shard (the customer state of one partition). Recovery loads a snapshot and then
+// replays the later batches from the shard's journal topic. This file also wraps the broker requests that recovery
+// makes, adding retries.
 import Codec
 import Engine
 import Model

@@ -40,7 +40,8 @@ struct ShardRestore {
                 continue
             }
             let record = journal.entries[entryIndex].record
-            // Run these checks first, because loading the file is slow and a follower keeps retrying a failed restore.
+            // Run these checks first, because loading the file is slow and a process that keeps a read-only copy of the
+            // shard retries a failed restore again and again.
             try checkRetained(record.offsets, after: record.batch, to: last)
             try context.checkEngine(of: ArraySlice(journal.entries[(entryIndex + 1)...].map(\.record)), upTo: last)
             guard let shard = try load(identity, record) else { continue }

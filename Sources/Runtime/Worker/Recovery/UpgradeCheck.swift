@@ -49,8 +49,8 @@ package struct UpgradeCheck {
             let journal = try readJournal(of: index)
             guard let last = journal.last?.record else { continue }
             if context.versions.stored[last.version] == nil { try readVersions() }
-            // Accept if this release has already committed a batch for the group. The other build cannot start any
-            // more, so a refusal would leave the group with no build that can run.
+            // Let the process start if this release has already committed a batch for the group. The other build cannot
+            // start any more, so a refusal would leave the group with no build that can run.
             if isOfThisRelease(last.version) { return }
             if storedVersion(last.version)?.hasCompatibleEngine == true { acceptsDifferences = true }
             // Skip the shard if there is neither a local snapshot nor a complete journal to restore it from. Its

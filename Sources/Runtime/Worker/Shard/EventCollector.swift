@@ -1,4 +1,4 @@
-// Receives decoded events in place of an engine, for commands that store events and apply them later.
+// Receives decoded events in place of the rules engine, for commands that store events and apply them later.
 import Codec
 import Engine
 

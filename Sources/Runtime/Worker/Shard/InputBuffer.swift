@@ -10,7 +10,7 @@ struct InputBuffer {
     var head = 0
     /// The next offset to apply.
     var nextOffset: Int64
-    /// The offset just past everything that has been fetched, including control records.
+    /// The offset just past everything that has been fetched, including transaction markers.
     var readUpTo: Int64
 
     init(_ partition: TopicPartition, from nextOffset: Int64) {
@@ -27,7 +27,7 @@ struct InputBuffer {
     /// Returns the lag between the applied offset and the end of the partition, or nil if the end offset is unknown.
     func lag(_ source: any RecordSource) -> PartitionLag? {
         guard let end = source.endOffset(of: partition) else { return nil }
-        // Control records after the last data record would otherwise look like a permanent lag.
+        // Transaction markers after the last data record would otherwise look like a permanent lag.
         let isDone = readUpTo >= end.offset && bufferedCount == 0
         return PartitionLag(
             partition: partition, records: isDone ? 0 : max(0, end.offset - nextOffset), since: oldestTimestamp)

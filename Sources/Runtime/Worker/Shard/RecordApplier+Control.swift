@@ -1,6 +1,9 @@
-// Applies control records, which tell a shard to erase or merge customers. They are written by the intake, the stage
-// that maps and repartitions source records. Control records are independent of the rules version, because a shard may
-// read one before it has installed the version that enables the feature.
+// Applies control records, which tell a shard to erase or merge customers. A shard is the customer state of one
+// partition.
+//
+// Control records are rfmd's own, and have nothing to do with Kafka's transaction markers. They are written by the
+// intake, the stage that maps and repartitions source records. They are applied regardless of the active rules version,
+// because a shard may read such a record before it has installed the version that enables merges or erasures.
 import Codec
 import Engine
 import Model
@@ -44,7 +47,8 @@ extension RecordApplier {
             reply.state = record.survivor.withUnsafeBytes {
                 engine.leave(customer, into: $0, at: time, announcedAt: announcedAt, mute: mute)
             }
-            // If a rebuild is reading this record again, the reply was already sent the first time.
+            // If the state is being rebuilt from the inputs, this record was read before, and the customer's state was
+            // sent then.
             if !context.wasSentBefore { handovers.append(Handover(customer: Array(customer), record: reply)) }
         case .suspend: engine.suspend(customer, at: time, mute: mute)
         case .join:

@@ -14,10 +14,11 @@ package struct RecordContext {
     package var timestamp: Int64?
     /// When the record's slice was created, in wall-clock ms. A slice is a group of records that are applied together.
     package var wallTime: Int64
-    /// True if the record's offset had already been committed before a rebuild, which means that its events were
-    /// already sent.
+    /// True if the record is being read again to rebuild lost state. Its offset had already been committed before the
+    /// rebuild, so its events were already sent.
     package var wasSentBefore = false
-    /// True if the record has the `rfm-backfill` header.
+    /// True if the record has the `rfm-backfill` header. Backfill is old data that updates customers without emitting
+    /// events.
     package var isBackfill = false
     /// True if the `rfm-backfill` header has the value `told`. An import sets this value on orders that rfmd may have
     /// received before.
@@ -64,8 +65,8 @@ package final class RecordApplier {
     package let version: Version
     /// One decoder per input.
     package let decoders: [RecordDecoder]
-    /// The intake's events topic, and its index among the inputs. It is the only input that has control records, which
-    /// erase and merge customers.
+    /// The topic to which rfmd writes the records that it has mapped and repartitioned, and that topic's index among
+    /// the inputs. It is the only input that has control records, which erase and merge customers.
     let controlTopic: String?
     let controlInput: Int?
     /// The state of each customer who was merged into another since the caller last emptied this array.
@@ -89,8 +90,8 @@ package final class RecordApplier {
         maxFuture = version.maxFuture
     }
 
-    /// The number of attribute and dimension values that the decoders could not use or the engine could not store. The
-    /// decoders' counts restart from zero with each new applier.
+    /// The number of customer attributes and order details, such as categories, that the decoders could not use or the
+    /// engine could not store. The decoders' counts restart from zero with each new applier.
     package var droppedPortraitValues: UInt64 {
         decoders.reduce(engine.droppedPortraitValues) { $0 + $1.droppedPortraitValues }
     }
@@ -141,13 +142,13 @@ package final class RecordApplier {
         return apply(input, at: usesWallClock ? knownAt : event.pointee.occurredAt)
     }
 
-    /// Applies one record outside a worker, to preview its effects. It uses event time. Backfill records emit events
-    /// like any others, unless `mutesBackfill` is true.
+    /// Applies one record outside a worker, to preview the events that it causes. It uses event time. Backfill records
+    /// emit events like any others, unless `mutesBackfill` is true.
     ///
     /// An event that is too far ahead of the wall clock is rejected, because one device with a wrong clock would
     /// otherwise advance the time for all customers. If `isKeyed` is true, the record's key must equal its customer id.
-    /// Events and order updates dated after `cutoff` are skipped. If `collector` is set, it receives the event instead
-    /// of the engine.
+    /// Events and order updates dated after `cutoff` are skipped. If `collector` is set, the event is passed to the
+    /// collector and not to the engine.
     package func applyStandalone(
         _ value: UnsafeRawBufferPointer?, _ context: RecordContext, isKeyed: Bool, cutoff: Int64? = nil,
         mutesBackfill: Bool = false, collector: EventCollector? = nil
@@ -159,8 +160,8 @@ package final class RecordApplier {
             guard context.input == controlInput, let record = ControlRecord(value) else { return .rejected(rejection) }
             if record.kind != .erase, let cutoff, record.time ?? .min > cutoff { return .skipped }
             if let key = context.key { collector?.receiveControl(record, key) }
-            // Discard the state that a `leave` record returns. The topic already holds a `join` record with the same
-            // state.
+            // In a merge, a `leave` record removes the old id and hands over its state. Discard that state, because the
+            // topic already holds the `join` record that adds it to the id that remains.
             defer { handovers = [] }
             return self.apply(record, context, mute: mutesBackfill && context.isBackfill ? .backfill : .none)
         case .event: return apply(isPending: false)

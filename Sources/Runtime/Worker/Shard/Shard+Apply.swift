@@ -61,7 +61,8 @@ extension Shard {
     private struct InputCursor {
         var nextIndex: Int
         let end: Int
-        /// Records below this offset were committed before a rebuild.
+        /// Records below this offset had been committed before the state was rebuilt, so their events were already
+        /// sent.
         let sentUpTo: Int64
         /// The index up to which the engine has prefetched customer state.
         var prefetchedUpTo: Int
@@ -160,8 +161,8 @@ extension Shard {
         pending.outcomes.append(UInt8(input))
         pending.outcomes.append(record.offset)
         pending.outcomes.append(rejection.reason.rawValue)
-        // A record that was committed before a rebuild already has its dead letter. Backfill records do get one,
-        // although they emit no events.
+        // A record that was committed before a rebuild already has its dead letter. A rejected backfill record does get
+        // a dead letter, although backfill emits no events.
         if record.offset < sentUpTo(inputs[input]) { return }
         if isReplaying { return }
         let recordHeaders = headers(record)
@@ -172,12 +173,15 @@ extension Shard {
                 value: record.value.map { [UInt8]($0) }, headers: recordHeaders, rejection: advised))
     }
 
+    /// Notes where in the pending batch the active rules version takes over, unless that is already noted.
     func beginSection() {
         if pending.sections.last?.version != versionDigest {
             pending.sections.append((pending.effects.count, versionDigest))
         }
     }
 
+    /// Adds an applied slice to the pending batch, together with its record counts and its effects, which are the
+    /// engine's decisions.
     func finish(_ slice: Slice, _ counts: RecordCounts) {
         pending.slices.append(slice)
         pending.effects.append(contentsOf: engine.effects.bytes)

@@ -6,8 +6,8 @@ import Engine
 import Model
 
 extension Shard {
-    /// Returns the next slice, or nil if no record can be applied and no timer is due. `endOffsets` has the latest
-    /// sample for each input.
+    /// Returns the next slice, or nil if no record can be applied and no timer is due. A timer re-evaluates a customer
+    /// because time has passed. `endOffsets` has the latest sample for each input.
     func cutSlice(wallTime: Int64, endOffsets: [EndOffsetSample?]) -> Slice? {
         let caughtUpTimes = zip(inputs, endOffsets).map { $0.caughtUpAt($1, wallTime: wallTime) }
         let taken = applicableCounts(wallTime: wallTime, caughtUpTimes: caughtUpTimes)
@@ -23,11 +23,13 @@ extension Shard {
     }
 
     /// Returns true if the clock must advance to the end of the backfill period before `next` is installed. Backfill
-    /// means old records that emit no events. If a shard has seen nothing else, its clock is still before `emitFrom`
-    /// even after the wall clock has passed that time, so a rules version installed now would emit no events.
+    /// means old records that emit no events. The period ends at `emitFrom`. If a shard has seen only backfill, its
+    /// clock is still before `emitFrom` even after the wall clock has passed that time, so a rules version installed
+    /// now would emit no events.
     ///
-    /// Returns false if `next` changes only the inputs, `identity` or `erasure`. Such a version has no events to emit,
-    /// and an input that moves to the intake, the repartitioning stage, may still hold backfill.
+    /// Returns false if `next` changes only the inputs, `identity` or `erasure`. Such a version has no events to emit.
+    /// Besides, the change may reroute an input through the intake, rfmd's repartitioning stage, while that input still
+    /// holds unread backfill.
     func mustEndBackfill(before next: Version, wallTime: Int64) -> Bool {
         guard applier.version.clockMode == .wall, let clock = engine.clock else { return false }
         guard clock < engine.emitFrom && engine.emitFrom <= wallTime && inputs.allSatisfy({ $0.bufferedCount == 0 })

@@ -24,8 +24,9 @@ extension Shard {
         if let problem { throw .misconfigured("shard \(index): \(problem)") }
     }
 
-    /// Installs a rules version, which takes a slice of its own. If the version adds an input that was read before,
-    /// that input resumes from `removedInputs`. Any other new input starts at its offset in `startOffsets`.
+    /// Installs a rules version. This is recorded in the batch as `slice`, a processing step of its own that applies no
+    /// records. If the version adds an input that was read before, that input resumes from `removedInputs`. Any other
+    /// new input starts at its offset in `startOffsets`.
     func install(_ known: KnownVersion, slice: Slice) {
         engine.install(known.rules, limits: known.version.limits)
         applier = RecordApplier(engine: engine, version: known.version, controlTopic: applier.controlTopic)

@@ -17,7 +17,7 @@ final class Shard {
     let index: Int32
     /// The journal record that began this state. It identifies the state and says where its inputs began.
     let genesis: Genesis
-    /// The applier for the active rules version.
+    /// Decodes records and applies them to the engine, which holds the customers, under the active rules version.
     var applier: RecordApplier
     let bounds: BatchBounds
     var versionDigest: Digest
@@ -47,10 +47,13 @@ final class Shard {
     var pending = ShardBatch()
     /// The record counts since the status was last published, by topic.
     var counts: [String: TopicRecordCounts] = [:]
+    /// How long the sampled events took to reach Kafka, since the status was last published.
     var lateness = DurationHistogram(bounds: DurationHistogram.long)
-    /// The number of attribute and dimension values that were dropped since the status was last published.
+    /// The number of customer attributes and order details, such as categories, that were dropped since the status was
+    /// last published.
     var droppedPortraitValues: UInt64 = 0
-    /// How many of the engine's fired timers have already been added to the metrics.
+    /// How many of the engine's fired timers have already been added to the metrics. The engine calls its timers
+    /// deadlines.
     var reportedDeadlines: UInt64 = 0
 
     var engine: Engine { applier.engine }

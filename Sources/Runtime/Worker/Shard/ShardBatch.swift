@@ -31,7 +31,8 @@ struct ShardBatch {
     /// The byte offset in `effects` at which each rules version takes over.
     var sections: [(from: Int, version: Digest)] = []
     var deadLetters: [DeadLetter] = []
-    /// The state of each customer who leaves this shard in a merge, encoded for the relay topic.
+    /// The handovers, each of which is the state of a customer who leaves this shard in a merge. They are encoded for
+    /// the relay topic, through which they reach the shard of the id that remains.
     private(set) var handovers: [(customer: [UInt8], value: [UInt8])] = []
     /// The encoded rejections, handovers and record counts. The batch digest covers these as well as the effects.
     var outcomes = ByteBuffer(capacity: 256)

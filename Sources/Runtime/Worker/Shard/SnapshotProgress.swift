@@ -69,8 +69,9 @@ final class SnapshotProgress {
     /// committed.
     func step(_ engine: Engine, isCommitted: Bool) -> State {
         if let failure = sink.failure { return .failed(failure) }
-        // Shorten the step if many timers have just fired, unless the engine is holding many copies of changed
-        // customers. In that case the snapshot must keep going, or its buffer would fill up and block the worker.
+        // Shorten the step if many timers have just fired, unless the snapshot buffer is filling up. The engine copies
+        // a customer into that buffer when it changes a customer that the snapshot has not encoded yet, and a full
+        // buffer blocks the worker.
         let shortensStep =
             engine.firedDeadlines - firedAtLastStep >= SnapshotProgress.longSliceTimerCount
             && engine.snapshotBufferedBytes < bounds.snapshotBufferBytes / 8

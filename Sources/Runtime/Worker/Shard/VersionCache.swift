@@ -1,6 +1,6 @@
-// Caches compiled rules versions by their hash: the configured one, and the older ones that journal replay needs. It
-// also tracks which of them this session has written to the `rfm.versions` topic. A version includes its fit, the
-// published statistics that its rules use.
+// Caches compiled rules versions by their digest: the configured one, and the older ones that are needed to replay
+// committed batches. It also tracks which of them have been written to the `rfm.versions` topic. A version includes its
+// fit, which is the fitted churn model and the statistics that its rules use.
 import Codec
 import Model
 import Rules
@@ -14,7 +14,8 @@ struct KnownVersion {
     let encoder: EventEncoder
 }
 
-/// Each session has its own cache, which only the session's thread uses.
+/// A worker creates a new cache for each session, which lasts until the worker fails or stops. Only the worker's thread
+/// uses the cache.
 final class VersionCache {
     private let source: String
     private var known: [Digest: KnownVersion] = [:]
@@ -31,7 +32,8 @@ final class VersionCache {
 
     subscript(digest: Digest) -> KnownVersion? { known[digest] }
 
-    /// The configured rules version with the active fit applied. Every shard should be running this version.
+    /// The configured rules version with the active fit applied. Every shard, the customer state of one partition,
+    /// should be running this version.
     var configured: KnownVersion {
         guard let configuredVersion else { preconditionFailure("a follower has no configured rules version") }
         return configuredVersion.fitted

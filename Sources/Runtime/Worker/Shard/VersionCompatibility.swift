@@ -8,7 +8,7 @@ package enum VersionCompatibility {
     package typealias CompiledVersion = (version: Version, rules: Ruleset)
 
     /// The error message shown when `identity`, which merges customer ids, is enabled on state from an earlier release.
-    /// In such state, each shard hashes order ids with its own key.
+    /// Such state is split into shards, one per partition, that each hash order ids with a different key.
     package static let identityNeedsRecount =
         "'identity' needs a recount. An earlier release created this state and hashed order ids differently in each shard, so an "
         + "order shared by two merged customers would be counted twice. Run 'rfmd recount', or remove 'identity'"

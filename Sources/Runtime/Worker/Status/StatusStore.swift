@@ -13,7 +13,7 @@ package struct PartitionLag: Sendable, Equatable {
 }
 
 package struct WorkerStatus: Sendable, Equatable {
-    /// The name of the ladder (customer segmentation) that provides the per-tier customer counts in the status.
+    /// The name of the ladder, or customer segmentation, whose segments are the tiers that the status counts.
     package static let tierLadder = "tier"
 
     package enum Phase: String, Sendable {
@@ -36,8 +36,8 @@ package struct WorkerStatus: Sendable, Equatable {
         /// The number of input records that have not been applied or are still in the pending batch. It is nil if any
         /// end offset is unknown.
         package var lag: Int64?
-        /// The Kafka timestamp of the oldest waiting record in ms, or the shard's clock if none is buffered. It is nil if
-        /// there is no lag or the time is unknown.
+        /// The Kafka timestamp of the oldest waiting record in ms, or the shard's clock if none is buffered. It is nil
+        /// if there is no lag or the time is unknown.
         package var waitingSince: Int64?
         package var isReplaying: Bool
         /// The last snapshot that this worker wrote for the shard.
@@ -49,7 +49,8 @@ package struct WorkerStatus: Sendable, Equatable {
         package var inputs: [PartitionLag] = []
         /// The number of customers in each tier, or nil while that is unknown.
         package var tiers: [String: Int]?
-        /// The number of customers who have a pending timer.
+        /// The number of customers who have a pending timer. A timer, also called a deadline, re-evaluates a customer
+        /// purely because time has passed.
         package var deadlines = 0
     }
 
@@ -67,21 +68,20 @@ package struct WorkerStatus: Sendable, Equatable {
         package var events: UInt64 = 0
         /// The number of committed dead letters.
         package var deadLetters: UInt64 = 0
-        /// The number of times the worker started a new session after a failure.
+        /// The number of times the worker started over with new Kafka clients after a failure.
         package var recoveries: UInt64 = 0
         /// The number of times a shard had to wait for a slow snapshot before applying more records.
         package var snapshotWaits: UInt64 = 0
         package var snapshotFailures: UInt64 = 0
-        /// The number of timers that fired. A timer re-evaluates a customer purely because time has passed.
+        /// The number of timers that fired.
         package var deadlines: UInt64 = 0
-        /// The number of attribute and dimension values that could not be used or stored.
+        /// The number of customer attributes and order details, such as categories, that could not be used or stored.
         package var droppedPortraitValues: UInt64 = 0
-        /// The time from sealing a batch until its commit is confirmed.
+        /// The time from submitting a batch until its commit is confirmed.
         package var commits = DurationHistogram()
         /// The time from a batch's oldest Kafka timestamp until its events are confirmed as committed.
         package var emissions = DurationHistogram()
-        /// The time from creating a batch's first slice until its records are confirmed as committed. A slice is a
-        /// group of records.
+        /// The time from starting to apply a batch's first records until the batch is confirmed as committed.
         package var processing = DurationHistogram()
         /// The delay between an event's occurrence and its Kafka timestamp.
         package var lateness = DurationHistogram(bounds: DurationHistogram.long)
@@ -127,7 +127,8 @@ package struct WorkerStatus: Sendable, Equatable {
     /// The unmapped record kinds that have already been reported, by topic. Only the first few are kept.
     package var skippedKinds: [String: Set<[UInt8]>] = [:]
 
-    /// The reasons why each input needs the intake, limited to those that have already been reported.
+    /// The reasons why each input should go through the intake, the stage that maps and repartitions source records.
+    /// Only the reasons that have already been reported are included.
     package var intakeNeeds: [String: Set<IntakeReason>] = [:]
 
     package struct LimitReached: Sendable, Hashable {
@@ -135,7 +136,7 @@ package struct WorkerStatus: Sendable, Equatable {
         package var reason: RejectionReason
     }
 
-    /// The status of the intake, the stage that maps and repartitions source records. It is nil for a worker.
+    /// The status of the intake. It is set only in the status that the intake's own thread publishes.
     package var intake: IntakeStatus?
 
     package init() {}

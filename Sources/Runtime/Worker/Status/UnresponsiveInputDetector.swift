@@ -1,6 +1,6 @@
 // Detects input partitions whose end offset requests get no response. Without an end offset, a worker cannot tell that
-// it has caught up, so timers do not fire for the affected customers. The problem is reported after a grace period, and
-// then at increasing intervals.
+// it has caught up, so it stops making time-based changes to the affected customers. The problem is reported after a
+// grace period, and then at increasing intervals.
 import Model
 
 struct UnresponsiveInputDetector {

@@ -1,6 +1,7 @@
-// The log events that a worker reports to the operator. Each is reported once, when it happens. A healthy worker
-// reports nothing about routine processing. A shard is the customer state of one partition, and the intake is the stage
-// that maps and repartitions source records.
+// The log events that a worker reports to the operator. Each is reported once, when it happens, unless its comment says
+// that it is repeated. No event is reported for a routine record or batch. A shard is the customer state of one
+// partition, its journal is its log of committed batches, and the intake is the stage that maps and repartitions source
+// records.
 import Codec
 
 package enum WorkerEvent: Sendable, Equatable {
@@ -35,7 +36,7 @@ package enum WorkerEvent: Sendable, Equatable {
     case hangingTransactions([TopicPartition])
     /// The brokers are unreachable, or reachable again if `problem` is nil.
     case connection(problem: String?)
-    /// The worker has discarded its shards and clients, and starts a new session after `delay` ms.
+    /// The worker has discarded its shards and clients, and starts over after `delay` ms.
     case reset(reason: String, delay: Int64)
     /// The number of records rejected since the last such event, by reason.
     case rejected([RejectionReason: UInt64])
@@ -76,9 +77,11 @@ package enum WorkerEvent: Sendable, Equatable {
     case sourceLost(TopicPartition, from: Int64, to: Int64)
 }
 
+/// The state from which a shard's recovery starts.
 package enum RecoveryPoint: Sendable, Equatable {
     /// The shard starts empty, from a newly created genesis (first journal record).
     case newGenesis
+    /// The shard starts empty, from its existing genesis, and replays its whole journal.
     case genesis
     case snapshot(batch: UInt64)
     /// The shard was still in memory, and no other member had committed to it in the meantime.

@@ -17,7 +17,8 @@ struct WorkerReporter {
     private var unresponsiveInputDetector = UnresponsiveInputDetector()
     private var joiningSince: Int64?
     private var groupReminder = Reminder()
-    /// When the current recovery started, in ms, or nil once all shards are processing new records.
+    /// When the current recovery started, in ms, or nil once all shards are processing new records. A shard is the
+    /// customer state of one partition.
     private var recoveryStartedAt: Int64?
 
     mutating func noteRecovery(at now: Int64) { recoveryStartedAt = now }
@@ -41,7 +42,7 @@ struct WorkerReporter {
         reportInputsRequiringIntake(session)
     }
 
-    /// Publishes the remaining counts at the end of a session, so that they are not lost.
+    /// Publishes the remaining counts before the worker stops or starts over, so that they are not lost.
     mutating func reportFinal(_ session: WorkerSession) {
         publish(session)
         reportRejected(session)

@@ -1,5 +1,6 @@
-// Checks the churn model and the ladders (customer segmentations) against past orders. It learns only from data up to a
-// past day, called the cut, and predicts the period that follows, called the horizon.
+// Checks the churn model and the ladders against past orders. A ladder is a customer segmentation, and its rungs are
+// the segments. The backtest learns only from data up to a past day, called the cut, and predicts the period that
+// follows, called the horizon.
 import Codec
 import Engine
 import Model
@@ -28,8 +29,8 @@ package struct Backtest: Sendable, Equatable {
     /// True if the model ranks customers better than recency does, and the difference is statistically significant.
     package let isBetterThanRecency: Bool?
     package let calibration: Calibration?
-    /// The kinds of required data that are missing from the stored state. If there are any, the measures above are
-    /// estimates.
+    /// The kinds of required data that are missing, because the history was rebuilt from the daemon's state and not
+    /// read from event files. If there are any, the measures above are estimates.
     package let gaps: [ShopHistory.Gap]
     /// The result for each ladder. The list is empty if nobody had ordered by the cut.
     package let ladders: [Ladder]
@@ -42,7 +43,7 @@ package struct Backtest: Sendable, Equatable {
         var risk: Double?
         var recency: Int64
         var purchaseDays: Int64
-        /// The zero-based rank of the customer's rung (segment) on each ladder.
+        /// The zero-based rank of the customer's rung on each ladder.
         var ranks: [Int]
     }
 

@@ -1,5 +1,6 @@
 // Stores the events for a bounded sample of customers, so that a stream can be read once and then replayed up to any
-// day.
+// day. A backtest uses the sample to train on the events up to a past time, called the cut, and to check its
+// predictions against the later ones.
 import Engine
 import Model
 
@@ -20,8 +21,8 @@ package struct EventSample: Sendable {
     /// The number of sampled events up to the cut.
     private var eventCount = 0
 
-    /// Creates an empty sample. `cut` is the end of the backtest's training period, in ms. Later events do not count
-    /// towards the limits, so that they cannot change which customers are sampled.
+    /// Creates an empty sample. `cut` is in ms. Later events do not count towards the limits, so that they cannot
+    /// change which customers are sampled.
     package init(cut: Int64? = nil, maxCustomers: Int = maxCustomers, maxEvents: Int = maxEvents) {
         (self.cut, limits) = (cut ?? Limits.latestTime, (maxCustomers, maxEvents))
     }

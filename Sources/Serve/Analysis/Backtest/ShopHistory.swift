@@ -7,6 +7,7 @@ import Rules
 
 package struct ShopHistory: Sendable {
     /// A kind of data that the stored state does not keep. Any result that depends on such data is an estimate.
+    /// `portraits` stands for the past values of customers' attributes.
     package enum Gap: String, Sendable {
         case clicks, portraits
         case refundDates = "refund_dates"
@@ -20,14 +21,14 @@ package struct ShopHistory: Sendable {
         var lastRolledUpDay = Int64.min
     }
 
-    /// The rules to test. Their existing fit is ignored. A fit is the churn model and statistics learnt from the
-    /// customers.
+    /// The rules to test. Their existing fit, meaning the churn model and statistics learnt from the customers, is
+    /// ignored.
     package let version: Version
     /// The share of the shop's customers that the events cover.
     package let sampledShare: Double
     /// The last day with an order, or yesterday if that is earlier. It is nil if there are no orders.
     package let lastDay: Int64?
-    /// The settings of `version`, compiled without any warnings or ladders (customer segmentations).
+    /// The settings of `version`, such as its time zone, compiled without any of its rules.
     let emptyRuleset: Ruleset
     let events: [StoredEvent]
     /// The customers from the stored state, or nil if the events come from files. The model learns from these customers
@@ -49,7 +50,7 @@ package struct ShopHistory: Sendable {
         let parts = try source.scan { engine, _ in
             ShopHistory.rebuild(CustomerReader(engine, query, at: counts.time), sample, withPortraits: readsPortraits)
         }
-        // The order of the shards must not affect the result.
+        // The order in which the engines were scanned must not affect the result.
         let events = parts.flatMap(\.events).sorted { $0.customer < $1.customer }
         self.init(
             events, share: min(1, Double(Population.sampleSize) / Double(max(1, counts.customers))),

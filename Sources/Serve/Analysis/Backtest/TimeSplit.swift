@@ -17,9 +17,9 @@ package struct TimeSplit: Sendable, Equatable {
     package let firstDay: Int64
     package let lastDay: Int64
 
-    /// Creates a split, using defaults for nil arguments. The default horizon is the one that the churn model would
-    /// derive at the cut. The default cut is the latest day that leaves a full horizon. If the history is too short,
-    /// that day falls before `firstDay`.
+    /// Creates a split, using defaults for nil arguments. The default horizon is the one that would be derived from the
+    /// gaps between orders if the churn model were fitted at the cut. The default cut is the latest day that leaves a
+    /// full horizon. If the history is too short, that day falls before `firstDay`.
     package init(_ history: ShopHistory, cut givenCut: Int64?, horizon: Int64?) throws(Refusal) {
         guard let lastDay = history.lastDay else { throw Refusal(message: "there are no orders to train on") }
         let all = history.population(on: lastDay)

@@ -56,7 +56,8 @@ package struct WarningPrecision: Sendable, Equatable {
         playback.advance(to: days.upperBound + split.horizon)
         for raise in raises {
             warnings[raise.warning].raised += 1
-            // A timer raises a warning at midnight, so even an order later the same day proves the warning wrong.
+            // A warning that is caused by the passing of time is raised at midnight, so even an order later the same
+            // day proves the warning wrong.
             let end = rules.zone.end(of: rules.zone.day(of: raise.at) + split.horizon)
             let hasReturned = reader.orders(of: raise.ordinal).contains {
                 !$0.isRefunded && $0.at > raise.at && $0.at <= end

@@ -22,8 +22,8 @@ package struct Campaign: Sendable {
     /// groups.
     package var shares: [String: Double] = [:]
     package var economics = CampaignEconomics()
-    /// True if the costs are unknown, because the playbook has never appeared in the cockpit's configuration. The
-    /// cockpit is rfmd's web interface.
+    /// True if the costs are unknown, because the process that measures the results has never seen the playbook in its
+    /// configuration.
     package var lacksCosts = false
     /// The groups, keyed by arm name. The holdout's key is `Assignment.holdoutName`.
     package var groups: [String: CampaignGroup] = [:]
@@ -54,8 +54,8 @@ package struct CampaignGroup: Sendable {
     package var opened = 0
     package var clicked = 0
     package var unsubscribed = 0
-    /// The outcomes of the measured customers, keyed by each customer's rung (segment) at entry. The rung comes from
-    /// the first ladder (segmentation). An empty key means that the rung is unknown.
+    /// The outcomes of the measured customers, keyed by the segment that each customer was in at entry. The segment
+    /// comes from the first configured segmentation. An empty key means that the segment is unknown.
     package var outcomes: [String: OutcomeSums] = [:]
     /// The same customers' outcomes over an equally long window just before they entered.
     package var before = OutcomeSums()
@@ -101,8 +101,8 @@ package struct OutcomeSums: Sendable, Equatable {
     }
 }
 
-/// The margin and the costs from which profit is computed. They are not part of the rules version, so a change applies
-/// to past results too.
+/// The margin and the costs from which profit is computed. They are applied only when results are computed, so a change
+/// affects past results too.
 package struct CampaignEconomics: Sendable, Equatable {
     package struct Costs: Sendable, Equatable {
         /// The cost per customer and the cost per order. Both may be fractions of a minor unit.

@@ -24,7 +24,7 @@ package struct CampaignResult: Sendable {
     package struct Group: Sendable {
         package let name: String
         /// The entry, delivery and feedback counts. They are only available for a whole group, so this is nil in the
-        /// breakdown by rung (customer segment).
+        /// breakdown by customer segment.
         package let counts: CampaignGroup?
         /// The outcomes of the customers who have been measured.
         package let sums: OutcomeSums
@@ -58,8 +58,8 @@ package struct CampaignResult: Sendable {
         package var roi: Double? { cost > 0 ? totalProfit.map { $0 / cost } : nil }
     }
 
-    /// The results for one rung (customer segment). They are exploratory, because the significance level is not
-    /// corrected for the number of rungs.
+    /// The results for one rung, which is a customer segment such as a tier. They are exploratory, because the
+    /// significance level is not corrected for the number of rungs.
     package struct Rung: Sendable {
         /// The rung's name, or nil for the customers whose rung at entry is unknown.
         package let name: String?
@@ -178,9 +178,10 @@ package struct CampaignResult: Sendable {
         }
     }
 
-    /// Returns true if almost none of an arm's messages were delivered. It relies only on the count from
-    /// `rfmd deliver`, because feedback events may cover just a few recipients. It returns false on a playbook's first
-    /// day, when messages may still be waiting for a retry or for a digest (a summary message).
+    /// Returns true if almost none of an arm's messages were delivered. It relies only on the count from `rfmd
+    /// deliver`, because feedback events may cover just a few recipients. Only a playbook, a campaign that rfmd runs
+    /// itself, has that count. The result is false on the playbook's first day, when messages may still be waiting to
+    /// be retried or to be sent in a summary.
     private func isUndelivered(_ group: Group) -> Bool {
         guard campaign.kind == .playbook, let counts = group.counts, !counts.isDeliveredPartial,
             let delivered = counts.delivered

@@ -26,7 +26,7 @@ struct Departures: Sendable {
     /// What happened to each merged or erased id, keyed by the id's digest. If an id was reused, the entry describes
     /// the first customer who had it.
     private var fates: [Digest: Fate] = [:]
-    /// The former ids of each survivor.
+    /// The ids that were merged into each survivor.
     private(set) var formerIDs: [[UInt8]: [[UInt8]]] = [:]
 
     mutating func add(_ id: [UInt8], into survivor: Person?, after position: Int) {
@@ -36,8 +36,8 @@ struct Departures: Sendable {
     func fate(of id: UnsafeRawBufferPointer) -> Fate? { fates.isEmpty ? nil : fates[Digest(of: id)] }
 
     /// Assigns the events of merged ids to their survivors, and removes the events of erased ids. The events are
-    /// processed in reverse, because an erased id may later be reused by a new customer. `digest` returns the digest of
-    /// an event's id.
+    /// processed in reverse order, because an erased id may later be reused by a new customer. `digest` returns the
+    /// digest of an event's id.
     mutating func apply(to events: inout [StoredEvent], digest: (StoredEvent) -> Digest) {
         if pending.isEmpty { return }
         var isErased = Array(repeating: false, count: events.count)

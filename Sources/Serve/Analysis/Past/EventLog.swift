@@ -25,7 +25,8 @@ package struct EventLog: Sendable {
         }
     }
 
-    /// Records that an id was erased or merged. The change takes effect in `applyDepartures`.
+    /// Records a departure, which is the erasure of an id or its merge into another id, the survivor. The change takes
+    /// effect in `applyDepartures`.
     package mutating func add(_ record: ControlRecord, of id: UnsafeRawBufferPointer) {
         if record.kind == .erase { departures.add(Array(id), into: nil, after: events.count) }
         if record.kind == .leave { merge(Array(id), into: record.survivor) }
@@ -96,8 +97,8 @@ package struct EventLog: Sendable {
     }
 
     /// Removes a few trailing events that come after a long gap, so that a mistyped year does not extend the date
-    /// range. The gap must either exceed a year, or exceed both two months and five times the longest earlier gap.
-    /// Returns the times of the removed events.
+    /// range. The gap must either exceed a year, or exceed both two months and five times the longest earlier gap in
+    /// the second half of the events. Returns the times of the removed events.
     package mutating func removeStrayEvents() -> [Int64] {
         let times = events.map(\.occurredAt).sorted()
         var end = ShopHistory.endBeforeStrayOrders(times)
@@ -112,8 +113,8 @@ package struct EventLog: Sendable {
         return times.filter { $0 > end }
     }
 
-    /// Returns true if the files were probably exported partway through the last day. This is assumed if that day's
-    /// events stop at an earlier time of day than on each of the previous 28 days that have events.
+    /// Returns true if the event files were probably exported partway through the last day. This is assumed if that
+    /// day's events stop at an earlier time of day than on each of the previous 28 days that have events.
     package func endsMidDay(in zone: ZoneTable) -> Bool {
         guard let last = lastTime else { return false }
         var latest: [Int64: Int64] = [:]
@@ -129,9 +130,9 @@ package struct EventLog: Sendable {
     /// Applies the events in order, as `rfmd replay` does, and then fires the timers up to `end`. Returns the number of
     /// events that were rejected because of an engine limit.
     ///
-    /// If the customers are split into several `parts`, only the events for the customers in `part` are applied. An
-    /// effect is valid only during the call to `onEffect`. `progress` receives the percentage of events processed so
-    /// far.
+    /// If the customers are split into several `parts`, only the events for the customers in `part` are applied.
+    /// `onEffect` receives each effect, which is a decision of the engine and is valid only during that call.
+    /// `progress` receives the percentage of events processed so far.
     @discardableResult
     package func play(
         _ engine: Engine, until end: Int64, part: Int = 0, of parts: Int = 1, onEffect: ((Effect) -> Void)? = nil,

@@ -48,8 +48,8 @@ extension PlaybookReach {
         }
     }
 
-    /// Returns the reasons why this playbook's numbers are only estimates. Each reason is a kind of data that the
-    /// playbook's rules need but the state does not keep.
+    /// Returns the reasons why this playbook's numbers are only estimates. Each reason is a kind of past data that the
+    /// playbook's rules need but the stored state does not keep.
     private func estimates(_ playbook: Playbook, _ version: Version, _ rules: Ruleset, _ gaps: RebuiltEvents.Gaps)
         -> [Estimate]
     {

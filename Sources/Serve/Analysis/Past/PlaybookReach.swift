@@ -1,10 +1,14 @@
 // Reports how many customers each playbook reached in the last 90 days of a replay, and the smallest conversion lift
-// that an experiment of that size could detect. A playbook is an automated campaign.
+// that an experiment of that size could detect. A playbook is an automated campaign. A customer who triggers it is
+// either skipped or enters it. A customer who enters either gets an action, such as a message, or is held out as part
+// of the control group.
 import Model
 import Rules
 
 package struct PlaybookReach: Sendable {
-    /// Why a playbook's numbers may differ from what replaying the original events would give.
+    /// A reason why a playbook's numbers may differ from what replaying the original events would give. `sample` means
+    /// that only some customers were replayed. Each other case names data whose history the stored state lacks:
+    /// `portraits` stands for customer attributes, and `fit` for the fitted churn model and statistics.
     package enum Estimate: String, Sendable, CaseIterable {
         case sample, clicks, portraits, consents, fit
         case refundDates = "refund_dates"
@@ -18,7 +22,8 @@ package struct PlaybookReach: Sendable {
         package var heldOut = 0
         package var actions = 0
         package var skipped: [PlaybookReason: Int] = [:]
-        /// The share of customers who ordered within the window after their entry, or nil if no window has ended.
+        /// The share of customers who ordered within the playbook's measurement window after their entry, or nil if no
+        /// window has ended.
         package var conversion: Double?
         package var estimates: [Estimate] = []
 

@@ -18,7 +18,8 @@ package final class ReachCounter {
 
     private let reader: CustomerReader
     private let playbooks: [PlaybookSource]
-    /// The records for each playbook. Expired records are removed whenever the count reaches `trimAt`.
+    /// The entries and skips of each playbook. Those that are too old to be reported are removed whenever the count
+    /// reaches `trimAt`.
     private var records: [[Record]]
     private var trimAt: [Int]
     private static let minTrimCount = 4_096
@@ -31,7 +32,7 @@ package final class ReachCounter {
     }
 
     /// Records an effect if it reports that a playbook enrolled or skipped a customer, and ignores all others. An
-    /// effect is a decision made by the engine. Call this between slices, when the engine is not applying records.
+    /// effect is a decision made by the engine. Call this only while the engine is not applying events.
     package func record(_ effect: Effect) {
         guard effect.kind == .trialEntered || effect.kind == .trialSkipped,
             let index = playbooks.firstIndex(where: { $0.name.utf8.elementsEqual(effect.name) }),

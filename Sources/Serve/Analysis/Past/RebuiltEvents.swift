@@ -1,4 +1,5 @@
-// Rebuilds customers' past events from an engine's state, to the extent that the state allows.
+// Rebuilds customers' past events from the rules engine's state, to the extent that the state allows. The state keeps
+// recent orders individually, and rolls older ones up into totals. A customer's ordinal is their index in the engine.
 import Engine
 import Model
 import Rules
@@ -57,8 +58,8 @@ package struct RebuiltEvents: Sendable {
         var events: [StoredEvent] = []
         var portrait = RebuiltPortrait(ordinal, reader, isNeeded: reader.query.rules.readsPortraits)
         // If the customer was first seen before their first order, a click stands in for that first event. If they
-        // never clicked and attributes are declared, a profile event is used instead, because it does not count as
-        // activity.
+        // never clicked and attributes are declared, a profile event, which only sets attributes, is used instead,
+        // because it does not count as activity.
         let isProfile = !reader.hasClicked(ordinal) && !reader.query.rules.schema.attributes.isEmpty
         let times = reader.eventTimes(of: ordinal)
         if times.first < orders.lazy.map(\.at).min() ?? .max {

@@ -9,6 +9,7 @@ struct StoredEvent: Sendable {
         let paid: PaidAmount?
         let orderState: OrderState?
         let clickDeduplication: Int64
+        /// The encoded customer attributes and order details, such as categories, that the event carries.
         let portrait: [UInt8]
 
         init?(portrait: [UInt8]) {
@@ -65,10 +66,12 @@ struct StoredEvent: Sendable {
 
     var hasPortrait: Bool { extras?.portrait.isEmpty == false }
 
-    /// Treats any consent that this event grants as merely implied, so that it cannot override a refusal.
+    /// Treats any consent to be contacted that this event grants as merely implied, so that it cannot override a
+    /// refusal.
     mutating func weakenConsent() { isLiveProfile = false }
 
-    /// Applies the event at the time when it became known, with `customer` as the customer's id.
+    /// Applies the event at the time when it became known, using the bytes of the `customer` property as the customer's
+    /// id.
     func apply(to engine: Engine) { withUnsafeBytes(of: customer) { _ = apply(to: engine, customer: $0, at: knownAt) } }
 
     func apply(to engine: Engine, customer: UnsafeRawBufferPointer, at time: Int64) -> Outcome {

@@ -1,5 +1,6 @@
-// Proposes ladders (customer segmentations) from the data up to a cutoff day, called the cut. It measures how well each
-// ladder separates later revenue, and how stable the ladder is from month to month.
+// Proposes ladders from the data up to a cutoff day, called the cut. A ladder is a customer segmentation, and its rungs
+// are the segments. Each ladder is measured by how stable it is from month to month, and by how well it separates the
+// revenue in the period after the cut, called the horizon.
 import Codec
 import Engine
 import Model
@@ -26,6 +27,7 @@ package struct Suggestions: Sendable, Equatable {
     /// The proposal of each method. A method has no entry if it had too few customers to learn from, or could not tell
     /// them apart.
     package private(set) var proposals: [Method: Proposal] = [:]
+    /// The kinds of data that the history lacks. If there are any, the measures are estimates.
     package let gaps: [ShopHistory.Gap]
 
     /// The minimum number of customers that a method needs.

@@ -8,6 +8,7 @@ extension Cockpit {
 }
 
 struct Caveats: Sendable {
+    /// The fit, meaning the fitted churn model and statistics, that produced the result's scores.
     let display: DisplayFit
     /// Whether the result depends on the churn model. If so, a missing model is reported as a caveat.
     private let readsModel: Bool

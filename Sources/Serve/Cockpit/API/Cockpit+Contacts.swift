@@ -1,5 +1,6 @@
 // Looks up customers' contacts by id, for the sender process (`rfmd deliver`) and for lists that hold only ids.
-// Contacts are personal data such as names and email addresses.
+// Contacts are personal data such as names and email addresses. The lookups read this process's copies of the daemon's
+// shards, each of which is the customer state of one partition.
 import Engine
 import HTTPServer
 import Intake
@@ -11,7 +12,7 @@ import Worker
 extension Cockpit {
     private static let maxContactIDs = 1_000
     /// The maximum shard lag, in ms, at which a missing customer is reported as unknown. If any shard was last caught
-    /// up with the journal longer ago than this, the customer is reported as pending.
+    /// up with the daemon longer ago than this, the customer is reported as pending.
     private static let maxContactLag: Int64 = 1_000
 
     func contacts(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
@@ -74,9 +75,10 @@ extension Cockpit {
         let values = Mutex<[[UInt8]: Value]>([:])
     }
 
-    /// Reads the portraits (attributes and tags) of the customers with these ids, including their contacts. If
-    /// `resolvesFormerIDs` is true, a merged id resolves to the customer that it was merged into. Lookups for the
-    /// sender must not resolve such ids, or the sender would deliver the old id's outdated events to that customer.
+    /// Calls `read` with the portrait of each customer with one of these ids. A portrait holds the customer's
+    /// attributes and tags, and here it includes their contacts. If `resolvesFormerIDs` is true, a merged id resolves
+    /// to the customer that it was merged into. Lookups for the sender must not resolve such ids, or the sender would
+    /// deliver the old id's outdated events to that customer.
     private func lookUp<Value: Sendable>(
         _ ids: [[UInt8]], resolvesFormerIDs: Bool = false,
         _ read: @escaping @Sendable (PortraitFields, Portrait) -> Value?

@@ -15,7 +15,8 @@ extension Cockpit {
         throw Problem(404, "there is no customer '\(id)'")
     }
 
-    /// Returns nil if no customer has the id. Throws if an unavailable shard might hold the customer.
+    /// Returns nil if no customer has the id. Throws if the customer was not found but a shard, the customer state of
+    /// one partition, is unavailable and might hold them.
     private func customer(exactly id: String, _ request: HTTPRequest, _ principal: Principal) throws(Problem)
         -> HTTPResponse?
     {

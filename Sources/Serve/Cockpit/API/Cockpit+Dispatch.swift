@@ -1,4 +1,5 @@
-// Routes a request, validates it against the route and calls the route's handler.
+// Dispatches requests in the cockpit, rfmd's dashboard and query server: finds a request's route, validates the request
+// against it and calls the route's handler.
 import HTTPServer
 
 extension Cockpit {
@@ -97,8 +98,8 @@ struct RouteCall {
     /// neither.
     let id: String
 
-    /// Returns the server, or throws a 404 for an in-process call. The routes that manage users and links exist only on
-    /// a server.
+    /// Returns the server, or throws a 404 for an in-process call. The routes that manage users and sign-in links exist
+    /// only on a server.
     func requireServer() throws(Problem) -> CockpitServer {
         guard let server = transport.server else { throw Problem.unknownPath(request.path) }
         return server
@@ -126,7 +127,8 @@ extension Problem {
         Problem(404, "unknown path \(path)", "the API is described in /v1/openapi.json")
     }
 
-    /// Returns the 401 error. Its `people` field tells the page whether to show the sign-in form.
+    /// Returns the 401 error. Its `people` field says whether any users with passwords exist, which tells the web page
+    /// whether to show the sign-in form.
     static func authenticationRequired(hasUsers: Bool) -> Problem {
         let advice =
             hasUsers

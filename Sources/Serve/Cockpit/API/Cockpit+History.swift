@@ -6,7 +6,8 @@ import Model
 import Rules
 
 extension Cockpit {
-    /// Returns which days of the history were reconstructed.
+    /// Returns which days of the history were reconstructed, meaning computed afterwards from the orders because they
+    /// were not recorded at the time.
     func reconstructedPast() throws(Problem) -> ReconstructedPast {
         // Read the flag before reading the store. Otherwise a reconstruction that finishes between the two reads would
         // be reported as neither running nor stored.

@@ -72,8 +72,9 @@ extension Cockpit {
         return Set(indices.filter { !existing.contains(ids[$0]) })
     }
 
-    /// Exports customers as NDJSON. The `offsets` parameter turns the export into an initial load for another system.
-    /// The `end` parameter appends a final line to confirm that the export is complete.
+    /// Exports customers as NDJSON. The `offsets` parameter turns the export into an initial load: all customers,
+    /// together with the Kafka offsets from which another system can continue with rfmd's events. The `end` parameter
+    /// appends a final line to confirm that the export is complete.
     func customerLines(_ request: HTTPRequest, _ principal: Principal) throws(Problem) -> HTTPResponse {
         let end = request.parameters["end"]
         if let end, end != "1" { throw .invalidParameter("end", end, "expected 1") }
@@ -111,7 +112,8 @@ extension Cockpit {
     func reportExport(_ request: HTTPRequest, _ principal: Principal, rows: Int) {
         if principal.isLocalProcess && request.path.hasSuffix(".txt") { return }
         var logged = request.parameters
-        // Redact the search text. It may be a contact, a former id or an erased id, and those must never be logged.
+        // Redact the search text. It may be a name or an email address, an id that was merged into another, or an
+        // erased id, and those must never be logged.
         if logged["q"] != nil {
             let hasContacts = (try? AllShards(shards).activeRules())?.rules.schema.fields(of: .contact) != []
             if hasContacts || shards.query({ _ in }).removesCustomers { logged["q"] = "(hidden)" }
@@ -164,7 +166,8 @@ extension Cockpit {
 
     func invalidateFollowUpCache() { followUpCache.removeAll() }
 
-    /// Returns how often customers ordered again with and without a follow-up, or nil if there is too little data.
+    /// Returns the effect of follow-ups, which is how often customers ordered again with and without one. Returns nil
+    /// if there is too little data.
     private func followUpEffect() -> FollowUpEffect? {
         guard let followUpStore, let history else { return nil }
         return followUpEffectCache.value("", requiresFresh: true) { () throws(Never) in

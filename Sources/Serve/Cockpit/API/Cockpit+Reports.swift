@@ -1,5 +1,6 @@
-// HTTP handlers for the reports in the cockpit, rfmd's web dashboard. The reports show aggregates over all customers,
-// and stored past changes. A ladder is a customer segmentation, and a rung is one of its segments.
+// HTTP handlers for the reports in the cockpit, rfmd's web dashboard. They serve aggregates over the customers, the
+// running rules with previews of changes to them, and the operational status. A ladder is a customer segmentation, and
+// a rung is one of its segments.
 import Codec
 import HTTPServer
 import History
@@ -15,6 +16,8 @@ extension Cockpit {
         do throws(DatabaseFailure) { return try body() } catch { throw .history(error) }
     }
 
+    /// Responds with the user's name and permissions. In the API, `look` means to view, `tick` to mark a customer's
+    /// follow-up as done, and `people` that there are users with passwords.
     func session(_ principal: Principal, hasUsers: Bool) -> HTTPResponse {
         json { json in
             json.string("name", principal.name)
@@ -46,7 +49,8 @@ extension Cockpit {
         }
     }
 
-    /// Returns the reconstructed days that a report shows. A filtered report shows none.
+    /// Returns the reconstructed days that a report shows. These days were not recorded at the time, but computed
+    /// afterwards from the orders. A filtered report shows none.
     private func reconstructedPast(in daily: DailyAggregates) throws(Problem) -> ReconstructedPast {
         daily.aggregates.filter == nil ? try reconstructedPast() : ReconstructedPast(isRunning: false, stored: nil)
     }
@@ -147,8 +151,9 @@ extension Cockpit {
         let active = try fitter.shards.activeRules()
         let draft = try RuleDraft(request.body, of: active.version)
         var (rules, fit): (Ruleset, PreviewFit?) = (try draft.rules(), nil)
-        // If the running rules have no fit (churn model and statistics) yet, preview the draft without a fit as well.
-        // Otherwise the moves caused by the fit would drown out the moves caused by the edit.
+        // A fit is the fitted churn model and statistics. If the running rules need a fit but have none yet, preview
+        // the edited rules without one as well. Otherwise the customers whom the fit moves to other rungs would drown
+        // out those whom the edit moves.
         if active.version.fit != nil || !active.rules.needsFit { (rules, fit) = try fitted((draft.version, rules)) }
         let search = WhatIfSearch(rules, isDisconnected: request.isDisconnected)
         let metadata = try search.run(shards)

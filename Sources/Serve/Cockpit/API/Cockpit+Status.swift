@@ -1,5 +1,6 @@
 // HTTP handlers that describe the query server itself: the configured names, the API and the state of the followers.
-// Followers keep read-only replicas of the daemon's shards.
+// Followers are threads that keep read-only copies of the daemon's shards, each of which is the customer state of one
+// partition.
 import Assets
 import Codec
 import Engine
@@ -10,8 +11,8 @@ import Synchronization
 import Worker
 
 extension Cockpit {
-    /// Responds with the names that the running configuration declares, such as its ladders (segmentations), their
-    /// rungs (segments) and its warnings.
+    /// Responds with the names that the running configuration declares, such as its ladders, their rungs and its
+    /// warnings. A ladder is a customer segmentation, and its rungs are the segments.
     func names() throws(Problem) -> HTTPResponse {
         let collected = CollectedShardInfo()
         shards.query { shard in

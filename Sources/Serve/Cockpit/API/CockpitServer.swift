@@ -6,7 +6,7 @@ import Intake
 package struct CockpitServer: Sendable {
     private let cockpit: Cockpit
     package let authenticator: Authenticator
-    /// The users who sign in with a password, or nil if a link is the only way to sign in.
+    /// The users who sign in with a password, or nil if the only way to sign in is a link from `rfmd cockpit link`.
     private let users: UserStore?
 
     package init(_ cockpit: Cockpit, _ authenticator: Authenticator, _ users: UserStore?) {
@@ -53,6 +53,7 @@ package struct CockpitServer: Sendable {
         cockpit.dispatch(request, over: .socket(self, address: address))
     }
 
+    /// Responds with each user's name and role, where `work` means an editor and `look` a read-only user.
     func listUsers() -> HTTPResponse {
         let lines = (users?.all ?? []).map { "\($0.name ?? "")\t\($0.canEdit ? "work" : "look")\n" }
         return HTTPResponse(200, lines.joined())

@@ -1,4 +1,5 @@
-// Serves the cockpit's page from files that are embedded in the executable. The page loads nothing from other hosts.
+// Serves the web page of rfmd's dashboard from files that are embedded in the executable. The page loads nothing from
+// other hosts.
 import Assets
 import HTTPServer
 

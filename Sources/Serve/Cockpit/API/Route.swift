@@ -20,9 +20,9 @@ struct Route: Sendable {
         case anyone
         /// A read-only user.
         case viewer
-        /// A user who may also see contacts, export lists, mark follow-ups as done and change campaigns.
+        /// A user who may also see contact details, export lists, mark customers as followed up and change campaigns.
         case editor
-        /// A client of the Unix socket, or the cockpit's own process. No session has this role.
+        /// A client of the Unix socket, or a direct call from within the process. No session has this role.
         case administrator
     }
 

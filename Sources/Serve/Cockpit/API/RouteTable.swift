@@ -1,7 +1,8 @@
-// The cockpit's route table. It drives dispatch, authorisation, and method and parameter validation.
+// The route table of the cockpit, rfmd's dashboard and query server. It drives dispatch, authorisation, and method and
+// parameter validation.
 //
 // To add a route, add it here without `compatibility`, describe it in openapi.json, and state its role in
-// Tests/CockpitTests/RouteTests.swift. The daemon serves /metrics and /readyz before a request reaches this table.
+// Tests/CockpitTests/RouteTests.swift. `CockpitHealth` serves /metrics and /readyz before a request reaches this table.
 import HTTPServer
 
 extension Route {

@@ -3,13 +3,14 @@
 package struct Principal: Sendable, Equatable {
     /// The user's name. It is nil for a user who opened a sign-in link or connected to the Unix socket.
     package var name: String?
-    /// Whether the user may see contacts, mark follow-ups as done and export lists.
+    /// Whether the user may see contact details, mark customers as followed up, export lists and change campaigns.
     package var canEdit: Bool
     /// Whether the request came from a process on this machine, through the Unix socket or by a direct call.
     var isLocalProcess = false
 
     package init(name: String?, canEdit: Bool) { (self.name, self.canEdit) = (name, canEdit) }
 
+    /// A nameless user who may edit, as for a session that was started with a sign-in link.
     package static let local = Principal(name: nil, canEdit: true)
 
     static var localProcess: Principal {

@@ -38,8 +38,9 @@ package final class UserStore: Sendable {
     private static let maxTrackedNames = 10_000
     package static let (minPasswordLength, maxNameBytes) = (8, 64)
 
-    /// Loads the users from the file at `path`, which may not exist yet. The file has one line per user and is readable
-    /// only by its owner.
+    /// Loads the users from the file at `path`, which may not exist yet. The file is readable only by its owner. It has
+    /// one line per user, with the name, the role and the hash. The role is `work` for an editor and `look` for a
+    /// read-only user.
     package init(_ path: String) throws(Failure) {
         guard sodium_init() >= 0 else { throw Failure(text: "cannot initialise libsodium") }
         self.path = path

@@ -1,5 +1,8 @@
 // Formats the result of a backtest as JSON or text. A backtest trains on the orders up to a cutoff day, called the cut.
 // It then checks its predictions against the period that follows, called the horizon.
+//
+// The fit is the churn model and statistics that were trained. A ladder is a customer segmentation, and a gap is a kind
+// of missing data that makes a result an estimate.
 import Analysis
 import Codec
 import Model

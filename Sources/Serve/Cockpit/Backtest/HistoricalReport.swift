@@ -55,7 +55,7 @@ package enum HistoricalReport: String, Sendable {
 protocol HistoricalReportContent {
     var split: TimeSplit { get }
     var customers: Int { get }
-    /// The data that the main results need but the stored state does not have.
+    /// The gaps in the history: the data that the main results need but the daemon's stored state does not have.
     var gaps: [ShopHistory.Gap] { get }
     /// Like `gaps`, but for every result in the report.
     var allGaps: [ShopHistory.Gap] { get }
@@ -74,6 +74,7 @@ enum ReportText {
         gaps.isEmpty ? "" : " (estimate: \(gaps.map(\.label).joined(separator: ", ")))"
     }
 
+    /// Formats the customers and the later revenue of each rung, which is one segment of a customer segmentation.
     static func table(_ separation: Separation) -> [String] {
         ["rung\tcustomers\tshare\tlater revenue"]
             + separation.rungs.map {

@@ -1,4 +1,5 @@
-// Formats suggested ladders (customer segmentations) as JSON and as text, each with the YAML that configures it.
+// Formats suggested ladders as JSON and as text, each with the YAML that configures it. A ladder is a customer
+// segmentation, and its rungs are the segments.
 import Analysis
 import Model
 import Rules

@@ -1,5 +1,9 @@
 // Measures what campaign members bought, using the orders in the shards, and stores the results permanently. A member
-// is any customer in a campaign, whether contacted or held out as part of the control group.
+// is any customer in a campaign, whether contacted or held out as part of the control group. A shard is the customer
+// state of one partition.
+//
+// A member's orders count for a fixed window of time after the member entered the campaign. The member is due to be
+// measured shortly after that window has ended.
 import Analysis
 import Engine
 import History

@@ -1,5 +1,6 @@
-// Keeps the campaign store in sync with the configuration, the orders in the shards, and the delivery counts reported
-// by the sender (`rfmd deliver`). It also caches the campaign summaries.
+// Keeps the campaign store in sync with the configuration, the customers' orders, and the delivery counts reported by
+// the sender (`rfmd deliver`). It also caches the campaign summaries. A playbook is a campaign that rfmd runs
+// automatically. A member is a customer in a campaign, and is measured by recording what they bought after entering it.
 import Analysis
 import Codec
 import History
@@ -29,7 +30,7 @@ package final class CampaignRecorder: Sendable {
     }
 
     package let store: CampaignStore
-    /// Reports why results are not being updated.
+    /// Reports why campaign results are not being updated.
     let reportProblem: @Sendable (String) -> Void
     private let state: Mutex<State>
     private let cache = Mutex<Cache?>(nil)
@@ -56,7 +57,8 @@ package final class CampaignRecorder: Sendable {
         invalidateSummaries()
     }
 
-    /// Whether the daemon's running rules have a playbook or read feedback. This can change when the daemon reloads.
+    /// Whether the daemon's running rules have a playbook or read campaign feedback, such as opens and clicks. This can
+    /// change when the daemon reloads.
     package var expectsEvents: Bool { state.withLock { $0.expectsEvents } }
 
     /// Returns true if an update that started after `time` has measured every member who was due. `time` is on the
@@ -138,8 +140,8 @@ package final class CampaignRecorder: Sendable {
         }
     }
 
-    /// Saves how many actions the sender has delivered for each arm (variant) of each playbook. The counts are summed
-    /// across destinations, because an arm's destination can change during the measurement.
+    /// Saves how many actions the sender has delivered for each arm, or variant, of each playbook. The counts are
+    /// summed across destinations, because an arm's destination can change during the measurement.
     private func saveDelivered(_ senderStatus: String) throws(DatabaseFailure) {
         let document = Document()
         var counts: [[String]: Int] = [:]
