@@ -135,8 +135,8 @@ func adjustedRandIndex(_ groups: [(Int, Int)]) -> Double? {
     }
     if groups.count < 2 { return nil }
     let (first, second) = (pairs { [$0.0, 0] }, pairs { [0, $0.1] })
-    let (expected, most) = (first * second / pairs { _ in .zero }, (first + second) / 2)
-    return most - expected < 1e-6 ? nil : (pairs { [$0.0, $0.1] } - expected) / (most - expected)
+    let (expected, maximum) = (first * second / pairs { _ in .zero }, (first + second) / 2)
+    return maximum - expected < 1e-6 ? nil : (pairs { [$0.0, $0.1] } - expected) / (maximum - expected)
 }
 
 extension [Double] {

@@ -15,9 +15,9 @@ extension PlaybookReach {
         let total = try source.scan { engine, _ in engine.customerCount }.reduce(0, +)
         var size = min(total, maxCustomers)
         let orders = try source.scan { [sample = Sample(size, of: total)] engine, _ in
-            let (reader, most) = (CustomerReader(engine), Int64(Limits.entriesPerCustomer))
+            let (reader, entryLimit) = (CustomerReader(engine), Int64(Limits.entriesPerCustomer))
             return (0..<reader.customerCount).reduce(0) {
-                sample.contains($1, reader) ? $0 + Int(min(reader.features($1).ordersTotal, most)) : $0
+                sample.contains($1, reader) ? $0 + Int(min(reader.features($1).ordersTotal, entryLimit)) : $0
             }
         }.reduce(0, +)
         if orders > maxOrders { size = max(1, size * maxOrders / orders) }

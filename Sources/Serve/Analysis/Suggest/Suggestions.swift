@@ -76,7 +76,7 @@ package struct Suggestions: Sendable, Equatable {
             Double(Playback.outcome(of: $0, reader, after: split.cut, days: split.horizon).spend)
         }
         for (method, assignment) in assignments.last ?? [:] {
-            let indexes = zip(assignments, assignments.dropFirst()).compactMap { before, after -> Double? in
+            let randIndexes = zip(assignments, assignments.dropFirst()).compactMap { before, after -> Double? in
                 guard let before = before[method]?.rungs, let after = after[method]?.rungs else { return nil }
                 return adjustedRandIndex(before.compactMap { ordinal, rung in after[ordinal].map { (rung, $0) } })
             }
@@ -84,7 +84,8 @@ package struct Suggestions: Sendable, Equatable {
                 names: assignment.ladder.rungs.map(\.name), rungIndices: ordinals.compactMap { assignment.rungs[$0] },
                 revenue: revenue)
             proposals[method] = Proposal(
-                ladder: assignment.ladder, separation: separation, stability: indexes.isEmpty ? nil : indexes.mean,
+                ladder: assignment.ladder, separation: separation,
+                stability: randIndexes.isEmpty ? nil : randIndexes.mean,
                 agreement: assignment.agreement)
         }
     }
