@@ -11,13 +11,15 @@ package final class Cockpit: Sendable {
     package struct Options: Sendable {
         /// The URL of a customer in the shop's own system. `{customer_id}` is a placeholder for the customer's id.
         package var customerLink: String?
-        /// The rule that decides who may appear on the follow-up list. If nil, the default rule applies.
+        /// The rule that decides who may appear on the follow-up list of at-risk customers. If nil, the default rule
+        /// applies.
         package var followUpRule: String?
-        /// The configured horizon of the churn model in days, or nil to let each fit choose its own.
+        /// How many days ahead the churn model predicts, or nil to choose the horizon each time the model is fitted.
         package var fitHorizon: Int64?
         /// Whether requests do the work that a long-running server does in the background with `refreshDisplayFitIfDue`
-        /// and `updateCampaignsIfDue`. If true, requests measure campaigns, and the first request that needs a
-        /// display-only fit waits for it. The cockpit makes such a fit while the daemon has no churn model.
+        /// and `updateCampaignsIfDue`. If true, requests update the campaign results, and the first request that needs
+        /// a display-only fit waits for it. A fit is a churn model and statistics estimated from the orders. While the
+        /// daemon has no fit, the cockpit makes its own for display only.
         package var fitsOnDemand = false
         package var source = DataSource.daemon
         package var version: String
@@ -27,7 +29,8 @@ package final class Cockpit: Sendable {
         package var now: @Sendable () -> Int64 = { TrustedClock.systemClocks().real }
         /// Compiles the rules of a configuration, or returns all of its errors.
         package var compileRules: @Sendable ([UInt8]) -> Result<VersionCompatibility.CompiledVersion, Failure>
-        /// Asks the brokers for the end offsets of the given ladders' topics, the warnings topic and the journal.
+        /// Asks the brokers for the end offsets of the warnings topic, the journal topic, and the topics of the given
+        /// ladders (segmentations).
         package var fetchEndOffsets: EndOffsetFetcher
 
         package typealias EndOffsetFetcher = @Sendable (_ ladders: [LadderSource]) -> Result<TopicEndOffsets, Failure>
@@ -40,7 +43,8 @@ package final class Cockpit: Sendable {
 
         /// Returns the status of the daemon on this machine. The closure is nil if there is no way to get that status.
         package var daemonReport: (@Sendable () -> DaemonReport)?
-        /// Returns the body of the sender's /status response. The closure is nil if no destination is configured.
+        /// Returns the body of the /status response of the sender, `rfmd deliver`. The closure is nil if no destination
+        /// is configured.
         package var senderStatus: SenderStatusFetcher?
 
         package typealias SenderStatusFetcher = @Sendable () -> Result<String, Failure>
@@ -93,7 +97,7 @@ package final class Cockpit: Sendable {
         self.historyHolder = historyHolder
     }
 
-    /// Handles a request from this process, which needs no session.
+    /// Handles a request from this process, without requiring a login session.
     package func handle(_ request: HTTPRequest) -> HTTPResponse { dispatch(request, over: .inProcess) }
 
     /// Holds the history, which becomes available after the cockpit has started.

@@ -24,8 +24,8 @@ package struct OutputEvent: Sendable {
         case string(String)
     }
 
-    /// What the sender needs to know about an action or its withdrawal. An action is a playbook's request to contact a
-    /// customer.
+    /// What the sender needs to know about an action or its withdrawal. An action is a request from a playbook (an
+    /// automated campaign) to contact a customer.
     struct Action: Sendable {
         var route: ActionPolicy.Route
         /// The id that an action and its withdrawal share.
@@ -145,8 +145,8 @@ package struct OutputEvent: Sendable {
 }
 
 extension Node {
-    /// Whether the `consents` member contains at least one refusal and no grants. The cockpit's follow-up list uses the
-    /// same rule.
+    /// Whether the `consents` member contains at least one refusal and no grants. The dashboard's follow-up list uses
+    /// the same rule.
     var hasRefusedConsent: Bool {
         guard let consents = member("consents"), consents.isObject else { return false }
         func has(_ value: String) -> Bool {

@@ -59,7 +59,7 @@ final class TopicFeed {
     /// For each partition of the actions topic, when the most recently reached end offset was requested from the
     /// broker.
     private var endsReadAt: [TopicPartition: Int64] = [:]
-    /// Whether the current read includes a late record from the actions topic. See `ActionHold.lateness`.
+    /// Whether the current read includes a record from the actions topic that is older than `ActionHold.lateness`.
     private var hasLateRecord = false
     /// The last sync, or nil if the destination does not keep profiles or has never been synced.
     private var sync: (at: Int64, offsets: [TopicPartition: Int64])?
@@ -166,8 +166,8 @@ final class TopicFeed {
         let knownTopics = Set(known.keys.map(\.topic))
         var (next, lost) = ([TopicPartition: Int64](), Int64(0))
         for (partition, range) in ranges {
-            // If an arm has been moved to this destination, skip its earlier actions, because they went to another
-            // destination.
+            // If an existing destination begins to read the actions topic, an arm has been moved to it. Skip the
+            // earlier actions, because they went to another destination.
             let hasGainedArm = partition.topic == topics.actions && !known.isEmpty
             let startsAtEnd = (!destination.startsAtEarliest || hasGainedArm) && !knownTopics.contains(partition.topic)
             var offset = known[partition] ?? (startsAtEnd ? range.end : range.first)

@@ -33,7 +33,7 @@ package struct CampaignRecord: Sendable, Equatable {
     /// The default costs, used for arms that have no entry in `armCosts`.
     package var costs = Costs()
     package var armCosts: [String: Costs] = [:]
-    /// The number of actions that the sender has delivered, keyed by arm.
+    /// The number of requests to contact a member that `rfmd deliver` has delivered, keyed by arm.
     package var delivered: [String: Int] = [:]
 
     package init(name: String, kind: Kind, phase: String = "", window: Int64, shares: [String: Double] = [:]) {
@@ -71,7 +71,7 @@ package enum CampaignMark: Int64, Sendable, CaseIterable {
     case unsubscribed = 8
 }
 
-/// A customer's order count and net spend in one window. Only qualifying orders are included.
+/// A customer's order count and net spend in one window. Fully refunded orders are not included.
 package struct WindowTotals: Sendable, Equatable {
     package var orders: Int
     package var spend: Int64
@@ -80,7 +80,7 @@ package struct WindowTotals: Sendable, Equatable {
 }
 
 /// A member's totals for the windows after and before they entered. A value is nil if the orders in that window had
-/// already been rolled up and could not be measured.
+/// already been rolled up into totals, and so could not be measured.
 package struct MemberOutcome: Sendable, Equatable {
     package var after: WindowTotals?
     package var before: WindowTotals?

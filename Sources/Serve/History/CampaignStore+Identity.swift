@@ -6,9 +6,9 @@ import Synchronization
 extension CampaignStore {
     // MARK: Merges
 
-    /// Makes the store keep each customer's earliest playbook entry from now on, instead of the first one it reads. A
-    /// playbook is an automated campaign. This is needed because a survivor can inherit an entry from a former id
-    /// before their own entry has been read.
+    /// Makes the store keep each customer's earliest entry into an automated campaign from now on, instead of the first
+    /// entry that it reads. The two can differ, because a survivor can inherit an entry from a former id before their
+    /// own entry has been read.
     package func prepareForMerges() { expectsMerges.store(true, ordering: .relaxed) }
 
     /// Returns the distinct customer ids in the store.
@@ -26,7 +26,8 @@ extension CampaignStore {
     }
 
     /// Moves each former id's rows to its survivor. In each campaign, the person keeps their earliest entry. An
-    /// existing outcome is marked as measured at `time`, so that it is later corrected using the survivor's orders.
+    /// existing outcome is marked as measured at `time`, because recently measured outcomes are recomputed. It is thus
+    /// corrected later, using the survivor's orders.
     package func merge(_ survivors: [[UInt8]: [UInt8]], at time: Int64) throws(DatabaseFailure) {
         prepareForMerges()
         guard exists, !survivors.isEmpty else { return }

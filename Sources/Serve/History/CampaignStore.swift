@@ -80,8 +80,8 @@ package final class CampaignStore: Sendable {
     }
 
     /// Stores events together with the next offsets to read. Duplicate events have no effect. Feedback can create an
-    /// external campaign, whose window is `window`. That does not happen if the campaign name is in `playbooks` or
-    /// already belongs to another kind of campaign.
+    /// external campaign, whose orders are then measured for `window` ms after each entry. That does not happen if the
+    /// campaign name is in `playbooks` or already belongs to another kind of campaign.
     package func record(
         _ events: [TrialEvent], offsets: [Int32: Int64], of topic: String, playbooks: Set<String>, window: Int64
     ) throws(DatabaseFailure) {
@@ -197,8 +197,8 @@ package final class CampaignStore: Sendable {
         }
     }
 
-    /// Stores the number of actions that the sender, `rfmd deliver`, has delivered for an arm. A lower count than the
-    /// stored one is ignored, because the sender restarts from zero if it loses its file.
+    /// Stores how many of an arm's requests to contact a customer the sender, `rfmd deliver`, has delivered. A lower
+    /// count than the stored one is ignored, because the sender restarts from zero if it loses its file.
     package func setDelivered(_ count: Int, playbook: String, phase: String, arm: String) throws(DatabaseFailure) {
         try read { database throws(DatabaseFailure) in
             try database.run(
@@ -269,7 +269,7 @@ extension Database {
     }
 
     /// Applies a user's changes. If the measurement window changes, all members are remeasured, and erased members lose
-    /// their outcome.
+    /// their outcome. An erased member has a negative number in place of a customer id.
     fileprivate func apply(_ changes: CampaignChanges, to campaign: Int64) throws(DatabaseFailure) {
         func value(_ real: Double?) -> Value { real.map(Value.real) ?? .none }
         try run(

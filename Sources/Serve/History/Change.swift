@@ -19,7 +19,7 @@ package struct Change: Sendable, Equatable {
     package var day: Int64
     package var customer: [UInt8]
     package var kind: Kind
-    /// The name of the ladder or the warning.
+    /// The name of the ladder (segmentation) or the warning.
     package var subject: String
     /// The previous rung, or nil for a new customer. For a warning, both `from` and `to` are nil.
     package var from: String?

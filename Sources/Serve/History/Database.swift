@@ -187,8 +187,8 @@ package final class Database {
         }
     }
 
-    /// Creates the tables in `schema` if the file is new, and rejects a file with a newer schema version. `purpose`
-    /// names the file's contents in that error.
+    /// Runs the SQL in `schema` if the file is new or has an older schema version. Throws if the file has a newer
+    /// version. `purpose` names the file's contents in that error.
     package func prepareSchema(_ schema: String, version: Int64, purpose: String) throws(DatabaseFailure) {
         let found = try number("PRAGMA user_version") ?? 0
         if found > version {

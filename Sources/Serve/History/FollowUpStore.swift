@@ -1,5 +1,6 @@
-// Stores which customers were followed up, by whom, when and with what outcome. These marks are entered by users and
-// cannot be rebuilt from Kafka, so the operator must back up the file.
+// Stores which at-risk customers were followed up, by whom, when and with what outcome. Each such record is called a
+// mark, or a tick in the SQL. Marks are entered by users and cannot be rebuilt from Kafka, so the operator must back up
+// the file.
 import Glibc
 import Synchronization
 
@@ -14,7 +15,8 @@ package struct FollowUpMark: Sendable, Equatable {
 
     package static let maxNoteBytes = 2_000
 
-    /// Why the customer was on the follow-up list. `episode` identifies the occurrence. Both values come from the list.
+    /// Why the customer was on the follow-up list, such as the name of a warning. The same reason can recur, and
+    /// `episode` identifies the occurrence. Both values come from the list.
     package var reason: String
     package var episode: Int64
     /// The user who set the mark, or nil for a local user.

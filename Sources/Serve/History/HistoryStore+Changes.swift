@@ -1,5 +1,6 @@
 // SQL queries on the stored changes: which customers moved between which rungs (segments) of a ladder (segmentation),
-// and which warnings were raised.
+// and which warnings were raised. In the SQL, `kind` is the raw value of `Change.Kind`, the rung id 0 means no rung,
+// and a negative `number` marks a change that was reconstructed from orders afterwards.
 import Synchronization
 
 extension HistoryStore {

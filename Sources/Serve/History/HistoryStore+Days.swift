@@ -1,5 +1,6 @@
 // Reads and writes the history store's aggregates, such as end-of-day customer counts for each rung (segment) of a
-// ladder (segmentation).
+// ladder (segmentation). The `standing` table holds those counts, `flows` holds each day's moves between rungs, and
+// `figures` holds the other daily values.
 import Synchronization
 
 extension HistoryStore {

@@ -1,5 +1,5 @@
-// Stores the reconstructed past: the changes and rung (segment) counts for the days before recording began. Both are
-// computed retroactively from the orders.
+// Stores the reconstructed past: the customers' changes, and the number of customers on each rung (segment) of each
+// ladder (segmentation), for the days before recording began. Both are computed retroactively from the orders.
 //
 // The reconstructed rows share their tables with the recorded ones, so that every query covers both. A reconstructed
 // change has a negative `number`, and the `facts` table records which days were reconstructed.
@@ -7,7 +7,9 @@ import Synchronization
 
 /// Describes a finished reconstruction.
 package struct Reconstruction: Sendable, Equatable {
-    /// A reason why reconstructed days may differ from what a running rfmd would have recorded.
+    /// A reason why reconstructed days may differ from what a running rfmd would have recorded. Each case names data
+    /// that the state does not keep: past clicks, past attribute values (`portraits`), the dates of refunds, and the
+    /// individual orders that were rolled up into totals.
     package enum Estimate: String, Sendable, CaseIterable {
         case clicks, portraits
         case refundDates = "refund_dates"

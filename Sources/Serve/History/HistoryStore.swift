@@ -35,10 +35,11 @@ package final class HistoryStore: Sendable {
     package let damageAtOpening: String?
 
     private static let schemaVersion: Int64 = 1
-    // `standing` holds the number of customers on each rung (segment) at the end of a day. `flows` holds the number of
-    // moves between each pair of rungs on a day. In `flows`, rung 0 means no rung: a move from 0 is a new customer, and
-    // a move to 0 is a merged or erased one. An erased customer has no name in `customers`. `positions` holds Kafka
-    // offsets, `words` interned names, `figures` daily aggregates, and `facts` metadata.
+    // `standing` holds the number of customers on each rung (segment) of a ladder (segmentation) at the end of a day.
+    // `flows` holds the number of moves between each pair of rungs on a day. In `flows`, rung 0 means no rung: a move
+    // from 0 is a new customer, and a move to 0 is a merged or erased one. An erased customer has no name in
+    // `customers`. `positions` holds Kafka offsets, `words` holds interned names, `figures` holds daily aggregates, and
+    // `facts` holds metadata. The `trails` index finds one customer's changes.
     private static let schema = """
         CREATE TABLE positions (topic TEXT, partition INTEGER, next INTEGER, PRIMARY KEY (topic, partition)) WITHOUT ROWID;
         CREATE TABLE words (id INTEGER PRIMARY KEY, word TEXT UNIQUE);

@@ -1,5 +1,5 @@
-// Provides access to the embedded files: the cockpit's page, its OpenAPI description, the presets, and the built-in
-// mappings for known shop systems ("ready formats").
+// Provides access to the embedded files: the dashboard's web page, the OpenAPI description of the query API, the
+// presets, and the built-in mappings for known shop systems ("ready formats").
 import CAssets
 
 package enum Assets {

@@ -142,7 +142,7 @@ package final class WebPool {
         return exchange(&ended, with: [])
     }
 
-    /// Interrupts the current or the next `poll`. Any thread may call it, even after the pool is gone.
+    /// A function that interrupts the current or the next `poll`. Any thread may call it, even after the pool is gone.
     package var wake: @Sendable () -> Void { { [wakeup] in wakeup.signal() } }
 
     private func perform() {

@@ -23,8 +23,8 @@ package struct LogClock: Sendable {
     }
 }
 
-/// A logger that rate-limits warnings and errors. A healthy daemon logs nothing while it runs. A repeated message is
-/// written once every 10 s with the number of suppressed repeats, and once more at shutdown.
+/// A logger that rate-limits warnings and errors. A healthy daemon logs nothing while it runs. A repeated warning or
+/// error is written at most once every 10 s with the number of suppressed repeats, and once more at shutdown.
 package final class Logger: Sendable {
     /// The minimum time between two lines of a repeated message, in milliseconds.
     package static let repeatInterval: Int64 = 10_000

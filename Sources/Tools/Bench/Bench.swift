@@ -55,8 +55,9 @@ package struct Bench {
         case .deadlines: return try DeadlineBench(customers: customers).measure()
         case .questions: return try QueryBench(customers: customers, events: events).measure()
         case .fit:
-            // A fit estimates rule parameters from the order history as of several past dates. With more than a year of
-            // history, it uses as many dates as it would for an established shop.
+            // A fit estimates rule parameters from the order history as of several past dates. The 330 days of orders
+            // and the 60 idle days after them add up to more than a year, so the fit uses as many dates as it would for
+            // an established shop.
             return try QueryBench(customers: customers, events: events, orderDays: 330).measureFit(of: adaptive)
         case .deliver: return try DeliverBench(customers: customers, events: events).measure()
         case .endToEnd:

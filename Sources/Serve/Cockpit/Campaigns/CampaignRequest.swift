@@ -38,7 +38,8 @@ struct CampaignRequest {
         return value
     }
 
-    /// Returns the size of the holdout (the control group) in buckets, out of a total of `Assignment.buckets`.
+    /// Returns the size of the holdout (the control group) as a number of hash buckets, out of a total of
+    /// `Assignment.buckets`.
     func holdout() throws(Problem) -> Int {
         let maxShare = Double(PlaybookSource.holdouts.upperBound) / Double(Assignment.buckets)
         let share =
@@ -91,6 +92,8 @@ struct CampaignRequest {
         var text: String
     }
 
+    /// Parses one recipient, given as `[customer id, arm, send time]`. The arm is the variant of the campaign that the
+    /// customer received. The arms `control` and `holdout` both mean the control group.
     private static func member(_ row: Intake.Node) -> Result<CampaignMember, RecipientError> {
         let cells = row.isArray ? Array(row.children) : []
         guard cells.count == 3 else {

@@ -18,8 +18,8 @@ struct CampaignSummary: Sendable {
         for record in try store.campaigns() {
             summaries.append(try CampaignSummary(record, store, defaultMargin: defaultMargin))
         }
-        // Skips are stored without a phase. Assign each one to the latest phase that had begun at the time, or to the
-        // first phase if none had.
+        // A skip records that a customer triggered a playbook but did not enter it. Skips are stored without a phase,
+        // so assign each one to the latest phase that had begun at the time, or to the first phase if none had.
         let playbooks = summaries.indices.filter { summaries[$0].campaign.kind == .playbook }
         for phases in Dictionary(grouping: playbooks, by: { summaries[$0].campaign.name }).values {
             let starts = phases.map { (summaries[$0].campaign.firstEntryAt ?? Int64.min, $0) }.sorted(by: <)
@@ -81,7 +81,8 @@ struct CampaignSummary: Sendable {
                     unmeasurable += sums.customers
                 }
             }
-            // The sender's count includes customers who re-entered, but the results count only the first entry.
+            // `rfmd deliver` counts a delivery each time a customer enters, but the results count only a customer's
+            // first entry. So its count is capped at the number of members.
             let reported = [record.delivered[arm].map { min($0, group.entered) }, tally.sent > 0 ? tally.sent : nil]
             if arm != Assignment.holdoutName { group.delivered = reported.compactMap(\.self).max() }
             group.isDeliveredPartial = record.delivered[arm] == nil
@@ -95,7 +96,8 @@ struct CampaignSummary: Sendable {
         var group = CampaignGroup()
         var sent = 0
         var withoutOutcome = 0
-        /// The outcomes of members whose pre-entry orders are unknown, by rung.
+        /// The outcomes of members whose pre-entry orders are unknown, keyed by the rung (segment) that they had when
+        /// they entered.
         var withoutBefore: [String: OutcomeSums] = [:]
 
         mutating func add(_ member: CampaignStore.MemberRow, limit: Int64?) {

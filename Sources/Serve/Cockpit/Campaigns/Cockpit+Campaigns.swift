@@ -11,10 +11,12 @@ import Rules
 import Worker
 
 extension Cockpit {
-    /// Measures the members who are due and stores the sender's counts, in the background. Call it once a second.
+    /// Updates the campaign results in the background. It totals the orders of the members whose measurement window has
+    /// ended, and stores the delivery counts that `rfmd deliver` reports. Call it once a second.
     package func updateCampaignsIfDue() { campaignRecorder?.updateInBackgroundIfDue(shards, options) }
 
-    /// Returns every phase of every campaign, newest first, including configured playbooks that nobody has entered.
+    /// Returns all campaigns, newest first, including configured playbooks that nobody has entered. A playbook has one
+    /// element for each phase, which is a period with unchanged experiment settings.
     func campaigns() throws(Problem) -> [Campaign] { try campaignSummaries().map(\.campaign) }
 
     private func campaignSummaries() throws(Problem) -> [CampaignSummary] {
@@ -92,8 +94,8 @@ extension Cockpit {
         }
     }
 
-    /// Returns the customers that a one-off campaign is drawn from. With `list=follow-up`, these are the customers on
-    /// the follow-up list, which cannot be expressed as a rule.
+    /// Returns the customers that a one-off campaign is drawn from. With `list=follow-up`, these are the at-risk
+    /// customers on the follow-up list. That list needs its own parameter, because no rule can select its customers.
     private func campaignCandidates(_ request: HTTPRequest, _ principal: Principal) throws(Problem) -> Candidates {
         let (parameters, movement) = (request.parameters, try MovementQuery(request.parameters))
         guard let list = parameters["list"] else {

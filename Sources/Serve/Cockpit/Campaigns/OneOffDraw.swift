@@ -21,7 +21,7 @@ final class OneOffDraw: Sendable {
     private let display: DisplayFit
     private let result = Mutex((outcome: Outcome(), problem: Problem?.none))
 
-    /// `holdout` is the size of the control group in buckets, out of a total of `Assignment.buckets`.
+    /// `holdout` is the size of the control group as a number of hash buckets, out of a total of `Assignment.buckets`.
     init(name: String, holdout: Int, _ criteria: CustomerQuery, of candidates: Candidates, _ display: DisplayFit) {
         (self.name, self.holdout, self.criteria, self.candidates) = (name, holdout, criteria, candidates)
         self.display = display
@@ -78,8 +78,8 @@ extension QueryMetadata {
     }
 }
 
-/// Decides whether a shard's customers may be contacted, using the same `contact` configuration section as playbooks.
-/// An instance is valid only while the shard is being queried.
+/// Decides whether a shard's customers may be contacted, using the same `contact` configuration section as automated
+/// campaigns. An instance is valid only while the shard is being queried.
 struct ContactConsent {
     private let reader: CustomerReader
     private let fields: [Int]

@@ -65,7 +65,7 @@ final class TrialEventParser {
 }
 
 extension Assignment {
-    /// Returns the planned share of each arm, and of the holdout if there is one.
+    /// Returns the planned share of each arm (variant), and of the holdout (the control group) if there is one.
     static func shares(holdout: Double, weights: [(arm: String, weight: Double)]) -> [String: Double] {
         let total = max(1, weights.reduce(0) { $0 + $1.weight })
         var shares = holdout > 0 ? [holdoutName: holdout] : [:]

@@ -1,5 +1,6 @@
-// Consumes the trials topic, which holds campaign entries, skips and feedback, and writes the events to the campaign
-// store. The feed has its own thread and its own Kafka client, which does not join a consumer group.
+// Consumes the trials topic, and writes its events to the campaign store. The events say which customers entered a
+// campaign, which were skipped, and what feedback they gave. The feed has its own thread and its own Kafka client,
+// which does not join a consumer group.
 import Glibc
 import History
 import Model

@@ -8,7 +8,7 @@ import Worker
 
 package final class HistoryFeed: Sendable {
     package struct Options: Sendable {
-        /// The partitions that hold ladder, warning, merge and erasure events.
+        /// The partitions that hold segment change, warning, merge and erasure events.
         package var events: [TopicPartition]
         package var deadLetters: [TopicPartition]
         /// The time zone that determines the day of each change.
@@ -37,7 +37,8 @@ package final class HistoryFeed: Sendable {
         }
     }
 
-    /// A change in a customer's rung (segment) that the local shard replicas may not have applied yet.
+    /// A customer's move to another rung (segment) of a ladder (segmentation). This process's replicas of the daemon's
+    /// shards may not have applied the move yet.
     struct RecentChange: Sendable {
         var shard: Int32
         var batch: UInt64
@@ -88,7 +89,8 @@ package final class HistoryFeed: Sendable {
         state.withLock { state in state.caughtUpAt.map { ($0, state.firstCaughtUpAt ?? $0) } }
     }
 
-    /// Returns the recent changes that are newer than their shard's batch number in `batches`.
+    /// Returns the recent changes that the replicas have not applied yet. `batches` holds the number of the last batch
+    /// that each shard's replica has applied.
     func recent(after batches: [Int32: UInt64]) -> [RecentChange] {
         state.withLock { $0.recent.filter { $0.batch > batches[$0.shard] ?? .max } }
     }
@@ -181,7 +183,8 @@ package final class HistoryFeed: Sendable {
                 if range.first > 0 && options.events.contains(partition) { truncated.insert(partition) }
             }
         } catch { throw FeedError(error) }
-        // A partition that has lost all of its records provides no information about earlier days.
+        // If a partition has lost all of its records, no record shows when the gap ended, so the history is complete
+        // only from now on.
         if truncated.contains(where: { offsets[$0] == 0 }) { try recordHistoryStart(nil) }
         return (offsets, truncated)
     }

@@ -14,7 +14,8 @@ extension HistoryQueries {
 
     func saveOrderAggregates(_ aggregates: CustomerAggregates, rewritesAllDays: Bool) throws(DatabaseFailure) {
         let days = aggregates.days
-        // When the data comes from files, an archive keeps every order, so nothing needs to be saved.
+        // When the dashboard shows data from files instead of a daemon, an archive keeps every order, so nothing needs
+        // to be saved.
         if days.hasArchive { return }
         let first = max(days.first, rewritesAllDays ? Int64.min : aggregates.today - 1)
         try store.setDailyValues(
@@ -52,14 +53,14 @@ extension HistoryQueries {
 
     // MARK: Arrivals and departures
 
-    /// Returns true if the store has every change in `days`.
+    /// Returns true if the store has every move between the segments of `ladder` (a segmentation) during `days`.
     func hasMoves(on ladder: String, in days: DayRange) throws(DatabaseFailure) -> Bool {
         try firstDayWithMoves(on: ladder).map { $0 < days.lowerBound } ?? false
     }
 
     /// Returns the number of customers who made a crossing in each period, omitting periods whose count is unknown. A
-    /// crossing is a net move into or out of a group of segments. Counts for finished periods are saved, so they are
-    /// computed only once.
+    /// crossing is a net move into a group of segments (an arrival) or out of it (a departure). Counts for finished
+    /// periods are saved, so they are computed only once.
     func count(
         _ crossing: HistoryStore.Crossing, in periods: [DayRange], _ zone: ZoneTable
     ) throws(DatabaseFailure) -> [DayRange: Int64] {
@@ -70,7 +71,8 @@ extension HistoryQueries {
             let (key, day) = (crossing.key(days.length), days.upperBound)
             counts[days] = try store.dailyValues(key, from: day, to: day)[day]
             guard counts[days] == nil, days.lowerBound > firstKnownDay else { continue }
-            // A day gets its rung counts only after all of its changes have been stored.
+            // The period's count is final if the segment sizes for its last day are stored, because they are saved only
+            // after all of that day's changes.
             let isFinal = try !store.rungCounts(on: crossing.ladder, [day]).isEmpty
             let (after, until) = zone.bounds(of: days)
             missing["\(key) \(day) \(isFinal)"] = (

@@ -1,5 +1,6 @@
-// Computes daily aggregates, such as revenue and the number of customers on each rung (segment), and saves them in the
-// SQLite history store. The aggregates are derived from the stored changes and from periodic scans of all customers.
+// Computes daily aggregates, such as revenue and the number of customers on each rung (segment) of a ladder
+// (segmentation), and saves them in the SQLite history store. The aggregates are derived from the stored changes and
+// from periodic scans of all customers.
 import Glibc
 import History
 import Model
@@ -72,7 +73,8 @@ package final class HistoryQueries: Sendable {
     /// Whether the rung counts have been saved up to the start of `today`.
     func hasSavedCounts(on today: Int64) -> Bool { state.withLock { $0.day == today } }
 
-    /// Makes the next scan save everything again, because the past has been replaced.
+    /// Makes the next scan save everything again, because the earlier days in the store have just been reconstructed
+    /// from orders.
     func pastDidChange() {
         state.withLock { ($0.day, $0.hour, $0.isSaved) = (.min, .min, false) }
         cachedCounts.withLock { $0 = [:] }
@@ -80,7 +82,7 @@ package final class HistoryQueries: Sendable {
 
     /// Saves a scan's aggregates for today and earlier days. Anything that fails is retried after the next scan.
     func save(_ aggregates: CustomerAggregates) {
-        // A follower that is still catching up has outdated state.
+        // Save nothing if a shard is missing from the scan, or if its replica is still catching up.
         guard aggregates.metadata.respondingShards == aggregates.metadata.shardCount,
             aggregates.lag < HistoryQueries.maxLag
         else {
@@ -116,8 +118,9 @@ package final class HistoryQueries: Sendable {
     /// scan and the stored changes must cover the same batches.
     private func saveRungCounts(_ aggregates: CustomerAggregates) throws(DatabaseFailure) {
         guard let feed, state.withLock({ $0.day != aggregates.today }) else { return }
-        // The followers' batches were committed before the scan started. The feed must have read that far, and must
-        // have caught up once before the scan.
+        // The scan reflects batches that the daemon committed before the scan started, so wait until the feed has read
+        // that far. The feed must also have caught up once before the scan, because only then does it track the changes
+        // that the replicas have not applied yet.
         let deadline = TrustedClock.monotonic() + 5_000
         while (feed.caughtUp?.at ?? .min) < aggregates.wallClockStart {
             if TrustedClock.monotonic() > deadline { return }
@@ -144,8 +147,8 @@ package final class HistoryQueries: Sendable {
                 if !change.move.isRemoval { counts[change.move.to, default: 0] += 1 }
             }
             var firstChange = try store.firstDayWithChanges(on: name) ?? aggregates.today
-            // A reconstruction ends at the first recorded change of any kind, so the rung counts of a reconstructed
-            // ladder continue from that day.
+            // The days that were reconstructed from orders end at the first recorded change of any kind. If this ladder
+            // was reconstructed, its recorded counts must start on that day, so that no gap remains.
             if let lastReconstructedDay, let firstRecordedDay,
                 try !store.rungCounts(on: name, [lastReconstructedDay]).isEmpty
             {

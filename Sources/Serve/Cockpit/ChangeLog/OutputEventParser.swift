@@ -1,4 +1,6 @@
-// Parses the daemon's own output events, in structured or binary mode (docs/events.md).
+// Parses the daemon's own output events, in structured or binary mode (docs/events.md), into changes for the history
+// store. A change is a move to another rung (segment) of a ladder (segmentation), or a warning being raised or
+// resolved.
 import History
 import Intake
 import Model
@@ -14,7 +16,7 @@ final class OutputEventParser {
     /// the daemon's events.
     func parse(_ record: RawRecord, _ headers: () -> [RecordHeader]) -> (changes: [Change], batch: UInt64)? {
         guard let (data, type, id) = document.readEvent(record, headers) else { return nil }
-        // An event id has the form GENESIS-SHARD-BATCH-POSITION.
+        // An event id has four parts that are separated by hyphens. The third part is the batch number.
         let parts = id.split(separator: "-")
         guard type.hasPrefix("rfm."), parts.count == 4, let batch = UInt64(parts[2]),
             let customer = data.member("customer_id").map({ [UInt8]($0.bytes) }),

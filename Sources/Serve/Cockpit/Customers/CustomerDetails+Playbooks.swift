@@ -5,7 +5,8 @@ import Model
 import Rules
 
 extension CustomerDetails {
-    /// An upcoming entry, action, skip or withdrawal.
+    /// Something that a playbook will do: let the customer enter, skip them, make its action (a request to contact
+    /// them) due, or withdraw that action.
     struct PlaybookChange {
         enum Event: String {
             case entered

@@ -12,7 +12,8 @@ extension CustomerDetails {
 
     var portrait: Portrait { reader.portrait(of: ordinal) }
 
-    /// Returns the dimension values that appear in the most orders. Ties are broken the same way as by `top` in a rule.
+    /// Returns the values of a dimension, such as the product category, that appear in the most orders. Ties are broken
+    /// the same way as by `top` in a rule.
     private func favourites(_ dimension: Int) -> [(value: String, orders: Int)] {
         let portrait = portrait
         var totals: [UInt32: (orders: Int, latest: Int64)] = [:]

@@ -50,7 +50,7 @@ struct CustomerMetrics {
     }
 }
 
-/// Writes the details of one customer. It runs on the thread of the shard's follower.
+/// Writes the details of one customer. It runs on the thread that keeps the shard's replica up to date.
 struct CustomerDetails {
     private static let maxChanges = 20
     private static let maxOrders = 100
@@ -125,8 +125,9 @@ struct CustomerDetails {
 
     private func writeOrders(to json: JSONWriter) {
         let hasDimensions = !rules.schema.dimensions.isEmpty
-        // Dimensions such as categories come from the portrait, which holds only the counted orders. Orders with the
-        // same time and amount are interchangeable here.
+        // An order's dimensions, such as its categories, are stored in a separate list, `portrait.orders`, which leaves
+        // out fully refunded orders. Match the two lists by time and amount. Orders that agree in both are
+        // interchangeable here.
         var counted = Dictionary(grouping: hasDimensions ? portrait.orders : []) { [$0.time, $0.net] }
         let newestOrders = reader.orders(of: ordinal).suffix(CustomerDetails.maxOrders).reversed()
         for (orderedAt, netAmount, isRefunded) in newestOrders {
@@ -234,7 +235,7 @@ struct CustomerDetails {
 
     // MARK: Upcoming changes
 
-    /// A rung, warning or tag change, or a playbook step.
+    /// A rung, warning or tag change, or a step of a playbook (an automated campaign).
     struct Change {
         enum Kind {
             case rung(from: String?, to: String)

@@ -65,7 +65,8 @@ struct IndexDistributions: Sendable {
 }
 
 extension Cockpit {
-    /// Returns the cached distributions, or nil if the configuration declares nothing for portraits.
+    /// Returns the cached distributions, or nil if the configuration declares no customer attributes, order dimensions,
+    /// click actions or tags.
     func indexDistributions() throws(Problem) -> IndexDistributions? {
         guard try AllShards(shards).activeRules().rules.declaresPortraits else { return nil }
         // The distributions change abruptly after an import, or when an unavailable shard comes back. To force a cache

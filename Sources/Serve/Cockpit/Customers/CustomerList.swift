@@ -72,7 +72,7 @@ final class CustomerSearch: @unchecked Sendable {
         }.get()
     }
 
-    /// Scans one shard. It runs on the thread of the shard's follower.
+    /// Scans one shard. It runs on the thread that keeps the shard's replica up to date.
     private func search(_ shard: ShardView) {
         let query: Query
         do throws(Problem) { query = try criteria.compiled(for: shard, display) } catch {
@@ -94,8 +94,9 @@ final class CustomerSearch: @unchecked Sendable {
             }
             let features = reader.features(ordinal)
             let matches = query.matches(features)
-            // Count customers who do not match too, because the missing orders may be the reason. The scores in a row
-            // use their own window, so check that as well.
+            // Count the customer as incomplete if the query's time window lacks some of their orders. Do so even if
+            // they do not match, because the missing orders may be the reason. The scores in a row use their own
+            // window, so check that window as well.
             if reader.hasIncompleteWindow(ordinal) || matches && limit > 0 && scored.scores.hasIncompleteWindow(ordinal)
             {
                 incompleteCount += 1

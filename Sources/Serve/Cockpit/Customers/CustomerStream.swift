@@ -11,11 +11,11 @@ final class CustomerStream: @unchecked Sendable {
     private let shards: FollowedShards
     private let criteria: CustomerQuery
     private let candidates: Candidates
-    /// The fitted model from which the customers' scores are computed.
+    /// The fitted churn model from which the customers' scores are computed.
     private let display: DisplayFit
     private let format: RowFormat
-    /// True if the client loads the current state before it starts to consume events. Such a client needs to know
-    /// which open warnings are muted, because they will never get a `resolved` event.
+    /// True if the client loads the current state before it starts to consume events. Such a client needs to know which
+    /// open warnings are muted. A muted warning was raised by backfill, and will never get a `resolved` event.
     private let isInitialLoad: Bool
     /// The shards that have not been fully scanned. The first one is the current shard.
     private var remainingShards: [Int32]

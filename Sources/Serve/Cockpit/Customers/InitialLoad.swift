@@ -43,8 +43,8 @@ struct InitialLoad {
             throw Problem(503, "cannot fetch the end offsets of the event topics", error.text)
         }
         try wait(for: endOffsets.journal)
-        // Omit scores from a display-only model, because no event would ever update them. Also omit contacts (personal
-        // data such as names), because events never contain them.
+        // Omit scores that come from a model that the query server fitted only for display, because no event would ever
+        // update them. Also omit contacts (personal data such as names), because events never contain them.
         let (everyone, display) = (
             CustomerQuery([:]), DisplayFit(rules: try AllShards(shards).activeRules().rules, isDisplayOnly: false)
         )
@@ -87,7 +87,8 @@ struct InitialLoad {
         private let lock = ConditionLock()
         private var collected: [LadderSource]?
 
-        /// Adds the ladders of one shard. Shards can have different ladders while a new rules version is taking effect.
+        /// Adds the ladders (segmentations) of one shard. Shards can have different ladders while a new rules version
+        /// is taking effect.
         func add(_ ladders: [LadderSource]) {
             lock.withLock { collected = (collected ?? []) + ladders.filter { !(collected ?? []).contains($0) } }
         }

@@ -10,8 +10,8 @@ struct PendingDowngrade {
     /// The rung that the customer would move to if the grace period ended now.
     let to: String
     /// The rung whose rule decides whether the downgrade happens. If `mustHold` is true, this is the customer's current
-    /// rung, and the downgrade is cancelled if its rule holds again within the margin. Otherwise this is the lower
-    /// rung, and the downgrade is cancelled if its rule stops holding.
+    /// rung, and the downgrade is cancelled if its rule holds again, with the thresholds loosened by the ladder's
+    /// margin. Otherwise this is the lower rung, and the downgrade is cancelled if its rule stops holding.
     let decidingRung: LadderSource.Rung
     let mustHold: Bool
     let code: RuleCode

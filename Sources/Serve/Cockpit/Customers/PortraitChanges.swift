@@ -1,5 +1,5 @@
 // Computes how a rule change would affect portraits (customers' attributes, tags and preferences): who would gain or
-// lose each tag, and which attribute, dimension and action declarations would change.
+// lose each tag, and which declarations of attributes, order dimensions and click actions would change.
 import Engine
 import Model
 import Rules

@@ -1,10 +1,11 @@
 // Writes a customer's attributes, consents, contacts and tags as JSON object members or table cells. Contacts are
-// attributes that hold personal data, such as a name. All contacts in API responses come from this file.
+// attributes that hold personal data, such as a name. All contacts in API responses come from this file. The stored
+// attributes, tags and preferences of one customer are called their portrait.
 import Model
 import Rules
 
 extension Ruleset {
-    /// Whether the configuration declares an attribute, a dimension, an action or a tag.
+    /// Whether the configuration declares an attribute, an order dimension, a click action or a tag.
     var declaresPortraits: Bool { !schema.isEmpty || !tags.isEmpty }
 }
 

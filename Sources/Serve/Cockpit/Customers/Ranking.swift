@@ -60,7 +60,7 @@ struct ShardRanking {
     }
 }
 
-/// The combined ranking of all shards. The followers' threads merge their rows into it.
+/// The combined ranking of all shards. Each thread that scans a shard merges its rows into it.
 final class Ranking: @unchecked Sendable {
     struct Row {
         var key: Int64

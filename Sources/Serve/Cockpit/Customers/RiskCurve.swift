@@ -23,7 +23,8 @@ struct RiskCurve {
             model.risk(orders.history, recency: orders.recency(on: day))
         }
         let today = reader.query.rules.zone.day(of: reader.timestamp)
-        // The curve goes back only as far as the first order or the rolled-up orders, for which only totals are kept.
+        // The curve starts no earlier than the first order. It also leaves out the days of old orders that have been
+        // rolled up, because only their totals are kept.
         let earlier = stride(from: today - 1, through: today - RiskCurve.maxPastDays, by: -1)
             .map { day in orders.asOf(day).map { risk($0, on: day) } }.prefix { $0 != nil }.compactMap(\.self)
         firstDay = today - Int64(earlier.count)

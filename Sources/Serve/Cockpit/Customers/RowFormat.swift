@@ -43,7 +43,8 @@ struct RowWriter {
     private let portraitFields: PortraitFields
     /// The scores that have a column. A terminal has no room for all of them.
     private let scores: [Score]
-    /// The names of the ladders that can have a pending downgrade.
+    /// The names of the ladders (segmentations) on which a grace period can delay a downgrade. Each has a column for
+    /// the time at which the downgrade takes effect.
     private let laddersWithGrace: [String]
 
     init(_ format: RowFormat, _ reader: ScoredReader, showsContacts: Bool) {
@@ -58,7 +59,7 @@ struct RowWriter {
             .filter { !rules.hasLadder(named: "\($0)_downgrade_at") }
     }
 
-    /// The windows in display order, shortest first.
+    /// The rules' time windows in display order, shortest first.
     private var windows: [(number: Int, days: Int)] {
         rules.windows.enumerated().map { ($0.offset, $0.element) }.sorted { $0.days < $1.days }
     }

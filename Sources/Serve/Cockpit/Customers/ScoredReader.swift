@@ -1,5 +1,6 @@
 // Reads a shard's customers with the segments and warnings that the daemon assigned, and adds their scores. If the
-// daemon has no fit (churn model and statistics), the scores come from a display-only fit.
+// daemon has no fit (churn model and statistics), the scores come from a fit that the query server makes for display
+// only.
 import Engine
 import Model
 import Rules

@@ -1,4 +1,5 @@
-// The value of the `q` parameter, a case-insensitive substring search on customer ids and contacts (such as names).
+// The value of the `q` parameter, a case-insensitive substring search on customer ids and contacts (such as names). In
+// ids, only the case of ASCII letters is ignored.
 
 struct SearchText: Sendable, Hashable {
     /// The text with its ASCII letters uppercased.

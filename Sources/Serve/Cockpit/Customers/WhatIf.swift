@@ -1,5 +1,5 @@
-// Computes which customers would change rung (segment) or tags under different rules, and how many events that would
-// emit. It changes no state.
+// Computes which customers would move to another rung (segment) of a ladder (segmentation), or gain or lose a tag,
+// under different rules. It also counts the events that the new rules would emit. It changes no state.
 import Codec
 import Engine
 import Model
@@ -25,10 +25,11 @@ final class WhatIfSearch: @unchecked Sendable {
     private var moves: [Move: Int] = [:]
     /// For each move, its customers' total spend in the last year, in minor units.
     private var yearlySpend: [Move: Int128] = [:]
-    /// The moves for which a margin, a hold or a grace period changed the outcome for at least one customer. No rule
-    /// can select the customers who make such a move.
+    /// The moves that the ladder delays or prevents for at least one customer, through its `margin`, `hold` or `grace`
+    /// setting. The rungs' rules do not capture those settings, so no rule can select the customers who make such a
+    /// move.
     private var delayedMoves: Set<Move> = []
-    /// The number of customers whose longest window is missing orders that were rolled up early.
+    /// The number of customers whose longest window is missing orders that were rolled up into totals early.
     private var incompleteCustomers = 0
     private var samples: [Move: [[UInt8]]] = [:]
     /// The number of customers who were evaluated.
@@ -132,7 +133,7 @@ final class WhatIfSearch: @unchecked Sendable {
     /// Writes the result. If `includesConditions` is true, each move includes a rule that selects its customers. Pass
     /// true only if the new rules have the same time zone and money settings as the current ones. If the new rules read
     /// a fitted model or statistics, the selecting rule is written only if `usesFitInForce` is also true, because a
-    /// query always reads the active fit.
+    /// query always reads the model and statistics that the daemon is using.
     func write(to json: JSONWriter, includesConditions: Bool = false, usesFitInForce: Bool = false) {
         let (customers, movedCustomers, events, samples) = lock.withLock {
             (self.customers, self.movedCustomers, self.events, self.samples)

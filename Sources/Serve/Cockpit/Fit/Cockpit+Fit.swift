@@ -8,8 +8,8 @@ import Rules
 import Worker
 
 extension Cockpit {
-    /// Returns the daemon's fit, or a display-only fit if the daemon has none. Do not call this from inside a shard
-    /// query.
+    /// Returns the daemon's fit, or, if the daemon has none, a fit that the query server made for display only. Do not
+    /// call this from inside a shard query.
     func displayFit() throws(Problem) -> DisplayFit { try fitter.displayFit() }
 
     /// Refreshes the display-only fit in the background when it is due. Call it once a second.
@@ -58,7 +58,8 @@ extension Cockpit {
         guard candidate.rules.needsFit else { return (candidate.rules, nil) }
         let active = try fitter.shards.activeRules()
         let (version, running) = (candidate.version, active.version)
-        // A tag or a playbook can need a model or further statistics even if the ladders and warnings are unchanged.
+        // The rule of a tag or of an automated campaign can need a model or further statistics, even if the segment
+        // rules and the warnings are unchanged.
         let isUnchanged =
             version.ladders == running.ladders && version.warnings == running.warnings
             && version.scores == running.scores && candidate.rules.needsModel == active.rules.needsModel

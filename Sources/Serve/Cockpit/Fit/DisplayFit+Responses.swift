@@ -1,5 +1,5 @@
 // Tells API clients which fit (churn model and statistics) produced the scores. Responses call the daemon's fit "in
-// force" and a display-only fit "private".
+// force" and a fit that the query server made for display only "private".
 import Analysis
 import Engine
 import Model

@@ -11,7 +11,7 @@ struct DisplayFit: Sendable {
     /// True if the daemon's rules have no fit.
     let isDisplayOnly: Bool
 
-    /// The fit. It is nil only until the first display-only fit has finished.
+    /// The fit. It is nil until the query server has finished a display-only fit in the current currency.
     var fit: Fit? { rules.fit }
     var isProvisional: Bool { fit?.isProvisional ?? false }
     /// A human-readable reason why there is no model, or nil if there is one.

@@ -9,14 +9,16 @@ import Rules
 import Worker
 
 struct FollowUpQuery: Sendable, Hashable {
-    /// `falling` or the name of a warning. If nil, any reason matches.
+    /// Why a customer is on the list: the name of a warning, or `falling` if they are about to leave the top segment.
+    /// The value `done` selects the customers who have already been followed up. If nil, any reason except `done`
+    /// matches.
     var reason: String?
     /// Whether to include only customers who move to a lower rung (segment) within seven days.
     var isDueThisWeek: Bool
     /// Whether to sort by the time of the move instead of by risk and spend.
     var sortsByDue: Bool
-    /// A filter that applies to the list and all of its totals. It also determines whether rows include contacts and
-    /// notes.
+    /// A filter that applies to the list and all of its totals. It also determines whether rows include contact details
+    /// and users' notes.
     var selection: CustomerQuery
 
     init(_ parameters: [String: String], _ principal: Principal) throws(Problem) {
@@ -86,7 +88,7 @@ final class FollowUpSearch: @unchecked Sendable {
     private let format: RowFormat
     private let isDisconnected: @Sendable () -> Bool
     private let ranking: Ranking
-    /// The follow-up marks, by customer id.
+    /// The marks that users set when they have followed up a customer, by customer id.
     private let marks: [[UInt8]: [FollowUpMark]]
     // The lock guards the properties below.
     private let lock = ConditionLock()
@@ -117,7 +119,7 @@ final class FollowUpSearch: @unchecked Sendable {
         }.get()
     }
 
-    /// Scans one shard. It runs on the thread of the shard's follower.
+    /// Scans one shard. It runs on the thread that keeps the shard's replica up to date.
     private func search(_ shard: ShardView) {
         let entries: FollowUpEntries
         let selected: CustomerReader

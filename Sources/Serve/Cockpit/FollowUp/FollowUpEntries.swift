@@ -19,7 +19,7 @@ struct FollowUpEntry {
     var spend: YearlySpend
 }
 
-/// A customer's spend in the last year, both as is and weighted by their churn risk. Amounts are in minor units.
+/// A customer's spend in the last year, both unweighted and weighted by their churn risk. Amounts are in minor units.
 struct YearlySpend {
     static let days: Int64 = 365
 
@@ -112,7 +112,8 @@ struct FollowUpEntries {
     func entryIgnoringConsent(_ ordinal: Int, _ features: Features, usesFullHorizon: Bool) -> FollowUpEntry? {
         guard features.ordersTotal > 0 else { return nil }
         let weekEnd = reader.timestamp + FollowUpEntries.week
-        // The customer's timer is set to their earliest change of any kind.
+        // The engine keeps one timer per customer, for the earliest change that time alone can cause. If the timer does
+        // not fire this week, the customer cannot change rung this week.
         let changesSoon = (reader.due(ordinal) ?? .max) < weekEnd
         let mayLeaveTopRung = changesSoon && features.rungStringIDs[0] == topRung
         let warning = warnings.first { features.openWarnings & 1 << UInt32($0) != 0 }
@@ -134,8 +135,9 @@ struct FollowUpEntries {
     }
 
     /// Returns the marks that apply to a customer's entry, each with the id that it is stored under. A mark records
-    /// that the customer has been followed up. The current id's mark comes first. A merge can start a new `episode`, so
-    /// a former id's mark also applies until the customer orders again.
+    /// that the customer has been followed up. The current id's mark comes first. When two ids are merged, the
+    /// customer's entry can get a new `episode`. A mark that is stored under a former id therefore applies whatever its
+    /// episode, until the customer orders again.
     func marks(of ordinal: Int, _ entry: FollowUpEntry, among stored: [[UInt8]: [FollowUpMark]])
         -> [(id: [UInt8], mark: FollowUpMark)]
     {

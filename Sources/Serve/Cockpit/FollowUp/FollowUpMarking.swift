@@ -50,8 +50,8 @@ private struct MarkRequest {
 }
 
 extension Cockpit {
-    /// Sets or removes a follow-up mark. A mark applies to the customer's current reason only, so a new reason puts the
-    /// customer back on the list.
+    /// Sets or removes a follow-up mark. A mark applies only to the current reason for listing the customer, such as
+    /// one open warning, so a new reason puts the customer back on the list.
     func setFollowUpMark(_ id: String, _ request: HTTPRequest, _ principal: Principal) throws(Problem) -> HTTPResponse {
         guard let followUpStore else {
             throw Problem(

@@ -39,7 +39,7 @@ package final class ErasedIDs: @unchecked Sendable {
     }
 
     /// Reads the topic to its end. The consumers that fill the stores call this method before each write, because an
-    /// erased customer may have just become active again.
+    /// erased id may just have come back into use. With an outdated list, they would treat its new events as erased.
     func refresh() throws(TransportFailure) {
         if let failure = lock.withLock({ read() }) { throw failure }
     }

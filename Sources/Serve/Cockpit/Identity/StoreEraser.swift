@@ -86,6 +86,7 @@ package final class StoreEraser: Sendable {
         }
     }
 
+    /// The database files, named without the `.db` suffix. `ticks` holds the follow-up marks.
     private enum File: String, CaseIterable { case ticks, campaigns, history }
 
     /// Runs `work` on every file, continuing after failures. Returns whether all files succeeded, and the earliest time

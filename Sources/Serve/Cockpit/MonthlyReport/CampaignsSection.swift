@@ -44,8 +44,8 @@ struct CampaignsSection {
         return [(words.pick("Campaigns", "营销活动"), text)]
     }
 
-    /// Returns a suffix with the phase's start date if the report includes several phases of the same playbook, and an
-    /// empty string otherwise. A phase is a separately measured period.
+    /// Returns a suffix with the phase's start date if the report includes several phases of the same campaign, and an
+    /// empty string otherwise. A phase is a period of an automated campaign that is measured separately.
     private func phase(of result: CampaignResult) -> String {
         guard results.count(where: { $0.campaign.name == result.campaign.name }) > 1,
             let start = result.campaign.firstEntryAt.map({ words.date(zone.day(of: $0)) })

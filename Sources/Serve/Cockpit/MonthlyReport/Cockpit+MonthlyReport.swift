@@ -42,9 +42,10 @@ extension Cockpit {
     /// Returns the report's file name for a month such as `2026-11`.
     package static func reportFileName(_ month: String) -> String { "rfmd-report-\(month).html" }
 
-    /// Returns the accuracy of the warnings. If all of the month's warnings are old enough to be judged, it uses a
-    /// backtest that starts at the beginning of the month. Otherwise it uses the backtest that the dashboard shows.
-    /// Either way it calls the backtest handler, so it shares that handler's cache and one-run-at-a-time limit.
+    /// Returns the accuracy of the churn warnings, as measured by a backtest that replays past orders. If all of the
+    /// month's warnings are old enough to be judged, it uses a backtest that starts at the beginning of the month.
+    /// Otherwise it uses the backtest that the dashboard shows. Either way it calls the backtest handler, so it shares
+    /// that handler's cache and one-run-at-a-time limit.
     private func warningAccuracy(for days: DayRange) throws(Problem) -> WarningAccuracy? {
         func run(_ parameters: [String: String]) throws(Problem) -> WarningAccuracy? {
             do throws(Problem) {

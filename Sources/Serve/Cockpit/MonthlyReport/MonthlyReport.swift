@@ -47,7 +47,8 @@ struct MonthlyReport {
     /// The month in the form 2026-11.
     var name: String { CalendarUnit.month.name(of: CalendarUnit.month.number(of: period.days.lowerBound)) }
 
-    /// True if some shards are missing or behind, or the past is being reconstructed.
+    /// True if some shards are missing or behind, or the days before the recorded history are still being reconstructed
+    /// from orders.
     var isProvisional: Bool {
         let metadata = aggregates.metadata
         return metadata.respondingShards < metadata.shardCount || !metadata.staleShards.isEmpty || past.isRunning
@@ -74,7 +75,8 @@ struct MonthlyReport {
 
     func value(_ metric: Metric, in days: DayRange) -> Double? { values[metric]?[days] }
 
-    /// Returns whether the history of these days was recorded, reconstructed or estimated.
+    /// Returns whether the history of these days was recorded as it happened, reconstructed from orders afterwards, or
+    /// reconstructed from incomplete data and thus estimated.
     func origin(of days: DayRange) -> Origin {
         guard let stored = past.stored, stored.firstDay <= stored.lastDay, days.lowerBound <= stored.lastDay,
             days.upperBound >= stored.firstDay

@@ -1,5 +1,5 @@
-// Formats names, dates and numbers for the monthly report, in English or Chinese. Display names come from the
-// translations of the web dashboard, called "the page" below.
+// Formats names, dates and numbers for the monthly report, in English or Chinese. The display names of ladders
+// (segmentations), rungs (segments) and warnings come from the translations of the dashboard's web page.
 import Assets
 import Intake
 import Model

@@ -16,8 +16,8 @@ enum RuleFinding: Equatable {
     /// With fewer customers than this, an empty or a crowded rung says little about its rule.
     private static let minCustomers = 100
     private static let crowdedShare = 0.9
-    /// A rung is flapping if too many departures from it are reversed within this many days. The reversals must make up
-    /// at least `flappingShare` of the departures and number at least `minReturns`.
+    /// A rung is flapping if too many customers who leave it return within this many days. There must be at least
+    /// `minReturns` returns, and they must make up at least `flappingShare` of the departures.
     static let flappingDays: Int64 = 7
     private static let flappingShare = 0.25
     private static let minReturns = 10
@@ -61,8 +61,9 @@ enum RuleFinding: Equatable {
         }
     }
 
-    /// Checks whether the fit is missing, stale or held back. `rules` is the daemon's ruleset. `heldBackShare` is the
-    /// share of customers whom a held-back refit would move.
+    /// Checks whether the fit is missing, stale or held back. `rules` is the daemon's ruleset. A new fit is held back
+    /// if it would move too many customers to another rung, and `heldBackShare` is the share of customers that it would
+    /// move.
     static func ofFit(_ rules: Ruleset, today: Int64, heldBackShare: Double?) -> [RuleFinding] {
         guard rules.needsFit else { return [] }
         guard let fit = rules.fit else { return [.missingFit] }

@@ -1,5 +1,6 @@
-// Collects the decisions that engines make while replaying the past, and writes them to the history store as changes
-// and daily rung counts. A ladder is a segmentation of the customers, and a rung is one of its segments.
+// Collects the decisions (effects) that rule engines make while they replay past orders, and writes them to the history
+// store as changes and daily rung counts. A ladder is a segmentation of the customers, and a rung is one of its
+// segments.
 import Glibc
 import History
 import Model
@@ -16,8 +17,8 @@ package final class PastRecorder {
     private(set) var changes = ReconstructedChanges()
     private var customerIndices: [[UInt8]: Int32] = [:]
     /// The daily change in each rung's count. The outer index is the ladder's index in `names`, and the inner index is
-    /// `day * names.count + rung`. The first day includes everything before it. An array is empty until its ladder has
-    /// a change.
+    /// `day * names.count + rung`. The first day's element also includes all earlier changes. An array is empty until
+    /// its ladder has a change.
     private var deltas: [[Int32]]
     private var firstChangeDay = Int64.max
 

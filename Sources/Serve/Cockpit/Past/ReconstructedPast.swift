@@ -26,7 +26,7 @@ struct ReconstructedPast {
         }
     }
 
-    /// Writes whether the rung counts of a day are reconstructed, and whether they are an estimate.
+    /// Writes whether the segment sizes of a day are reconstructed, and whether they are an estimate.
     func writeMarks(day: Int64, to json: JSONWriter) {
         write(isReconstructed: stored.map { $0.firstDay <= day && day <= $0.lastDay } ?? false, day: day, to: json)
     }

@@ -1,5 +1,5 @@
-// Decides when to reconstruct the days before the recorded history from the daemon's state, and runs the reconstruction
-// in the background. This is mainly needed after an import.
+// Decides when to reconstruct the past, and runs the reconstruction in the background. A reconstruction replays the
+// orders in the daemon's state to fill in the days before the recorded history. It is mainly needed after an import.
 import Analysis
 import Codec
 import Engine
@@ -20,8 +20,8 @@ final class Reconstructor: Sendable {
         var isRunning = false
     }
 
-    /// The lock and the cache for estimating how many customers playbooks would reach. That estimate uses the same
-    /// rebuilt events, but is computed on request.
+    /// The lock and the cache for estimating how many customers the automated campaigns would reach. That estimate also
+    /// replays past orders, but is computed on request.
     let reachReplays = ReachReplays()
     private let shards: AllShards
     private let state = Mutex(State())
@@ -96,7 +96,7 @@ final class Reconstructor: Sendable {
             // was deleted.
             orders * 200 > stored.orders * 201 || orders * 2 < stored.orders
                 || rulesHash != stored.rulesHash && work.today - stored.lastDay <= Reconstructor.tuningDays
-                // More days have passed with nothing to record.
+                // Recording has not begun yet, and more days have passed since the last reconstruction.
                 || work.days.upperBound > stored.lastDay
         }
         let isDue = orders > 0 && isOutOfDate != false

@@ -1,6 +1,6 @@
 // Reconstructs the days before the recorded history from the orders in the daemon's state. It replays a few thousand
 // customers at a time through a separate engine, so it needs little memory and emits no events. The result is the daily
-// number of customers on each rung (segment), along with each customer's changes.
+// number of customers on each rung (segment) of each ladder (segmentation), along with each customer's changes.
 import Analysis
 import Codec
 import Engine
@@ -12,7 +12,8 @@ import Worker
 struct StateReconstruction {
     private let shards: AllShards
     private let store: HistoryStore
-    /// The running rules without their playbooks, so that editing a playbook does not trigger a new reconstruction.
+    /// The running rules without their playbooks (automated campaigns), so that editing a playbook does not trigger a
+    /// new reconstruction.
     let version: Version
     let today: Int64
     /// The days for which rung counts are reconstructed.
@@ -94,7 +95,8 @@ struct StateReconstruction {
         return engine
     }
 
-    /// Returns the last estimated day for each kind of data that is missing from the state.
+    /// The state lacks some of the data that a faithful replay needs, such as past clicks. For each kind of missing
+    /// data, returns the last day whose results are therefore only an estimate.
     private func estimates(_ gaps: RebuiltEvents.Gaps) -> [Reconstruction.Estimate: Int64] {
         let rules = version.ruleset(with: version.fit)
         let inputs = rules.ladders.map(rules.inputs) + rules.warnings.map(rules.inputs)
@@ -107,7 +109,7 @@ struct StateReconstruction {
         return estimates
     }
 
-    // MARK: The trial on a sample
+    // MARK: The trial run on a sample
 
     private struct Sample {
         var events: [EventLog] = []
@@ -144,16 +146,16 @@ struct StateReconstruction {
 
     /// Returns the rules that make the reconstructed days line up best with the recorded ones.
     ///
-    /// When the daemon receives a year of orders at once, no grace period or margin delays the resulting downgrades.
-    /// Replaying the past with those delays would end with a month of pending downgrades that never happen, and the
-    /// trend would jump. So the sample is replayed both with and without the delays, and the variant that puts more
-    /// customers on their actual rungs wins.
+    /// A ladder's grace period and margin normally delay downgrades, but not when the daemon receives a year of orders
+    /// at once. Replaying the past with those delays would end with a month of pending downgrades that never happen,
+    /// and the trend would jump. So the sample is replayed both with and without the delays, and the variant that puts
+    /// more customers on their actual rungs wins.
     private func chooseRules(_ sample: Sample) throws(Problem) -> Ruleset {
         var delayed = version
         // The history has no tags.
         delayed.tags = []
         // Leave out warnings that read clicks. Past clicks are not kept, so such warnings would be raised for customers
-        // who never stopped clicking. Also leave out warnings that read portraits (attributes and preferences), because
+        // who never stopped clicking. Also leave out warnings that read a customer's attributes or preferences, because
         // the replayed events have none.
         let running = version.ruleset(with: version.fit)
         delayed.warnings = running.warnings.filter { warning in

@@ -5,7 +5,7 @@ import Codec
 import HTTPServer
 import Synchronization
 
-/// Lets only one request at a time replay the past, to limit memory and CPU use.
+/// Lets only one request at a time replay past orders, to limit memory and CPU use.
 final class ReachReplays: Sendable {
     fileprivate let running = Mutex(())
     fileprivate let cache = ResultCache<PlaybookReach>()

@@ -1,4 +1,5 @@
-// Counts customers by the value of one attribute, and groups the values into a few bars for the portraits report.
+// Counts customers by the value of one attribute, and groups the values into a few bars for the report that breaks
+// customers down by their attributes (the portraits report).
 import Model
 import Rules
 
@@ -26,8 +27,8 @@ struct Distribution: Mergeable {
     private var known = 0
 
     private static let (maxTexts, maxNumberBands) = (12, 8)
-    /// The rule for the "other" bar lists all the values shown, and this is the maximum size of that list. It leaves
-    /// half of the maximum rule length for the request's filter.
+    /// The rule for the "other" bar lists all the values shown, and this is the maximum size of that list. The limit
+    /// leaves half of the maximum rule length for the request's filter.
     private static let maxListBytes = Limits.expressionBytes / 2
     /// The lower bound of each band for birth dates, in years.
     private static let ageBands: [Int64] = [0, 18, 25, 35, 45, 55, 65]

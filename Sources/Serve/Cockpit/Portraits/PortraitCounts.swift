@@ -8,7 +8,8 @@ struct PortraitCounts: Mergeable {
     struct Cell: Mergeable {
         private(set) var orders = 0
         private(set) var customers = 0
-        /// The number of customers on each rung (segment). Only cells in the heat map's dimension use it.
+        /// The number of customers on each rung (segment). Only the report's heat map needs it. The heat map plots the
+        /// rungs against one dimension of the orders, such as the category, so only that dimension's cells use it.
         private(set) var byRung: [Int]
         private var lastCustomer = -1
 

@@ -12,7 +12,7 @@ struct PortraitLayout: Sendable, Equatable {
     let currencyExponent: Int
     /// The length of the order window, in days. The window ends today.
     let days: Int64
-    /// The index of the ladder (segmentation) on one axis of the heat map.
+    /// The index of the ladder (segmentation) on one axis of the report's heat map.
     let ladder: Int?
     let ladderSource: LadderSource?
     /// The index of the dimension on the heat map's other axis.

@@ -41,7 +41,7 @@ final class PortraitScan: @unchecked Sendable {
             counts: result, currency: currency, filter: criteria.source.condition)
     }
 
-    /// Scans one shard. It runs on the shard's follower thread.
+    /// Scans one shard. It runs on the thread that keeps the shard's replica up to date.
     private func scan(_ shard: ShardView) throws(Problem) {
         let layout = try PortraitLayout(parameters, shard.engine.rules)
         var criteria = criteria

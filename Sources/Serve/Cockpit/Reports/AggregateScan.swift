@@ -1,5 +1,5 @@
-// Computes the dashboard's aggregates, such as the customers and revenue of each rung (segment), in a single scan of
-// all shards.
+// Computes the dashboard's aggregates, such as the customers and revenue of each rung (segment) of each ladder
+// (segmentation), in a single scan of all shards.
 import Codec
 import Engine
 import Model
@@ -7,7 +7,7 @@ import Rules
 import Worker
 
 final class AggregateScan: @unchecked Sendable {
-    /// The rule that decides who may appear on the follow-up list.
+    /// The rule that decides who may appear on the follow-up list of at-risk customers.
     private let condition: String?
     private let display: DisplayFit
     /// The customers to count, or nil for all.
@@ -34,7 +34,7 @@ final class AggregateScan: @unchecked Sendable {
         return aggregates
     }
 
-    /// Scans one shard. It runs on the shard's follower thread.
+    /// Scans one shard. It runs on the thread that keeps the shard's replica up to date.
     private func scan(_ shard: ShardView) {
         let rules = shard.engine.rules
         let followUps: FollowUpEntries
@@ -56,8 +56,8 @@ final class AggregateScan: @unchecked Sendable {
         partial.lag = shard.lagMilliseconds
         partial.emitFrom = shard.emitFrom
         lock.withLock {
-            // Shards can disagree while a new rules version takes effect or a new day starts. The first shard wins, and
-            // shards that differ from it are counted by the next scan.
+            // Shards can disagree while a new rules version takes effect or a new day starts. The first shard to finish
+            // determines the rules and the day. Shards that differ from it are left out of this scan.
             guard let combined = aggregates else {
                 aggregates = partial
                 return

@@ -24,8 +24,8 @@ package struct AlertDecision {
             let current = OpenAlert(name: alert.id, raisedAt: now, ladder: alert.ladder, rung: alert.rung)
             if let index = open.firstIndex(where: { $0.name == alert.id }) {
                 // An open episode keeps the rung (segment) or region that it was raised for, even if another one is now
-                // more unusual. The episode has no reading of its own if, for example, new rules have made a different
-                // rung the top one.
+                // more unusual. There may be no reading for that rung or region any more, for example because new rules
+                // have made a different rung the top one. The episode is then resolved.
                 let episode = open[index]
                 let own = ([reading] + reading.groups).first {
                     $0.alert.ladder == episode.ladder && $0.alert.rung == episode.rung
@@ -73,8 +73,8 @@ package struct AlertDecision {
 
 extension Cockpit {
     /// Measures the alerts. Returns nil while the shards or the history are incomplete, because missing data could
-    /// lower a value and wrongly resolve an alert. `hasLoadedFits` is false until the published fits (churn models)
-    /// have been read. Until then, the alert about a held-back refit has no reading.
+    /// lower a value and wrongly resolve an alert. One alert reports that a newly fitted churn model is being held
+    /// back. That alert has no reading until the published models have been read, which `hasLoadedFits` indicates.
     package func alertReadings(hasLoadedFits: Bool) throws(DatabaseFailure) -> AlertReadings? {
         guard let history, shards.isCaughtUp(within: 5_000), history.hasEvents(before: options.now() - 10_000),
             !reconstructor.isRunning, let aggregates = try? aggregatesCache.current(),
@@ -82,7 +82,7 @@ extension Cockpit {
             history.hasSavedCounts(on: aggregates.today)
         else { return nil }
         let readings = try Alerts(DailyAggregates(aggregates, history)).readings
-        // A reconstruction may have begun, or even ended, during the queries.
+        // A reconstruction of the earlier history may have begun, or even ended, during the queries.
         guard !reconstructor.isRunning, history.hasSavedCounts(on: aggregates.today) else { return nil }
         return AlertReadings(
             readings: readings + (hasLoadedFits ? [Alerts.refit(heldBack: options.heldBackRefit())] : []))

@@ -1,5 +1,6 @@
-// Detects unusual values, such as a rise in churn or in dead letters, for the dashboard's overview. The baseline comes
-// from the stored daily history, and no alert is raised if the history is too short.
+// Detects unusual values, such as a rise in churn or in dead letters, for the dashboard's overview. Each value is
+// compared with a baseline from earlier days. The alerts about segments and churn are not raised until the stored
+// history has enough weeks for their baseline.
 import Glibc
 import History
 import Model

@@ -32,7 +32,7 @@ struct CustomerAggregates: Sendable {
     var customers = 0
     var ordered = 0
     var orderedAgain = 0
-    /// The number of customers who are one order short of the top rung.
+    /// The number of customers who need one more order to reach the top rung.
     var oneOrderShort = 0
     /// The number of customers whose yearly spend is incomplete, because a size limit caused some of their orders to be
     /// rolled up into totals early.

@@ -22,7 +22,8 @@ final class CustomerAggregatesCache: Sendable {
     private let save: @Sendable (CustomerAggregates) -> Void
     private let state = Mutex(State())
     private let selections = ResultCache<CustomerAggregates>()
-    /// Recent portraits report responses, as JSON object members without the enclosing braces.
+    /// Recent responses of the portraits report, which breaks customers down by their attributes. They are stored as
+    /// JSON object members without the enclosing braces.
     let portraits = ResultCache<[UInt8]>()
     /// The minimum interval between scans, in milliseconds.
     private static let minInterval: Int64 = 1_000

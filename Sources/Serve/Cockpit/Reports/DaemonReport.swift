@@ -1,4 +1,4 @@
-// The local daemon's self-reported status, as the cockpit presents it to operators.
+// The local daemon's self-reported status, as the cockpit, rfmd's dashboard, presents it to operators.
 import History
 import Model
 

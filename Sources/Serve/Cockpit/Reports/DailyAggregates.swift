@@ -6,7 +6,7 @@ import Rules
 
 struct DailyAggregates {
     private(set) var aggregates: CustomerAggregates
-    /// The history, or nil if this cockpit has none or the aggregates are filtered.
+    /// The history, or nil if none is stored or the aggregates are filtered.
     let history: HistoryQueries?
     /// The revenue of each day from `firstRevenueDay` to today.
     private let revenue: [Int64: Int64]
@@ -64,7 +64,8 @@ struct DailyAggregates {
         hasRevenue(days) ? days.reduce(0) { $0 + Int128(revenue[$1] ?? 0) } : nil
     }
 
-    /// Returns the value at risk at the end of `day`, or the current value if `day` is today.
+    /// Returns the value at risk at the end of `day`, or the current value if `day` is today. The value at risk is what
+    /// the at-risk customers on the follow-up list would spend in 90 days at their usual rate.
     func atRisk(_ day: Int64) throws(DatabaseFailure) -> Double? {
         if day == aggregates.today { return Double(aggregates.followUp.value) }
         return try stored(HistoryQueries.atRiskKey(aggregates.currency), day).map { Double($0) }
@@ -104,8 +105,9 @@ struct DailyAggregates {
         return try history.store.moves(on: ladder, after: after, until: until)
     }
 
-    /// Returns true if a day's rung counts were reconstructed from far less data than today's. The rules' windows were
-    /// then nearly empty, and a comparison would mostly measure how much data there is.
+    /// Returns true if a day's rung counts were reconstructed afterwards from far fewer days of orders than today's
+    /// counts are based on. The rules' windows were then nearly empty, and a comparison would mostly measure how much
+    /// data there is.
     func isTooEarlyToCompare(_ day: Int64) throws(DatabaseFailure) -> Bool {
         guard let past = try history?.store.reconstruction(), day <= past.lastDay else { return false }
         let opening = aggregates.days.opening
@@ -125,14 +127,15 @@ struct DailyAggregates {
         return rates
     }
 
-    /// Returns the link parameters for `query`, or nil if the changes that it needs are not stored.
+    /// Returns the request parameters that list the customers whom `query` selects, or nil if the changes that it needs
+    /// are not stored.
     func link(_ query: MovementQuery) throws(DatabaseFailure) -> Link? {
         guard case .range(let days) = query.span, let ladder = query.ladder else { return query.link }
         return try history?.hasMoves(on: ladder, in: days) == true ? query.link : nil
     }
 
-    /// Returns the link parameters that select the customers who ordered in `days`, or nil if the individual orders are
-    /// not available.
+    /// Returns the request parameters that list the customers who ordered in `days`, or nil if the individual orders
+    /// are not available.
     func link(orderedIn days: DayRange, minOrders: Int = 1) -> Link? {
         aggregates.days.covers(days) ? aggregates.narrowed(OrderFilter(ordered: days, minOrders: minOrders).link) : nil
     }

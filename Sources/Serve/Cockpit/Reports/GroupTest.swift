@@ -19,8 +19,9 @@ enum GroupTest {
         var isLarge: Bool
     }
 
-    /// Returns the reading of the most significant finding, with all findings as its `groups`. If there are no
-    /// findings, returns a reading for `blank`, which resolves any open alert.
+    /// Returns the reading of the most significant finding that is unusual, with all findings as its `groups`. A
+    /// finding is unusual if it is both significant and large. If none is, the reading is for `blank`, and it resolves
+    /// any open alert.
     static func reading(_ findings: [Finding], blank: Alerts.Alert) -> Alerts.Reading {
         let groups = findings.sorted { $0.score > $1.score }.map { finding in
             let chance = erfc(finding.score / 2.0.squareRoot()) / 2

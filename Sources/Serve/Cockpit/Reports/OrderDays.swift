@@ -51,7 +51,8 @@ struct OrderDays: Sendable {
     /// The day of the newest order that has been rolled up into a total.
     private var newestRolledUp = Int64.min
 
-    /// The arrays below hold one or more runs of `dayCount` elements, each covering the days from `start` to today.
+    /// The arrays below hold one or more runs, stored back to back. A run has `dayCount` elements, one for each day
+    /// from `start` to today.
     private let start: Int64
     private let dayCount: Int
     /// The month number of each day.

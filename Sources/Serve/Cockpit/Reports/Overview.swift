@@ -8,8 +8,8 @@ struct Overview {
     let daily: DailyAggregates
     let period: Period
     let comparison: Period.Comparison
-    /// The share of customers who would change rung if the held-back refit were applied, or nil if no refit is held
-    /// back.
+    /// The share of customers who would change rung if a newly fitted churn model that is being held back were applied,
+    /// or nil if no model is held back.
     var heldBackRefit: Double?
 
     /// A KPI and its past values.

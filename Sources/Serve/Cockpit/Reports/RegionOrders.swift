@@ -32,8 +32,9 @@ struct RegionOrders: Mergeable {
         allSquared += other.allSquared
     }
 
-    /// Returns the variance of the recent order count, assuming that recent orders make up `share` of all orders. The
-    /// variance is summed over customers, because each customer's orders come in bursts.
+    /// Returns the variance of the recent order count, assuming that recent orders make up `share` of all orders. One
+    /// customer's orders come in bursts and are not independent, so the variance is summed over customers rather than
+    /// orders.
     private func variance(share: Double) -> Double {
         max(recentSquared - 2 * share * product + share * share * allSquared, all * share * (1 - share))
     }

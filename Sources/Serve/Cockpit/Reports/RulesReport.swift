@@ -1,6 +1,6 @@
-// The cockpit's rules report. It lists the rule for each rung (segment), warning and tag, along with the number of
-// matching customers. Playbooks are listed too. This file also parses the drafts that users submit to preview rule
-// changes.
+// The dashboard's rules report. It lists the rule for each warning, each tag, and each rung (segment) of each ladder
+// (segmentation), along with the number of matching customers. Playbooks (automated campaigns) are listed too. This
+// file also parses the drafts that users submit to preview rule changes.
 import Codec
 import Engine
 import History
@@ -202,7 +202,8 @@ struct RuleDraft {
                 let name = version.tags[index].name
                 throw Problem(422, "invalid rule", problem.message, offset: problem.offset) { $0.string("tag", name) }
             case .playbook(let index, let problem):
-                // A draft cannot edit a playbook, but the draft's rules can use up the windows that a playbook needs.
+                // A draft cannot edit a playbook, but it can still break one. All rules together may use only a limited
+                // number of time windows, and the draft's rules may leave none for the playbook.
                 let name = version.playbooks[index].name
                 let detail = "this change breaks the 'when' condition of playbook '\(name)': \(problem.message)"
                 throw Problem(422, "invalid rules", detail, extraMembers: { $0.string("playbook", name) })

@@ -47,7 +47,8 @@ extension LadderSource {
         json.bool("lost", isLost(rung))
     }
 
-    /// Writes the ladder's own settings. `grace` and `hold` are in milliseconds, and `margin` is a factor.
+    /// Writes the ladder's own settings. `grace` and `hold` delay downgrades, and are in milliseconds. `margin` is a
+    /// factor that loosens the thresholds for staying on a rung.
     func writeSettings(to json: JSONWriter) {
         json.bool("ranks_declared", rungs.contains { $0.rank != nil })
         json.number("grace", grace)

@@ -29,21 +29,23 @@ package struct ActionPolicy: Sendable, Equatable {
     }
 }
 
-/// Decides whether a non-stale action must wait at a given moment. All times are in ms.
+/// Decides whether an action that is not stale must wait at a given moment. It waits during quiet hours, and whenever
+/// its withdrawal might not have been read yet. All times are in ms.
 struct ActionHold {
     var now: Int64
     var endOfQuiet: Int64?
     /// The last time the consumer reached the end of the actions topic, or nil if unknown. The queue has every
     /// withdrawal that the daemon had committed by then.
     var readAt: Int64?
-    /// The read times of the first and last record in the most recent run of late records.
+    /// When the first and the last record were read in the most recent run of late records. Late records indicate that
+    /// the daemon is catching up, and may still withdraw an action.
     var late: (first: Int64, last: Int64)?
 
     static let quietReason = "it waits for the end of the quiet hours"
     /// A record is late if it is read more than this long after the daemon's decision. A run of late records ends after
     /// a gap of the same length.
     static let lateness: Int64 = 60_000
-    /// The maximum time that an action is held while the daemon keeps lagging.
+    /// The maximum time that an action waits while the daemon keeps lagging.
     private static let maxLateHold: Int64 = 900_000
     /// The consumer counts as caught up only if `readAt` is no older than this.
     private static let maxReadAge: Int64 = 3_000

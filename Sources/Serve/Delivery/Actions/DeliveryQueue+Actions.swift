@@ -3,7 +3,8 @@
 // becomes stale if it expires or if the daemon withdraws it.
 import History
 
-/// The number of actions that the receiver has accepted for one arm (variant) of a playbook.
+/// The number of actions that the receiver has accepted for one arm (variant) of a playbook, in one phase (a period
+/// with unchanged experiment settings).
 package struct DeliveredActions: Sendable, Equatable {
     package var playbook: String
     package var phase: String
@@ -115,8 +116,8 @@ extension DeliveryQueue {
         }
     }
 
-    /// Returns the read times of the first and last record in the most recent run of late records.
-    /// `ActionHold.lateness` defines when a record is late.
+    /// Returns when the first and the last record were read in the most recent run of late records. A record on the
+    /// actions topic is late if it is read more than `ActionHold.lateness` after the daemon's decision.
     func lateRecords() throws(DatabaseFailure) -> (first: Int64, last: Int64)? {
         guard let last = try value(of: .lateAt) else { return nil }
         return (try value(of: .lateSince) ?? last, last)

@@ -29,7 +29,7 @@ struct ContactLookup {
     /// A response is rejected if the cockpit lags by more than this, in ms.
     private static let maxLag: Int64 = 10_000
 
-    /// Looks up at most 1,000 customers.
+    /// Looks up the customers' contacts. The cockpit accepts at most 1,000 ids per call.
     func answer(for customers: [String]) throws(Failure) -> Answer {
         let (status, body) = try post(Array(#"{"ids":[\#(customers.map(\.quotedJSON).joined(separator: ","))]}"#.utf8))
         let loading = Failure(text: "the cockpit is loading")

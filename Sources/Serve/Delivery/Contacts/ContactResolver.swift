@@ -65,12 +65,15 @@ struct ContactResolver {
                 result.outcomes.append((item.claim, .later(due: due, attempts: item.claim.attempts, reason: reason)))
                 continue
             }
+            // The event may be about an id that was merged into another one. If the cockpit no longer knows the id,
+            // there is no contact. A marketing system must not create a profile for that id, but any other receiver
+            // gets the event without a contact.
             if events[index]?.mayCloseFormerID == true && answer.unknown.contains(Array(customer.utf8)) {
                 if isMarketing { result.outcomes.append((item.claim, .skipped)) } else { result.ready.append(item) }
                 continue
             }
-            // Refused consent does not block an action here. An action is a playbook's request to contact a customer.
-            // The playbook has its own consent rule, and the daemon withdraws the action after a refusal.
+            // Refused consent does not block an action here. An action is an automated campaign's request to contact a
+            // customer. The campaign has its own consent rule, and the daemon withdraws the action after a refusal.
             let isWithheld = isMarketing && found.hasRefused && !item.claim.isAction
             guard let contact = found.contact, !isWithheld else {
                 let reason =

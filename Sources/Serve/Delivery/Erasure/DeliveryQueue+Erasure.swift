@@ -73,7 +73,8 @@ extension DeliveryQueue {
             try reading { database throws(DatabaseFailure) in try database.execute("VACUUM") }
             try set(.vacuumedAt, to: now)
         }
-        // If a command is reading the file, the checkpoint does not finish, and the next call does the rest.
+        // If an `rfmd deliver` subcommand is reading the file, the checkpoint does not finish, and the next call does
+        // the rest.
         try reading { database throws(DatabaseFailure) in try database.execute("PRAGMA wal_checkpoint(TRUNCATE)") }
     }
 }

@@ -1,4 +1,4 @@
-// A snapshot of the erased ids that the sender knows about, and the rules for applying it to a message
+// A snapshot of the erased ids that the sender (`rfmd deliver`) knows about, and the rules for applying it to a message
 // (docs/delivery.md).
 import Intake
 
@@ -26,7 +26,7 @@ package struct KnownErasures: Sendable {
 
     package init(_ policy: ErasurePolicy) { self.policy = policy }
 
-    /// The maximum time between sweeps of a queue.
+    /// The maximum time between two passes that delete erased customers' messages from a queue.
     package var sweepInterval: Int64 { min(policy.period, 60_000) }
 
     func isCurrent(at now: Int64) -> Bool { readAt.map { now - $0 <= Self.maxListAge } ?? false }

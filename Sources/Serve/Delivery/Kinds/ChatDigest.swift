@@ -1,5 +1,5 @@
-// Summarises events for a chat: the alerts, the number of each kind of change, and the customers who need attention. A
-// ladder is a segmentation of the customers, and a rung is one of its segments.
+// Builds a digest, which summarises events for a chat: the alerts, the number of each kind of change, and the customers
+// who need attention. A ladder is a segmentation of the customers, and a rung is one of its segments.
 
 package struct ChatDigest {
     /// A kind of change that is counted.
@@ -30,16 +30,17 @@ package struct ChatDigest {
 
     /// A raised warning, a downgrade or a pending downgrade that no later event has ended.
     private struct Concern {
-        /// The hash of the episode id shared by the events that begin and end the concern. It is compared only within
-        /// one slot.
+        /// The hash of the `episode` id, which the events that begin and end the concern share. The hash is compared
+        /// only within one slot.
         var episode: Int
-        /// An index into `tallies`, or nil if the cause was `version`.
+        /// An index into `tallies`, or nil if new rules or a new model caused the concern.
         var tally: Int32?
     }
 
     /// The names of the listed customers by id, if the sender has looked them up.
     var names: [[UInt8]: Secret] = [:]
-    /// The lines of an action digest, which lists playbook actions. Such a digest has no other content.
+    /// The lines of an action digest, which lists automated campaigns' requests to contact customers. Such a digest has
+    /// no other content.
     var actionLines: [String] = []
     private(set) var isTest = false
     /// The number of changes caused by new rules or a new model, which have the cause `version`.
@@ -170,8 +171,9 @@ extension Dictionary where Value == Int32 {
 }
 
 extension OutputEvent {
-    /// Whether a rung change leads to a worse rank. The event names only the new rung's immediate neighbours, so a move
-    /// from further away counts as a downgrade if it leads to a lost rung or the worst one, or if a timer caused it.
+    /// Whether a rung change leads to a worse rank. The event names only the rungs directly above and below the new
+    /// one, so the direction of a move from further away must be inferred. Such a move counts as a downgrade if it
+    /// leads to the worst rung or to a rung for lost customers, or if a timer caused it.
     fileprivate var isDowngrade: Bool {
         let (up, down) = (stringField("neighbours", "up"), stringField("neighbours", "down"))
         guard let from, up != nil, from != down else { return false }

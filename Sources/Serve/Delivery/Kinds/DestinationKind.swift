@@ -1,5 +1,5 @@
-// The interface that every destination kind implements. It consists of two pure functions: one builds a request from
-// messages, and the other turns a response into a verdict.
+// The interface that every kind of destination (a webhook, chat or marketing system) implements. It consists of two
+// pure functions: one builds a request from messages, and the other turns a response into a verdict.
 import HTTPClient
 import Intake
 
@@ -15,7 +15,7 @@ package struct Message: Sendable {
     package var sendsEvent = true
     /// Whether a marketing system should update the customer's profile properties from the event.
     package var updatesProfile = false
-    /// The customer's contact, once the sender has looked it up. It is never stored.
+    /// The customer's contact, such as an email address, once the sender has looked it up. It is never stored.
     package var contact: Secret?
 
     package init(number: Int64, id: String, body: [UInt8]) { (self.number, self.id, self.body) = (number, id, body) }

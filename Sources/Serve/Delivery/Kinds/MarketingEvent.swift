@@ -60,8 +60,8 @@ struct MarketingEvent {
             ? Self.members(Self.profile(of: event, measures, tags: destination.tags)) : nil
     }
 
-    /// Returns the RFM values and the scores. They have the same names and types in a sync as in every later event. A
-    /// sync is the set of profiles that `rfmd deliver sync` sends.
+    /// Returns the RFM values and the scores. A sync, in which `rfmd deliver sync` sends every customer's profile,
+    /// gives them the same names and types as every later event does.
     private static func measures(of event: OutputEvent) -> [Property] {
         event.fields.compactMap { field in
             // An event nests these fields under `values`, whereas a sync has them at the top level.
@@ -112,7 +112,8 @@ struct MarketingEvent {
         return isWindow || scoreNames.contains(name) || name == "recency" || name == "updated_at"
     }
 
-    /// Turns an amount, which rfmd writes as a string, into a number with the same digits. Any other string becomes null.
+    /// Turns an amount, which rfmd writes as a string, into a number with the same digits. Any other string becomes
+    /// null.
     private static func number(_ value: OutputEvent.Scalar) -> OutputEvent.Scalar {
         guard case .string(let text) = value else { return value }
         let parts = text.utf8.dropFirst(text.hasPrefix("-") ? 1 : 0).split(

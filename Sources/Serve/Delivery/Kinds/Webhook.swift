@@ -4,7 +4,8 @@ import HTTPClient
 package enum Webhook: EventKind {
     package static let traits = KindTraits(concurrency: 16, deduplicatesEvents: true)
 
-    /// Extracts the key from a secret of the form `whsec_BASE64`. Returns nil if the secret is malformed.
+    /// Extracts the key from a secret of the form `whsec_BASE64`. The prefix is optional. Returns nil if the secret is
+    /// malformed or the key is shorter than 16 bytes.
     package static func key(of secret: Secret) -> [UInt8]? {
         let (text, prefix) = (Array(secret.revealed().utf8), "whsec_".utf8)
         return Signing.bytes(base64: text.dropFirst(text.starts(with: prefix) ? prefix.count : 0)).flatMap {
@@ -28,7 +29,8 @@ package enum Webhook: EventKind {
         return (WebPool.Request(url: destination.url?.revealed() ?? "", headers: headers, body: body), [0])
     }
 
-    /// Returns the event's JSON. If a contact was looked up, it is inserted as the first member of `data`.
+    /// Returns the event's JSON. If a contact such as an email address was looked up, it is inserted as the first
+    /// member of `data`.
     private static func body(of message: Message, to destination: Destination) -> [UInt8] {
         // Quotes inside a string are escaped, so the first match is the member's name.
         guard let contact = message.contact, let attribute = destination.contact?.attribute,

@@ -24,7 +24,8 @@ extension DeliveryQueue {
     package func forEachMessage(includesOpen: Bool, _ body: (StoredMessage) -> Bool) throws(DatabaseFailure) {
         var last: Int64 = 0
         while true {
-            // A slow reader must not hold a transaction open, so the messages are read in pages.
+            // A slow reader must not hold a transaction open, so the messages are read in pages. The query's redundant
+            // `state > 1` lets SQLite use the partial index that has this condition.
             let page = try reading { database throws(DatabaseFailure) in
                 var page: [StoredMessage] = []
                 try database.run(
@@ -74,6 +75,8 @@ extension DeliveryQueue {
         try set(.resumedAt, to: now)
     }
 
+    /// Deletes the refused and in-doubt messages among `numbers`, calling `willRemove` before each deletion. Returns
+    /// how many were deleted.
     private func removeSetAside(
         _ numbers: [Int64], _ willRemove: (Database, inout QueueCounts, Int64) throws(DatabaseFailure) -> Void
     ) throws(DatabaseFailure) -> Int {

@@ -9,7 +9,8 @@ struct Claim: Sendable {
     var attempts: Int64
     /// The message's state in the queue.
     var state: MessageState
-    /// Whether the message is a playbook action, which can become stale. This is false for a withdrawal.
+    /// Whether the message is an action, which is an automated campaign's request to contact a customer. An action can
+    /// expire or be withdrawn. This is false for the withdrawal itself.
     var isAction = false
     var queuedAt: Int64 = 0
     var isErasedEvent = false
@@ -165,8 +166,8 @@ extension DeliveryQueue {
         }
     }
 
-    /// Records outcomes in one transaction. A customer's next message becomes ready only here, so it is never sent before
-    /// the outcome of the previous one is stored.
+    /// Records outcomes in one transaction. A customer's next message becomes ready in the same transaction, so it is
+    /// never sent before the outcome of the previous one is stored.
     func settle(_ outcomes: [(claim: Claim, outcome: DeliveryOutcome)]) throws(DatabaseFailure) {
         try writing { database, counts throws(DatabaseFailure) in
             for (claim, outcome) in outcomes {
@@ -200,6 +201,7 @@ extension DeliveryQueue {
     func recover() throws(DatabaseFailure) -> Int {
         let claims = try reading { database throws(DatabaseFailure) in
             var claims: [Claim] = []
+            // The redundant `state > 1` lets SQLite use the partial index that has this condition.
             try database.run("SELECT number, customer_hash, attempts FROM messages WHERE state > 1 AND state = 2") {
                 claims.append(
                     Claim(number: $0.number(0), customerHash: $0.number(1), attempts: $0.number(2), state: .sending))

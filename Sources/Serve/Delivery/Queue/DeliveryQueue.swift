@@ -13,8 +13,9 @@ package final class DeliveryQueue: Sendable {
         package var type: String
         /// The customer's id. It is empty for an alert.
         package var customer: String
-        /// The action or withdrawal that the event carries, if any. An action is a playbook's request to contact a
-        /// customer. A withdrawal without `sendsEvent` cancels its action, and is never queued itself.
+        /// The action or withdrawal that the event carries, if any. An action is a request from a playbook (an
+        /// automated campaign) to contact a customer. A withdrawal without `sendsEvent` cancels its action, and is
+        /// never queued itself.
         var action: OutputEvent.Action?
 
         package init(_ event: OutputEvent, body: [UInt8], sendsEvent: Bool = true, updatesProfile: Bool = false) {
@@ -123,8 +124,8 @@ package final class DeliveryQueue: Sendable {
     /// Returns the next offset to read in each partition. Partition -1 marks a topic that did not exist yet.
     package func offsets() throws(DatabaseFailure) -> [TopicPartition: Int64] { try offsets(in: "offsets") }
 
-    /// Returns the offsets at which the last sync was taken. The sync already reflects every event below them. A sync
-    /// queues the current profile of every customer.
+    /// Returns the offsets at which the last sync was taken. In a sync, `rfmd deliver sync` queues the current profile
+    /// of every customer. Those profiles already reflect every event below the offsets.
     func syncedOffsets() throws(DatabaseFailure) -> [TopicPartition: Int64] { try offsets(in: "synced_offsets") }
 
     /// Records that the profiles about to be queued reflect every event below `offsets`. Topics that the destination
@@ -215,7 +216,8 @@ package final class DeliveryQueue: Sendable {
         case notBefore = "not_before"
         case lastDigestAt = "last_digest_at"
         case lastActionDigestAt = "last_action_digest_at"
-        /// When the most recent run of late records on the actions topic began.
+        /// When the most recent run of late records on the actions topic began. A record is late if it is read long
+        /// after the daemon's decision (see `ActionHold.lateness`).
         case lateSince = "late_since"
         /// When the most recent late record was read.
         case lateAt = "late_at"
@@ -223,7 +225,7 @@ package final class DeliveryQueue: Sendable {
         case goneAt = "gone_at"
         /// When `resume` was last called.
         case resumedAt = "resumed_at"
-        /// When `rfmd deliver sync` last began. From then on, every rung change updates the profile.
+        /// When `rfmd deliver sync` last began. From then on, every segment change updates the profile.
         case syncedAt = "synced_at"
         /// When events were last found to be lost to retention.
         case lostAt = "lost_at"

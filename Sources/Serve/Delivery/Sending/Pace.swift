@@ -1,7 +1,8 @@
 // Decides when the next request may be sent to a destination (a webhook, chat or marketing system), with rate limiting
 // and back-off. It never reads the clock. All times are passed in, in ms.
 
-/// Why a destination gets no requests, or only single probes.
+/// Why a destination gets no requests, or only probes. A probe is a single request that tests whether the receiver
+/// works again.
 package enum Pause: Sendable, Equatable {
     /// The receiver asked rfmd to slow down.
     case throttled

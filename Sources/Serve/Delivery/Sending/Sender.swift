@@ -1,10 +1,13 @@
 // Delivers the queued messages of one destination (a webhook, chat or marketing system). The sender builds requests,
 // observes the rate limit, and stores the outcome of each message.
 //
-// A claim is a message that the sender has taken from the queue. An action is an event from an automated campaign, and
-// can expire or be withdrawn. A digest is one chat message that summarises many events. A message is in doubt if it may
-// have arrived at a receiver that cannot deduplicate. A probe is a single request that tests whether a paused
-// destination works again.
+// The sender claims messages from the queue and sends them in batches. For a chat, it combines many events into one
+// summary, called a digest. A failed request is normally repeated. But if the request may have arrived at a receiver
+// that cannot deduplicate, its messages are marked as in doubt instead. After repeated failures the destination is
+// paused, and only single requests (probes) test whether it works again.
+//
+// Some messages are actions, which are automated campaigns' requests to contact a customer. An action is dropped if it
+// expires or is withdrawn before it is sent.
 import HTTPClient
 import History
 import Intake
@@ -55,8 +58,8 @@ final class Sender {
     private var resolver: ContactResolver?
     /// Keeps messages about erased customers from being sent. It is nil if erasure is not configured.
     private var erasure: ErasureGuard?
-    /// Whether the bytes of deleted messages still have to be removed from the queue's file. No request starts until
-    /// that is done.
+    /// Whether the bytes of deleted messages still have to be removed from the queue's file. No new request is prepared
+    /// until that is done.
     private var isScrubDue = false
     /// The earliest time at which any contact in `buffer` was looked up.
     private var lookedUpAt: Int64 = 0

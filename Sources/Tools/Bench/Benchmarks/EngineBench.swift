@@ -14,6 +14,7 @@ struct EngineBench {
     private let engine: Engine
     private let batch = DecodedBatch(capacity: EngineBench.eventsPerBatch)
     private var eventsInSlice = 0
+    /// The number of decisions (effects), such as tier changes, that the engine has made so far.
     private var effects = 0
 
     /// The number of events that a worker under load applies in one step, which is called a slice.
@@ -87,8 +88,8 @@ struct EngineBench {
         while !engine.isSettled { endSlice() }
         let resident = Machine.residentBytes() - emptyBytes
         let state = engine.stateBytes
-        // Start timing after the very first click. That click allocates the pages for all customers' clicks. This
-        // happens only once per shard, and the daemon touches those pages on a background executor.
+        // Start timing after the very first click, because it allocates the pages for all customers' clicks. That
+        // allocation happens only once per shard, and the daemon touches those pages on a background executor.
         let mixed = workload.firstMixedEvent..<workload.count
         let afterFirstClick =
             mixed.dropLast().first { !workload.event($0).isPurchase }.map { $0 + 1 } ?? mixed.lowerBound

@@ -51,7 +51,8 @@ struct SnapshotBench {
         _ run: WorkerRun, _ measurements: inout [BenchMeasurement]
     ) throws(BenchFailure) -> (longest: Double, seconds: Double) {
         let stateBytes = SnapshotBench.stateBytes(run)
-        // The state keeps growing during the measurement, because entries are added.
+        // The state keeps growing during the measurement. Reserve memory for that growth, so that the time the host
+        // takes to allocate pages is not measured.
         let reserve = MemoryReserve(bytes: stateBytes / 2)
         defer { reserve.end() }
         cluster.makeAvailable(upTo: .max)
@@ -128,6 +129,7 @@ struct SnapshotBench {
         var extraBytes: Int
     }
 
+    /// Measures the worker's stalls, first in a pause between snapshots and then while it writes two snapshots.
     private func watch(_ run: WorkerRun, _ reserve: MemoryReserve) throws(BenchFailure) -> SnapshotStats {
         // Wait for a snapshot to finish. The baseline period is short enough to fit into the pause before the next one.
         // Then release the memory that the allocator kept from earlier snapshots, so that it does not count towards the
@@ -157,7 +159,7 @@ struct SnapshotBench {
         let seconds = try restoreSeconds()
         reserve.end()
         let reading = try readSeconds()
-        // Restore again without a reserve, after the host has had time to reclaim the unused memory.
+        // Restore again without reserving memory beforehand, after the host has had time to reclaim the unused memory.
         Machine.pause(milliseconds: SnapshotBench.idleMilliseconds)
         let touching = SnapshotBench.touchSeconds(bytes: stateBytes)
         Machine.pause(milliseconds: SnapshotBench.idleMilliseconds)
