@@ -146,10 +146,10 @@ extension CustomerDetails {
             let actual = names.contains("today") && !comparesDates ? day(features.time) : shown(measured.value)
             // Print the threshold if it cannot be read from the rule's text, as when it comes from fitted statistics or
             // has been loosened by the ladder's downgrade margin.
-            let hidesThreshold =
+            let printsThreshold =
                 condition.dependsOnCustomer || !names.isDisjoint(with: RuleText.fitValueNames)
                 || isLoosened && condition.unit != .text && !names.contains("today")
-            let threshold = hidesThreshold ? " against \(shown(measured.threshold))" : ""
+            let threshold = printsThreshold ? " against \(shown(measured.threshold))" : ""
             return "\(line), actual \(actual)\(threshold)"
         }
     }

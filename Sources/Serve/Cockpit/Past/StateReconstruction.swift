@@ -53,7 +53,9 @@ struct StateReconstruction {
         let sample = try takeSample()
         let rules = try chooseRules(sample)
         let recorder = PastRecorder(rules, days: days, firstDayWithChanges: firstDayWithChanges(sample, rules))
-        try writing { () throws(DatabaseFailure) in try store.deleteReconstruction(from: days.lowerBound, until: end) }
+        try accessingStore { () throws(DatabaseFailure) in
+            try store.deleteReconstruction(from: days.lowerBound, until: end)
+        }
         var gaps = RebuiltEvents.Gaps()
         let size = max(1, StateReconstruction.chunkSize / sample.shardCount)
         let query = Query(against: version.ruleset(with: version.fit))
@@ -71,12 +73,12 @@ struct StateReconstruction {
             }
             for part in parts {
                 gaps.add(part.gaps)
-                play(part.sorted(), rules, onEffect: recorder.record)
+                replay(part.sorted(), rules, onEffect: recorder.record)
             }
-            try writing { () throws(DatabaseFailure) in try recorder.flush(to: store) }
+            try accessingStore { () throws(DatabaseFailure) in try recorder.flush(to: store) }
             recorder.forgetCustomers()
         }
-        try writing { () throws(DatabaseFailure) in
+        try accessingStore { () throws(DatabaseFailure) in
             try recorder.finish(store, end: end) { past in
                 past.estimates = estimates(gaps).filter { $0.value >= past.firstDay }
                 describe(&past)
@@ -84,12 +86,12 @@ struct StateReconstruction {
         }
     }
 
-    private func writing(_ body: () throws(DatabaseFailure) -> Void) throws(Problem) {
+    private func accessingStore(_ body: () throws(DatabaseFailure) -> Void) throws(Problem) {
         do throws(DatabaseFailure) { try body() } catch { throw .history(error) }
     }
 
     @discardableResult
-    private func play(_ events: EventLog, _ rules: Ruleset, onEffect: ((Effect) -> Void)? = nil) -> Engine {
+    private func replay(_ events: EventLog, _ rules: Ruleset, onEffect: ((Effect) -> Void)? = nil) -> Engine {
         let engine = Engine(rules: rules, hashKey: Genesis.fixedHashKey, indexSeed: .random(in: 0 ... .max))
         events.play(engine, until: end - 1, onEffect: onEffect)
         return engine
@@ -169,7 +171,7 @@ struct StateReconstruction {
         let candidates = [delayed, immediate].map { $0.ruleset(with: version.fit) }
         if immediate.ladders == delayed.ladders { return candidates[0] }
         var actual = sample.rungs
-        try writing { () throws(DatabaseFailure) in
+        try accessingStore { () throws(DatabaseFailure) in
             for customer in sample.rungs.keys {
                 for (index, ladder) in version.ladders.enumerated() {
                     if let rung = try store.rungBeforeRecording(of: customer, on: ladder.name) {
@@ -180,7 +182,7 @@ struct StateReconstruction {
         }
         let matches = candidates.map { rules in
             sample.events.reduce(0) { count, events in
-                let reader = CustomerReader(play(events, rules))
+                let reader = CustomerReader(replay(events, rules))
                 return count
                     + (0..<reader.customerCount).count { ordinal in
                         actual[reader.withID(ordinal) { Array($0) }]
@@ -196,7 +198,7 @@ struct StateReconstruction {
     private func firstDayWithChanges(_ sample: Sample, _ rules: Ruleset) -> Int64 {
         let oldest = max(days.lowerBound, today - store.limits.days)
         let recorder = PastRecorder(rules, days: days, firstDayWithChanges: oldest)
-        for events in sample.events { play(events, rules, onEffect: recorder.record) }
+        for events in sample.events { replay(events, rules, onEffect: recorder.record) }
         let room = Int(store.limits.bytes / 2 / StateReconstruction.bytesPerChange) / sample.step
         let newestWithoutRoom = recorder.changes.rows.map(\.at).sorted().dropLast(room).last
         return newestWithoutRoom.map { version.zone.day(of: $0) + 1 } ?? oldest

@@ -82,7 +82,7 @@ extension Ruleset {
     func rungIndices(on ladder: Int) -> [Int?] {
         var indices = [Int?](repeating: nil, count: texts.count)
         for (index, rung) in ladders[ladder].source.rungs.enumerated() {
-            if let text = texts.firstIndex(of: rung.name) { indices[text] = index }
+            if let stringID = texts.firstIndex(of: rung.name) { indices[stringID] = index }
         }
         return indices
     }
@@ -137,8 +137,8 @@ extension CustomerAggregates {
                 }
             }
             for ladder in ladders.indices {
-                let text = features.rungStringIDs[ladder]
-                guard text >= 0, let index = rungIndices[ladder][Int(text)] else { continue }
+                let stringID = features.rungStringIDs[ladder]
+                guard stringID >= 0, let index = rungIndices[ladder][Int(stringID)] else { continue }
                 ladders[ladder][index].customers += 1
                 ladders[ladder][index].yearlySpend += Int128(yearlySpend)
                 if ladder == 0 {
@@ -152,10 +152,10 @@ extension CustomerAggregates {
             }
             if features.ordersTotal > 0 {
                 days.addCustomer(orders, rolledUp: rolledUpDays, rungs: positions)
-                let text = ladders.isEmpty ? -1 : features.rungStringIDs[0]
+                let stringID = ladders.isEmpty ? -1 : features.rungStringIDs[0]
                 grid.add(
                     recency: features.recency, spend: features.spendTotal,
-                    rung: text < 0 ? nil : rungIndices[0][Int(text)])
+                    rung: stringID < 0 ? nil : rungIndices[0][Int(stringID)])
             }
             if features.openWarnings != 0 {
                 for warning in warnings.indices where features.openWarnings & 1 << UInt32(warning) != 0 {

@@ -32,7 +32,7 @@ struct OrderDays: Sendable {
     static let maxDays = 7_305
     /// Without an archive of all orders, reports go back 37 months. The daemon's state keeps imported orders for 400
     /// days after the import, however old they are.
-    private static let stateDays = 37 * 31
+    private static let daysWithoutArchive = 37 * 31
     /// The number of monthly cohorts to track, not counting the current month.
     static let cohorts = 25
     /// An upper bound on the number of days that the tracked cohorts span, including the current month.
@@ -78,7 +78,8 @@ struct OrderDays: Sendable {
     /// `rungs` is the number of rungs across all ladders.
     init(today: Int64, retentionDays: Int, hasArchive: Bool, rungs: Int) {
         (self.today, self.hasArchive, opening) = (today, hasArchive, today + 1)
-        dayCount = hasArchive ? OrderDays.maxDays : min(max(retentionDays, OrderDays.stateDays), OrderDays.maxDays)
+        dayCount =
+            hasArchive ? OrderDays.maxDays : min(max(retentionDays, OrderDays.daysWithoutArchive), OrderDays.maxDays)
         start = today - Int64(dayCount) + 1
         months = (start...today).map(CalendarUnit.month.number)
         totals = Array(repeating: Totals(), count: dayCount)

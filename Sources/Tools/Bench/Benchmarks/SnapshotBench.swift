@@ -56,20 +56,20 @@ struct SnapshotBench {
         let reserve = MemoryReserve(bytes: stateBytes / 2)
         defer { reserve.end() }
         cluster.makeAvailable(upTo: .max)
-        let watch = try watch(run, reserve)
+        let stats = try measureStalls(run, reserve)
         cluster.makeAvailable(upTo: run.committedOffset)
         measurements += [
             BenchMeasurement(
-                "snapshot_time", watch.snapshotSeconds, "s", over: SnapshotBench.copySeconds(bytes: stateBytes),
+                "snapshot_time", stats.snapshotSeconds, "s", over: SnapshotBench.copySeconds(bytes: stateBytes),
                 "copying the same state in memory"),
             BenchMeasurement(
-                "snapshot_longest_own_stop", watch.withSnapshot.cpuTime, "ms", over: watch.withoutSnapshot.cpuTime,
+                "snapshot_longest_own_stop", stats.withSnapshot.cpuTime, "ms", over: stats.withoutSnapshot.cpuTime,
                 "the same measurement while no snapshot is written"),
             BenchMeasurement(
-                "snapshot_extra_memory", Double(watch.extraBytes) / 1e6, "MB", over: Double(stateBytes) / 1e6,
+                "snapshot_extra_memory", Double(stats.extraBytes) / 1e6, "MB", over: Double(stateBytes) / 1e6,
                 "the size of the state"),
         ]
-        return (watch.withSnapshot.wall, watch.seconds)
+        return (stats.withSnapshot.wall, stats.seconds)
     }
 
     /// Returns the longest stall that the machine itself causes, in ms. A host may take processors away from a virtual
@@ -130,7 +130,7 @@ struct SnapshotBench {
     }
 
     /// Measures the worker's stalls, first in a pause between snapshots and then while it writes two snapshots.
-    private func watch(_ run: WorkerRun, _ reserve: MemoryReserve) throws(BenchFailure) -> SnapshotStats {
+    private func measureStalls(_ run: WorkerRun, _ reserve: MemoryReserve) throws(BenchFailure) -> SnapshotStats {
         // Wait for a snapshot to finish. The baseline period is short enough to fit into the pause before the next one.
         // Then release the memory that the allocator kept from earlier snapshots, so that it does not count towards the
         // baseline.
