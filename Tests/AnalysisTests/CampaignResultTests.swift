@@ -95,7 +95,7 @@ private func matches(_ uplift: CampaignResult.Uplift?, _ low: Double, _ high: Do
             let groups = ["holdout": group(heldOut, buyers: 100), "a": group(10_000 - heldOut, buyers: 2_000)]
             return CampaignResult(campaign(groups, shares: ["holdout": 0.2, "a": 0.8]))
         }
-        // A deviation of up to 169 customers from the planned 2,000 can be due to chance.
+        // The planned holdout has 2,000 customers. A deviation of up to 169 customers can be due to chance.
         #expect(result(heldOut: 1_835).verdict == .pays)
         let broken = result(heldOut: 1_825)
         #expect(broken.verdict == .broken && broken.problem == .sampleRatio && broken.arms[0].verdict == .broken)

@@ -1,5 +1,6 @@
-// Checks the backtest statistics and the ladder proposal algorithms against hand-computed values. A backtest compares
-// past predictions with later orders. A ladder is a segmentation, and its rungs are the segments.
+// Checks the backtest statistics and the ladder proposal algorithms on examples that are small enough to work out in
+// the comments. A backtest compares past predictions with later orders. A ladder is a segmentation, and its rungs are
+// the segments.
 import Rules
 import Testing
 
@@ -18,9 +19,10 @@ private func isClose(_ value: Double?, _ expected: Double) -> Bool { value.map {
         #expect(AUC(scores: [1, 2], churned: [false, false]) == nil)
     }
 
-    /// Against a perfect score, the differences are 0 and 1/2 in each group. The AUC difference is 1/4, and with n
-    /// copies of each customer its variance is (1/16 + 1/16) / (2n - 1). That makes 1.87 standard errors at n = 4, and
-    /// 2.12 at n = 5.
+    /// Each customer contributes the share of their pairs that a score ranks correctly. Between the perfect score and
+    /// the other score, these shares differ by 0 and 1/2, both among the churned customers and among the rest. The AUC
+    /// difference is therefore 1/4, and with n copies of each customer its variance is (1/16 + 1/16) / (2n - 1). The
+    /// difference is 1.87 standard errors at n = 4, and 2.12 at n = 5.
     @Test(arguments: [(4, false), (5, true)])
     func aHigherAUCMustBeStatisticallySignificant(copies: Int, isClear: Bool) throws {
         func auc(_ scores: [Double]) throws -> AUC {
@@ -45,8 +47,9 @@ private func isClose(_ value: Double?, _ expected: Double) -> Bool { value.map {
         func separation(_ placed: [Int], _ revenue: [Double] = [0, 0, 10, 30]) -> Separation {
             Separation(names: ["a", "b", "c"], rungIndices: placed, revenue: revenue)
         }
-        // Across individual customers, the coefficient is 5/8. Across the groups {0, 0} and {10, 30} it is 1/2, and
-        // with the last three customers on one rung it is 1/4.
+        // Separation is the Gini coefficient of revenue across rungs, divided by the coefficient across individual
+        // customers. Across individual customers, the coefficient is 5/8. Across the groups {0, 0} and {10, 30} it is
+        // 1/2, and with the last three customers on one rung it is 1/4.
         #expect(isClose(separation([1, 1, 0, 0]).value, 0.8))
         #expect(isClose(separation([0, 2, 2, 2]).value, 0.4))
         #expect(isClose(separation([2, 2, 1, 0]).value, 1))

@@ -12,7 +12,7 @@ extension BrokerTests {
         private static let noon = 1_735_732_800_000 as Int64
         private static let noonText = "2025-01-01T12:00:00Z"
 
-        /// One record per rejection reason. The customer id identifies each one.
+        /// One record for each way in which a record can be invalid. Rejections at a limit are tested separately.
         private static var invalidRecords: [(reason: RejectionReason, record: NewRecord)] {
             func record(_ reason: RejectionReason, _ json: (String) -> String, key: [UInt8]? = nil) -> (
                 RejectionReason, NewRecord

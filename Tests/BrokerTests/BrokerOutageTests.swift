@@ -26,12 +26,13 @@ extension BrokerTests {
         ) throws {
             let load = try startLoad(fixture, seed: 5)
             // Use the default transaction timeout, which is longer than a killed broker needs to restart. The test
-            // brokers check for timed-out transactions every second, so they hit the gap described in
-            // docs/development/decisions/0010 more often than other brokers do.
+            // brokers check for timed-out transactions every second, so with a shorter timeout they would often leave a
+            // transaction hanging (docs/development/decisions/0010).
             let daemon = try fixture.startDaemon {
                 $0.properties.removeAll { $0.0 == "transaction.timeout.ms" }
-                // The daemon may reconnect before the collector does, and must not trim journal records that the
-                // collector has not read yet.
+                // The test's collector reads the journal, the topic that describes each committed batch. The daemon
+                // trims the journal up to its oldest snapshot and may reconnect before the collector does, so keep many
+                // snapshots.
                 $0.snapshotsKept = 30
             }.awaitReady()
             let collector = try JournalCollector(fixture)
@@ -121,9 +122,9 @@ extension BrokerTests {
             try daemon.awaitCurrentStatus("running; 2 shards")
         }
 
-        /// The journal ends with an open transaction. Recovery waits for it to finish, but a shutdown does not. The
-        /// transaction could be the daemon's own, in which case nothing else would end it. The daemon therefore writes
-        /// to that partition in a new transaction and aborts it. None of this is visible to consumers.
+        /// The journal ends with an open transaction. Recovery waits for the transaction to end, but a shutdown does
+        /// not. The transaction could be the daemon's own, in which case nothing else would end it. The daemon
+        /// therefore writes to that partition in a new transaction and aborts it. None of this is visible to consumers.
         @Test func shutdownDuringRecoveryIsClean() throws {
             let fixture = try DaemonFixture("recovering")
             try fixture.startDaemon().awaitReady().stop()

@@ -1,6 +1,6 @@
 // Tests what a running cockpit offers to other programs: responses that match the OpenAPI description, metrics, and an
 // initial load that misses no events. The cockpit is rfmd's web UI and query API. An initial load is an export of all
-// customers, together with Kafka offsets.
+// customers, together with the offsets in the output topics from which a consumer must continue.
 import Foundation
 import TestSupport
 import Testing
@@ -68,8 +68,8 @@ extension BrokerTests {
             }
         }
 
-        /// After the daemon has stopped, nothing reports that the intake is idle, so a query returns the state as of
-        /// the last batch. The intake is the stage that maps and repartitions records.
+        /// This shop has an intake, the stage that maps and repartitions records. Once the daemon has stopped, nothing
+        /// confirms that the intake has read all of its sources, so a query returns the state as of the last batch.
         @Test(.timeLimit(.minutes(2))) func queriesWorkAfterTheDaemonStops() throws {
             let shop = try ShopWithCockpit("stopped")
             shop.clock = "wall"

@@ -53,8 +53,8 @@ extension BrokerTests {
             try cockpit.stop()
         }
 
-        /// The follower starts from a snapshot if the genesis (the first record) was trimmed from the journal. After a
-        /// rebuild it restarts from the new genesis.
+        /// The follower starts from a snapshot if the journal's first record was trimmed. `--rebuild` starts each shard
+        /// again from a new first record, and the follower then restarts from that record.
         @Test func followerHandlesTrimmedAndRebuiltJournals() throws {
             let shop = try ShopWithCockpit("rebuilt")
             let daemon = try shop.startDaemon().awaitReady()

@@ -197,8 +197,9 @@ extension BrokerTests {
             #expect(sent.count == 1 && sent.first?.value == Array(json.utf8))
         }
 
-        /// The broker accepts the replay marker but not the record, so the transaction must be aborted. Otherwise
-        /// `read_committed` consumers of the dead-letter topic would block.
+        /// A replay writes the record to its input, and a marker to the dead-letter topic, in one transaction. Here the
+        /// broker accepts the marker but not the record, so the transaction must be aborted. Otherwise `read_committed`
+        /// consumers of the dead-letter topic would block.
         @Test func replayRefusedByTheInputLeavesNoOpenTransaction() throws {
             let shop = try Shop("dlq-large")
             let (input, deadLetterTopic) = (shop.fixture.inputs[0], shop.fixture.outputs.deadLetters)

@@ -1,5 +1,6 @@
 // Tests that `rfmd deliver` reads actions from a real broker, and does not send expired or withdrawn actions. An action
-// is an event from a playbook (an automated campaign) that requests contact with a customer.
+// is an event from a playbook (an automated campaign) that requests contact with a customer. Each action names an arm,
+// which is a variant of the playbook and can have its own destination.
 import Foundation
 import KafkaTransport
 import Model
@@ -60,7 +61,8 @@ extension BrokerTests {
             try receivers.set("hook", .init())
             try fixture.run("retry", "hook")
             try fixture.awaitSettled("hook", read: 7)
-            // The withdrawal is forwarded if it was read during a connection attempt.
+            // The withdrawal for "ordered" is forwarded only if it was read while an attempt to send the action was in
+            // progress. That depends on timing, so the test ignores it.
             let ids = Set(try receivers.events("hook").map(\.id)).subtracting(["withdrawn-ordered"])
             #expect(ids == ["due-first", "due-patient", "withdrawn-first"])
 

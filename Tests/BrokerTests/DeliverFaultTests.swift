@@ -1,4 +1,5 @@
-// Tests the guarantees of `rfmd deliver` when it is killed, its receivers misbehave, or Kafka deletes records.
+// Tests the guarantees of the sender, `rfmd deliver`, which passes events from Kafka on to other systems. The sender is
+// killed, its receivers misbehave, or Kafka deletes records.
 import Foundation
 import KafkaTransport
 import TestSupport

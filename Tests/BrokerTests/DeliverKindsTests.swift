@@ -1,4 +1,5 @@
-// Tests that every kind of receiver accepts what `rfmd deliver` sends: real events, samples and profiles.
+// Tests that every kind of receiver accepts what `rfmd deliver` sends: real events, the sample that `rfmd deliver test`
+// sends, and the customer profiles that `rfmd deliver sync` sends.
 import Foundation
 import TestSupport
 import Testing

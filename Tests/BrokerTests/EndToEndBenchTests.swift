@@ -1,5 +1,6 @@
-// Runs `rfmd bench end-to-end` and `rfmd bench latency` against a real broker. They compare the daemon with a raw
-// consumer and with a plain topic copy.
+// Runs the benchmarks that need a real broker. `end-to-end` compares the daemon's throughput with a raw consumer's, and
+// `latency` compares its latency with a plain topic copy's. `asked` measures the latency while the cockpit (rfmd's web
+// UI and query API) answers queries.
 import Foundation
 import KafkaTransport
 import TestSupport

@@ -46,7 +46,7 @@ extension BrokerTests {
         }
 
         /// Returns the rules versions that each shard has used, in order, since its latest genesis. A genesis is the
-        /// first batch of a shard's journal.
+        /// first batch of a shard's journal, the log of its committed batches.
         private func versions(_ fixture: DaemonFixture, _ collector: JournalCollector) throws -> [[Version]] {
             let (entries, stored) = try collector.catchUp(fixture)
             return entries.values.map { shard in
@@ -183,7 +183,8 @@ extension BrokerTests {
             try recounted.stop()
         }
 
-        /// An installation of an earlier release has the `four-tier` preset and a genesis in journal format 2.
+        /// An installation from an earlier release uses the `four-tier` preset, which needs no fit. Its genesis is in
+        /// journal format 2.
         @Test func anEarlierInstallationKeepsItsTopicsAndItsJournalFormat() throws {
             let fixture = try DaemonFixture("fit-none", partitions: 1)
             let yaml = Self.yaml(fixture, preset: "four-tier")

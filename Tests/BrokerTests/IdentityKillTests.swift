@@ -173,8 +173,9 @@ extension BrokerTests {
             for daemon in daemons { try daemon.stop() }
         }
 
-        /// An order moves from one customer to another, and the two are then merged. The former owner's shard has the
-        /// later clock, but removing the order from that shard must not count as the newer update.
+        /// An order moves from one customer to another, and the two are then merged. The updates have no `updated_at`.
+        /// The former owner's shard has the later clock, but the removal of the order from that shard must not count as
+        /// newer than the update for the new owner.
         @Test func aMovedOrderWithoutAnUpdateTimeSurvivesAMerge() throws {
             let fixture = try DaemonFixture("merge-undated")
             fixture.hasIdentity = true

@@ -1,4 +1,5 @@
-// Tests `rfmd init` with a real broker.
+// Tests `rfmd init`, which writes a configuration to suit the records in a topic. The configuration may enable the
+// intake, the stage that maps and repartitions records.
 import Foundation
 import TestSupport
 import Testing

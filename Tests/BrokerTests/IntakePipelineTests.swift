@@ -1,5 +1,6 @@
 // Tests the intake, the stage that maps source records to events and repartitions them by customer id. Source records
-// become events exactly once, and any backlog in a source topic is counted before customers are evaluated.
+// become events exactly once, and any backlog in a source topic is counted before customers are evaluated. A shard
+// holds the customers of one partition, and a direct input is a topic that the shards read without the intake.
 import Foundation
 import TestSupport
 import Testing
@@ -312,8 +313,8 @@ extension BrokerTests {
             #expect(changes.map { $0.valueText.contains("\"to\":\"whole\"") } == [true, false, true])
         }
 
-        /// Returns options that use the wall clock and add a ladder on which a customer goes cold after `seconds` of
-        /// inactivity.
+        /// Returns options that use the wall clock and add a segmentation, `pulse`, in which a customer goes from
+        /// `warm` to `cold` after `seconds` of inactivity.
         private func withIdleLadder(_ fixture: DaemonFixture, _ seconds: Int) -> (inout DaemonFixture.Options) -> Void {
             { options in
                 enableIntake(fixture, &options)
@@ -380,8 +381,8 @@ extension BrokerTests {
                 watermarks.allSatisfy { $0 <= storedAt }, "expected no watermark after \(storedAt), got \(watermarks)")
         }
 
-        /// An order arrives while the daemon is down. After the restart, the order is counted before any timer fires,
-        /// so the customer is not wrongly reported as inactive.
+        /// A click arrives while the daemon is down. After the restart, the click is counted before any timer fires, so
+        /// the customer is not wrongly reported as inactive.
         @Test func sourceBacklogIsCountedBeforeTimersFire() throws {
             let fixture = try makeFixture("backlog", partitions: 2, ladders: ["pulse"])
             let producer = try fixture.producer()

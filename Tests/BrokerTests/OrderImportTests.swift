@@ -1,5 +1,7 @@
-// Tests `rfmd import --send` alongside a running daemon. Imported orders are merged into the live topic's customers as
-// backfill, and emit no events.
+// Tests `rfmd import --send` alongside a running daemon. Imported orders are backfill: they are added to the customers
+// from the live topic, and emit no events. With `--fit`, the import also publishes a fit, which is the churn model and
+// the statistics estimated from the orders. Some inputs go through the intake, the stage that maps and repartitions
+// records.
 import Foundation
 import TestSupport
 import Testing
@@ -40,8 +42,8 @@ extension BrokerTests {
                 uniqueKeysWithValues: all.map { ($0.customerId, "\($0.ordersTotal) \($0.spendTotal)") })
         }
 
-        /// Returns 20 weeks of orders. Once the model and statistics have been fitted to these orders, a fifth of the
-        /// customers are in the High value tier. Without a fit, more than half are.
+        /// Returns 20 weeks of orders. With a fit of these orders, a fifth of the customers are in the High value tier.
+        /// Without a fit, more than half are.
         private func weeklyOrders(customers: Int) -> String {
             var rows = "order_id,customer_id,created_at,total,currency\n"
             for customer in 0..<customers {
@@ -111,7 +113,8 @@ extension BrokerTests {
             #expect(sent.errorText.contains("--create --topic \(fixture.inputs[0])\n") != hasIntake)
         }
 
-        /// The export contains every order in the topic, including some that have already been rolled up.
+        /// The export contains every order in the topic, including some that are so old that rfmd keeps only their
+        /// totals.
         @Test func ordersAlreadyInTheTopicAreNotCountedTwice() throws {
             let fixture = try DaemonFixture("already-sent", partitions: 1)
             let producer = try fixture.producer()
@@ -221,8 +224,8 @@ extension BrokerTests {
             try daemon.stop()
         }
 
-        /// Inputs are sorted by name, but that order must not affect where the import writes. On a directly read input
-        /// topic, retention would delete records as old as the imported ones.
+        /// Inputs are sorted by name, but the import must write to the intake's output topic whichever input comes
+        /// first. In an input that bypasses the intake, retention would delete records as old as the imported ones.
         @Test func importWritesToTheIntakeTopicRegardlessOfInputNames() throws {
             let fixture = try DaemonFixture(
                 "mixed", inputs: ["hooks", "till"].map { "\($0)-\(UUID().uuidString.prefix(6))" }, partitions: 1)

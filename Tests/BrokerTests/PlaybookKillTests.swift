@@ -1,5 +1,9 @@
-// Kills two daemons while they run playbooks (automated campaigns). The output topics must show that no action was lost
-// or repeated, and that holdouts, unsubscribes, quiet hours and contact limits were respected.
+// Kills two daemons while they run playbooks (automated campaigns). A customer who enters a playbook starts a trial,
+// and is assigned either to the holdout (the control group) or to an arm (a variant). An arm emits an action, which is
+// a request to contact the customer.
+//
+// The output topics must show that no action was lost or repeated, and that holdouts, unsubscribes, quiet hours and
+// contact limits were respected.
 import Foundation
 import Model
 import TestSupport

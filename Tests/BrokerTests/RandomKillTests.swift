@@ -96,7 +96,7 @@ extension BrokerTests {
         }
     }
 
-    /// A ladder and a warning that react to a few seconds of inactivity.
+    /// A segmentation and a warning that react to a few seconds of inactivity.
     static let inactivityRules = """
         ladders:
           - name: pulse

@@ -60,7 +60,8 @@ extension BrokerTests {
             let daemon = try fixture.startDaemon().awaitReady()
             let collector = try JournalCollector(fixture)
             try fixture.awaitDrained(daemon)
-            // Some timers may still be due after the last record, because only a limited number fire in each slice.
+            // Some timers may still be due after the last record, because the daemon fires only a limited number at a
+            // time.
             try fixture.awaitEvents("as many events as the replay has", daemon) { $0.count >= expected.count }
             try daemon.stop()
             let actual = try fixture.events()

@@ -94,8 +94,8 @@ extension BrokerTests {
             #expect(events.contains { $0.valueText.contains("\"23.80\"") }, "\(events.map(\.valueText))")
         }
 
-        /// Both refunds are rejected at first and become dead letters. One is replayed before the recount, and the
-        /// other is not.
+        /// The mapping reads the two records as refunds. Both are rejected at first and become dead letters. One is
+        /// replayed before the recount, and the other is not.
         @Test func noDeadLetterCountsTwiceAfterARecount() throws {
             let fixture = try DaemonFixture("recounted-letters", partitions: 1)
             func mapping(_ amount: String) -> (inout DaemonFixture.Options) -> Void {

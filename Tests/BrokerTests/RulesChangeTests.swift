@@ -1,4 +1,6 @@
-// Tests configuration changes that are applied by a restart or a reload, including changes that must be rejected.
+// Tests configuration changes that are applied by a restart or a reload, including changes that must be rejected. The
+// rules define ladders, which are segmentations whose rungs are the segments. Each shard records a change of rules in
+// its journal (the log of its committed batches), in a slice: one step of a batch.
 import Codec
 import Foundation
 import TestSupport
@@ -172,7 +174,8 @@ extension BrokerTests {
             #expect(audit.counts.accepted == 90)
         }
 
-        /// Each customer's only record is older than the daemon's first start, so it is backfill.
+        /// Each customer's only record is older than the daemon's first start, so it is backfill, which updates the
+        /// state without emitting events.
         @Test func newRulesEmitEventsForBackfilledCustomers() throws {
             let fixture = try DaemonFixture("history")
             try fixture.producer().send(

@@ -1,4 +1,5 @@
-// Checks that missing or corrupt snapshots do not change the output.
+// Checks that missing or corrupt snapshots do not change the output. Recovery then replays the journal (the log of
+// committed batches) from an older snapshot, or from the first batch, which is called the genesis.
 import Foundation
 import TestSupport
 import Testing

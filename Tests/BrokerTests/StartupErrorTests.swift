@@ -1,4 +1,7 @@
 // Tests the conditions under which rfmd refuses to start. Each error must name the cause and the fix.
+//
+// A shard is the customer state of one partition. Its journal is the log of its committed batches, and the first of
+// these is the genesis. `--rebuild` lets a shard that cannot be recovered start again from the remaining input.
 import Codec
 import Foundation
 import KafkaTransport
@@ -141,8 +144,7 @@ extension BrokerTests {
             try Auditor(fixture).run(collector)
         }
 
-        /// Both groups may write a genesis, the first batch of a shard's journal. The order of those two records then
-        /// decides which group owns the shard.
+        /// Both groups may write a genesis. The order of those two records then decides which group owns the shard.
         @Test func onlyOneOfTwoRacingGroupsOwnsAShard() throws {
             let fixture = try DaemonFixture("race")
             var generator = EventGenerator(seed: 24, customers: 100, meanInterval: 600_000)

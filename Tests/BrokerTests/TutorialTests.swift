@@ -107,8 +107,8 @@ private final class TutorialReader {
         }
     }
 
-    /// Signs in to the running cockpit with a new link, and returns the array of objects under `key` in the response
-    /// for `path`.
+    /// Signs in to the running cockpit (rfmd's web UI and query API) with a new link, and returns the array of objects
+    /// under `key` in the response for `path`.
     func rows(_ path: String, _ key: String) throws -> [RunningExplorer.JSON] {
         try RunningExplorer("./rfmd cockpit link --config rfmd.yaml", in: folder.url).rows(path, key)
     }
@@ -136,7 +136,8 @@ extension BrokerTests {
             return events.filter { !$0.contains(#""cause":{"kind":"deadline""#) }
         }
 
-        /// Waits until the cockpit has all customers, a reconstructed trend and a churn rate.
+        /// Waits until the cockpit has all customers, a churn rate, and a trend that it has reconstructed from the
+        /// imported orders.
         private func awaitReconstructedPast(_ reader: TutorialReader) throws {
             var seen = ""
             try wait(for: "the reconstructed past", seconds: 120, context: seen) {

@@ -8,7 +8,8 @@ import Worker
 
 extension BrokerTests {
     @Suite struct Upgrade {
-        /// Lets an older engine process some records, then deletes the snapshots of shard 1.
+        /// Lets an older engine process some records. Then deletes the snapshots of shard 1, as if the engine had
+        /// crashed before writing them.
         private func crashOlderEngine(
             _ fixture: DaemonFixture, _ generator: inout EventGenerator, decidesDifferently: Bool
         ) throws -> JournalCollector {

@@ -68,9 +68,9 @@ extension BrokerTests {
             print(
                 "deadlinesFireWithinASecondWithoutInput: the slowest event was \(maxDelay) ms late, and a plain transaction took up to \(plainDuration) ms"
             )
-            // An event may narrowly miss one transaction and have to wait for the next. Both transactions write to more
-            // partitions than a plain one does. The limit scales with `plainDuration` to allow for an overloaded
-            // broker.
+            // An event may narrowly miss one transaction and have to wait for the next. The daemon's transactions also
+            // write to more partitions than a plain transaction does. The limit scales with `plainDuration` to allow
+            // for an overloaded broker.
             #expect(maxDelay > 0 && maxDelay <= max(1_000, 8 * plainDuration))
         }
 

@@ -9,7 +9,7 @@ import Testing
 @testable import Cockpit
 
 @Suite struct AlertDecisionTests {
-    /// Returns a reading for the alert that counts departures from the best rung (segment). A value above 30 is
+    /// Returns a reading for the alert that counts the customers who left the best rung (segment). A value above 30 is
     /// unusual.
     private static func departures(_ value: Double, from rung: String = "high_value") -> Alerts.Reading {
         Alerts.Reading(
@@ -28,7 +28,7 @@ import Testing
         }
     }
 
-    /// Another test validates the examples against the schemas.
+    /// The events must equal the examples in docs/events.md. Another test validates those examples against the schemas.
     @Test func anEpisodeProducesTheDocumentedEvents() throws {
         let raised = decide([], [Self.departures(41)], at: TestShop.now)
         var usual = Self.departures(14)

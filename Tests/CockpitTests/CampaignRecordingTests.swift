@@ -1,5 +1,10 @@
-// Tests how the cockpit records campaign entries and feedback, and how it measures what each member bought. Results
-// must outlive the orders and settings that they were computed from.
+// Tests how the cockpit (rfmd's web UI and query API) records campaigns and measures their results. Results must
+// outlive the orders and settings that they were computed from.
+//
+// A campaign is either a playbook, which rfmd runs itself, or an external campaign, which rfmd knows only from feedback
+// such as "sent" and "opened". A customer who enters a campaign becomes a member of an arm (a variant) or of the
+// holdout (the control group). Their outcome is what they buy in a window that starts at their entry. A change to a
+// playbook's holdout or arms begins a new phase, which is measured separately.
 import Analysis
 import Codec
 import Foundation

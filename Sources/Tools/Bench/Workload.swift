@@ -14,7 +14,7 @@ struct Workload: Sendable {
     var mixedDay: Int64 = 60
     /// The number of events in the second phase, which mixes clicks and purchases.
     let mixed: Int
-    /// If true, the producer adds the `PortraitFields` to each purchase.
+    /// If true, the producer adds customer attributes and order dimensions (`PortraitFields`) to each purchase.
     var hasPortraits = false
 
     init(customers: Int, mixed: Int) {

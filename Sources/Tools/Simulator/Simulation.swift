@@ -19,8 +19,8 @@ public struct Outcome: Sendable {
 }
 
 public enum Simulation {
-    /// A run has failed to catch up if it exceeds this many steps in total, or `maxCatchUpMilliseconds` after the last
-    /// fault.
+    /// A run fails if it takes more than this many steps in total, or if it has not caught up `maxCatchUpMilliseconds`
+    /// after the last fault.
     private static let maxSteps = 600_000
     private static let maxCatchUpMilliseconds: Int64 = 240_000
 
@@ -106,7 +106,8 @@ public enum Simulation {
             // After an idle period, recovery must not need any record from the inputs.
             if faults.keepsSnapshots && scheduler.random.one(in: 2) {
                 let limit = scheduler.now + 240_000
-                // A process can recover from a kill only if a snapshot fell due during the idle period.
+                // Once the inputs are empty, recovery needs a snapshot of the final state. If no snapshot fell due
+                // during the idle period, the processes must stop gracefully, which writes one.
                 if world.options.snapshotEvery > Run.idleMilliseconds || scheduler.random.one(in: 2) {
                     faults.stopUntilInputsAreEmpty()
                     if !runScheduler(until: limit, { faults.allAreDead }) {
@@ -154,8 +155,8 @@ public enum Simulation {
             return true
         }
 
-        /// Waits for the cockpit to reach the last batch of every journal, unless a snapshot was destroyed. Returns
-        /// false if the run has ended.
+        /// Waits for the cockpit to reach the last batch of every journal. It does not wait if a snapshot was
+        /// destroyed, because the cockpit may then be unable to catch up. Returns false if the run has ended.
         private func waitForCockpit() -> Bool {
             guard let cockpit, world.disk.wipes == 0, world.disk.flippedBits == 0 else { return true }
             let startedAt = scheduler.now

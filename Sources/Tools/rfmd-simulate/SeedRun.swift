@@ -1,5 +1,5 @@
-// Runs the simulation for many random seeds on all cores. The seeds are split into parts, and each part runs in a child
-// process, so that a trap in one seed ends only that seed's part.
+// Runs the simulation for a range of random seeds, by default on all cores. The seeds are split into parts, and each
+// part runs in a child process, so that a trap in one seed ends only that seed's part.
 import Glibc
 import Simulator
 import Synchronization

@@ -1,5 +1,8 @@
 // A chaos run with three brokers and two consumer groups of two daemons each, all under load. It injects faults for a
 // while, lets the daemons recover, and then audits the output.
+//
+// The auditor recomputes the output from the journal, the topic that describes each committed batch. A journal
+// collector reads that topic during the run, before the daemons trim it.
 import Foundation
 import Synchronization
 import TestSupport
@@ -95,8 +98,8 @@ final class ChaosRun {
             try ChaosGroup("event", inputs: ["\(name).events"], ladders: [], self, eventTimeGenerator, perSecond: 600) {
                 _ in
             })
-        // With the wall clock, two inputs and frequent timers, only the journal records what the events were based
-        // on.
+        // With the wall clock, two inputs and frequent timers, the events depend on timing. They can be checked only
+        // against the journal, not against a second run.
         let wallClockGenerator = EventGenerator(seed: report.seed, customers: 400, meanInterval: nil)
         groups.append(
             try ChaosGroup(

@@ -5,7 +5,8 @@ import TestSupport
 import Testing
 
 extension BrokerTests {
-    /// This suite is in this target because it uses the same clients, fixtures and auditor as the single-fault tests.
+    /// This suite is in this target because it uses the same clients, fixtures and output checks as the single-fault
+    /// tests.
     @Suite(
         .enabled(
             if: TestMode.isLong || ProcessInfo.processInfo.environment["RFMD_CHAOS_MINUTES"] != nil,

@@ -109,7 +109,7 @@ final class TestProducer: @unchecked Sendable {
         }
     }
 
-    /// Waits until the brokers have acknowledged every record.
+    /// Waits until no record is queued or in flight. It does not report records whose delivery failed.
     func flush(seconds: Int32 = 120) throws {
         if rd_kafka_flush(client, seconds * 1_000) != RD_KAFKA_RESP_ERR_NO_ERROR {
             throw UnmetExpectation("the brokers did not acknowledge all records in time")

@@ -48,7 +48,8 @@ final class DaemonFixture {
         (topics.relay, topics.erased) = ("\(name).relay", "\(name).erased")
         return topics
     }
-    /// True if the test's rules have a grace period. The pending-downgrades topic then counts as an event topic.
+    /// True if the test's rules delay downgrades with a grace period. The pending-downgrades topic then counts as an
+    /// event topic.
     var hasGrace = false
     var hasTags = false
     var hasPlaybooks = false

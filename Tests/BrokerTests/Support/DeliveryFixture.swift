@@ -1,4 +1,4 @@
-// Runs `rfmd deliver` between a test's output topics and mock receivers, and observes it from outside.
+// Runs the sender, `rfmd deliver`, between a test's output topics and mock receivers, and observes it from outside.
 import Foundation
 import Model
 import TestSupport
@@ -133,8 +133,8 @@ extension MockReceivers.Event {
     var number: Int { second - DeliveryFixture.firstSecond }
 }
 
-/// Returns the first event that arrived after a later event for the same customer. Event n belongs to customer n %
-/// `customers`.
+/// Returns the first event that arrived after a later event for the same customer. The customer of an event is its
+/// number modulo `customers`.
 func firstOutOfOrder(_ numbers: [Int], customers: Int) -> Int? {
     var latest = [Int](repeating: -1, count: customers)
     return numbers.first { number in

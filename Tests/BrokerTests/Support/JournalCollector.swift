@@ -1,5 +1,5 @@
-// Consumes the journal and the rules versions while a test runs. The journal is trimmed after snapshots, so it must be
-// read as it is written.
+// Consumes the journal and the rules versions while a test runs. The journal is the topic that describes each committed
+// batch. The daemon trims it after snapshots, so it must be read as it is written.
 import CRDKafka
 import Codec
 import Foundation
@@ -30,8 +30,8 @@ final class JournalCollector: Sendable {
     private let journal: String
     private let versionsTopic: String
     private let partitions: Int32
-    /// The topic of mapped events, or nil unless the test uses `erasure`. With `erasure`, this topic is trimmed like
-    /// the journal, so its records must be collected too.
+    /// The topic to which the intake (the mapping and repartition stage) writes its events, or nil unless the test uses
+    /// `erasure`. With `erasure`, this topic is trimmed like the journal, so its records must be collected too.
     let mappedTopic: String?
 
     /// The records of `mappedTopic`, without their headers. Call `catchUp` first.

@@ -1,5 +1,5 @@
-// A test shop that runs on event time, with a daemon and a cockpit. The cockpit serves the dashboard from its own copy
-// of the daemon's state. The fixture also computes the state that both processes must eventually reach.
+// A test shop that runs on event time by default, with a daemon and a cockpit. The cockpit serves the dashboard from
+// its own copy of the daemon's state. The fixture also computes the state that both processes must eventually reach.
 import Foundation
 import KafkaTransport
 import TestSupport

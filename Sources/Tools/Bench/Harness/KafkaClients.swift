@@ -96,7 +96,7 @@ final class WorkloadProducer {
     /// Processes pending delivery reports.
     func poll() { rd_kafka_poll(client.pointer, 0) }
 
-    /// Waits until all records have been delivered.
+    /// Waits until no record is queued or in flight. It does not report records whose delivery failed.
     func flush() throws(BenchFailure) {
         guard rd_kafka_flush(client.pointer, 120_000) == RD_KAFKA_RESP_ERR_NO_ERROR else {
             throw BenchFailure(message: "writing \(name): timed out waiting for the broker to acknowledge")

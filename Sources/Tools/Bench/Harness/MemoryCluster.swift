@@ -5,8 +5,8 @@ import Model
 import Synchronization
 import Worker
 
-/// One input topic whose partitions all hold the same workload, with one group member per partition. Committed data
-/// survives worker restarts.
+/// One input topic whose partitions all hold the same workload, with one worker per partition. Committed offsets and
+/// records survive worker restarts.
 ///
 /// It is `Sendable` because all mutable state is accessed under the lock.
 final class MemoryCluster: Sendable {
@@ -25,7 +25,8 @@ final class MemoryCluster: Sendable {
     private let committed: Mutex<Committed>
     fileprivate let prepared: PreparedRecords?
 
-    /// Records whose numbers are in `prepared` are generated now instead of when they are consumed.
+    /// `limit` is the initial end offset of the input. Records whose numbers are in `prepared` are generated now
+    /// instead of when they are consumed.
     init(_ workload: Workload, limit: Int, prepared numbers: Range<Int>? = nil) {
         self.workload = workload
         prepared = numbers.map { PreparedRecords(workload, $0) }
@@ -53,8 +54,8 @@ final class MemoryCluster: Sendable {
         var isTracked: Bool
     }
 
-    /// Filters a chunk down to the records that recovery needs. These are the records for the rules versions topic and
-    /// for the journal topic, which describes each committed batch.
+    /// Filters a chunk down to the records that recovery needs. Recovery reads two topics: the one that stores each
+    /// version of the rules, and the journal, which describes each committed batch.
     static func retainedRecords(_ run: MessageChunk) -> [RetainedRecord] {
         run.messages.compactMap { message in
             let topic = run.topics[message.topic]

@@ -1,8 +1,12 @@
 // Checks the invariants after a simulated run. The auditor computes the expected output independently, by replaying the
 // committed journal through the engine alone, and compares it with everything that a `read_committed` consumer sees.
 //
-// A shard is the customer state of one partition. Its journal lists the input offsets of each committed batch, and
-// starts with a record called the genesis. The intake is an optional stage that maps and repartitions source topics.
+// A shard is the customer state of one partition. Its journal starts with a record called the genesis, and then lists
+// the input offsets of each committed batch, in steps called slices. A rebuild (`--rebuild`) starts the shard again
+// from a new genesis.
+//
+// Some runs have an intake, the stage that maps and repartitions source topics. Some have followers, which are
+// read-only replicas of the shards that answer queries.
 import Codec
 import Engine
 import Model
@@ -39,8 +43,8 @@ struct Expected {
     /// The records that each shard is expected to write to the relay topic. Each one carries a merged customer's state
     /// to the customer's new shard.
     var handovers: [Int32: [Message]] = [:]
-    /// The state digest after each batch that has a snapshot or was queried on a follower (a read-only replica). The
-    /// key is the batch's chain digest, a hash of the journal up to that batch.
+    /// The state digest after each batch that has a snapshot or was queried on a follower. The key is the batch's chain
+    /// digest, a hash of the journal up to that batch.
     var states: [Digest: Digest] = [:]
     var offsets: [TopicPartition: Int64] = [:]
 }
@@ -55,7 +59,7 @@ struct Auditor {
     private let inputs: [String]
     /// The true time at which the last idle period ended, in ms.
     private let idleEndedAt: Int64
-    /// The shard states observed on the read-only replicas of the simulated cockpit (the query process).
+    /// The shard states that queries saw on the followers.
     private let observations: [SimulatedCockpit.ShardObservation]
 
     init(
@@ -150,8 +154,8 @@ struct Auditor {
         }
     }
 
-    /// Checks that a rebuild cannot re-emit a timer event. The new genesis must cover the last timer event that was
-    /// emitted.
+    /// Checks that a rebuild cannot re-emit a timer event. A rebuilt shard suppresses the timers that were due up to
+    /// its genesis's `rebuiltUpTo`, so no emitted timer event may have been due later than that.
     private func checkRebuildDoesNotRepeatTimers(
         _ genesis: JournalRecord, _ versions: [Digest: Version], _ expected: Expected
     )
@@ -341,7 +345,8 @@ struct Auditor {
         }
     }
 
-    /// Checks that trimming the journal left the records for at least `snapshotsKept` snapshots.
+    /// Checks that at least `snapshotsKept` snapshots can still be used after the journal was trimmed. Recovery can use
+    /// a snapshot only if the journal still holds that snapshot's batch.
     private func checkTrimming(_ index: Int32, _ usable: [SnapshotIdentity]) throws(Violation) {
         let journal = world.cluster.log(TopicPartition(topic: World.outputs.journal, partition: index))
         if journal.start == 0 || world.disk.flippedBits > 0 || world.disk.wipes > 0 { return }
@@ -384,7 +389,7 @@ struct Auditor {
             }
         }
         if world.options.isEventClock { return }
-        // A shard that waits for the intake takes longer to learn that there is no more input.
+        // A shard that reads the intake's output takes longer to learn that there is no more input.
         let grace: Int64 = world.options.hasIntake ? 5_000 : 2_500
         for shard in shards where shard.engine.hasDue(at: idleEndedAt - grace) {
             throw Violation(

@@ -1,5 +1,6 @@
-// Injects clock jumps into simulated processes. A worker accepts a jump once it has lasted long enough, so this also
-// tracks the largest forward skew that a correct worker may have accepted.
+// Injects clock jumps into simulated processes. A process's skew is the offset of its clock from true time. A worker
+// accepts a jump once it has lasted long enough, so this class also tracks the largest forward skew that a correct
+// worker may have accepted.
 
 final class ClockSkews {
     private let world: World
@@ -24,7 +25,8 @@ final class ClockSkews {
         }
     }
 
-    /// Corrects a clock that was behind at start-up. If it has jumped forward in the meantime, it ends up ahead.
+    /// Corrects a clock that was `behind` ms behind at start-up. If the clock has jumped forward in the meantime, it
+    /// ends up ahead.
     func correct(_ victim: SimulatedProcess, behind: Int64) {
         victim.skew += behind
         world.maxTrustedSkew = max(world.maxTrustedSkew, victim.skew)

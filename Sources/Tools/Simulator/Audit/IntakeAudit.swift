@@ -1,5 +1,6 @@
 // Checks the output of the intake, the stage that maps source records to events and repartitions them by customer. Its
-// events, dead letters and `read-until` watermarks are compared with the contents of the source topics.
+// events, dead letters and `read-until` watermarks are compared with the contents of the source topics. A watermark is
+// the time up to which the intake has read every source.
 import Codec
 import Model
 import Worker
@@ -24,7 +25,8 @@ struct IntakeAudit {
         var name: String { "\(partition), offset \(offset)" }
     }
 
-    /// The time that the intake may need to discover a new partition. It checks its sources every 10 s.
+    /// The time that the audit allows the intake for discovering a new partition, in ms. The watermark checks do not
+    /// count a record in such a partition as having arrived until this time has passed.
     private static let discoveryMilliseconds: Int64 = 10_600
 
     private let world: World
@@ -194,8 +196,8 @@ struct IntakeAudit {
 
     // MARK: Watermarks
 
-    /// Checks each `read-until` watermark: earlier transactions must cover every record that the sources held at that
-    /// time.
+    /// Checks each `read-until` watermark. The source offsets that earlier transactions stored must be past every
+    /// record that the sources held at the watermark's time.
     private func checkWatermarks() throws(Violation) {
         let log = world.cluster.log(World.intakeStatePartition)
         var offsets: [String: [Int64]] = [:]
@@ -233,7 +235,8 @@ struct IntakeAudit {
     private func checkClockAdvances(_ clockAdvances: [Expected.ClockAdvance]) throws(Violation) {
         for index in 0..<world.options.shards {
             let log = world.cluster.log(TopicPartition(topic: World.outputs.events, partition: index))
-            // These control records may carry the intake's own timestamp instead of a source record's.
+            // Besides events, the intake writes control records. These kinds may carry the intake's own timestamp
+            // instead of a source record's, so they cannot be matched to a source record.
             let ownKinds: [ControlRecord.Kind?] = [.join, .filler, .leave]
             let fromSources = log.committed().filter { !ownKinds.contains(ControlRecord($0.entry.value)?.kind) }
             let events = fromSources.compactMap { offset, entry in

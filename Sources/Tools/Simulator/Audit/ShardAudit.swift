@@ -1,6 +1,7 @@
 // Recomputes one shard's state and output after a simulated run, using only the brokers' logs. A shard holds the
 // customers of one partition. Its journal starts with a genesis record, followed by one record per committed batch. A
-// batch consists of slices, each of which lists the offset ranges that were applied in one step.
+// batch consists of slices, each of which lists the offset ranges that were applied in one step. The engine's decisions
+// are called effects, and they become output events.
 import Codec
 import Engine
 import Model
@@ -192,8 +193,8 @@ struct ShardAudit {
         }
     }
 
-    /// Checks a query that a read-only replica evaluated as of a time later than the shard's clock. The result is
-    /// correct only if no more records had arrived by that time.
+    /// Checks a query that a follower (a read-only replica of the shard) evaluated as of a time later than the shard's
+    /// clock. The result is correct only if no more records had arrived by that time.
     func check(_ observation: SimulatedCockpit.ShardObservation, _ expected: inout Expected) throws(Violation) {
         guard let asOf = observation.asOf, asOf > engine.clock ?? .max else { return }
         let location = "shard \(last.shard), the follower at batch \(last.batch)"
@@ -218,7 +219,7 @@ struct ShardAudit {
         return applier.apply(entry.value, context)
     }
 
-    /// Converts the engine's effects into the expected events. Effects are encoded segment changes and warnings.
+    /// Converts the engine's effects into the expected events.
     private func collectEvents(_ record: JournalRecord, _ position: inout Int, _ expected: inout Expected)
         throws(Violation)
     {

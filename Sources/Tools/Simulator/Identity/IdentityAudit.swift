@@ -1,8 +1,9 @@
-// Checks a simulated run's merges and erasures against the reference model, `IdentityModel`. It compares the list of
-// erased ids, the shards' final customers, and the output of the intake (the mapping and repartition stage).
+// Checks a simulated run's merges and erasures against the reference model, `IdentityModel`. The audit covers the list
+// of erased ids, the shards' final customers, and the output of the intake (the mapping and repartition stage).
 //
 // In a merge, a `leave` record asks the old id's shard for that id's state. The shard replies on the relay topic, and
-// the intake forwards the state to the surviving customer's shard in a `join` record.
+// the intake forwards the state to the surviving customer's shard in a `join` record. The surviving customer is
+// suspended until then, so no rule is evaluated for them. The old id becomes an alias.
 import Codec
 import Engine
 import Intake
@@ -71,7 +72,7 @@ struct IdentityAudit {
             var steps = model.steps.filter { world.shard(of: $0.customer) == log.partition.partition }[...]
             for (offset, entry) in log.committed() {
                 let record = ControlRecord(entry.value)
-                // The model has no steps for filler records or for a repeated `leave`, which has no `time`.
+                // The model has no steps for fillers (no-op records) or for a repeated `leave`, which has no `time`.
                 if record?.kind == .filler || record?.kind == .leave && record?.time == nil { continue }
                 let actual = IdentityModel.Step(
                     kind: record?.kind, customer: entry.keyText,

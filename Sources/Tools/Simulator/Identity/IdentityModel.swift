@@ -1,6 +1,6 @@
-// A reference model of customer merges and erasures. It shares no code with the production router or engine, and it
-// merges states immediately. It computes each person's final orders and the expected output of the intake (the mapping
-// and repartition stage).
+// A reference model of customer merges and erasures, which the intake (the mapping and repartition stage) coordinates.
+// It shares no logic with the intake or the engine, and it combines the orders of merged ids immediately instead of
+// passing them between shards. It computes each person's final orders and the records that the intake must write.
 //
 // An id that was merged is an alias, and the id that remains is its survivor. A link is a merge that is inferred from
 // the additional ids in an event. A merge is open until the intake has forwarded the alias's state in a `join` record.
@@ -17,12 +17,15 @@ final class IdentityModel {
         var customer: String
         /// The Kafka timestamp of the source record. A join has none.
         var timestamp: Int64?
+        /// True for the `join` that completes the last open merge of the survivor.
         var isLast = false
         var state: [UInt8] = []
     }
 
     struct Erasure {
+        /// The time up to which the id's records are dropped, in ms.
         var cutoff: Int64
+        /// The time of the purchase that brought the id back as a new customer, if there was one.
         var returnedAt: Int64?
     }
 
@@ -45,6 +48,7 @@ final class IdentityModel {
     private(set) var erasures: [String: Erasure] = [:]
     /// The timestamp of the record that started each open merge, keyed by alias.
     private(set) var openMerges: [String: Int64] = [:]
+    /// The aliases that come from a merge request instead of a link.
     private var explicitAliases: Set<String> = []
     private var persons: [String: Person] = [:]
     /// Orders that can change owner, keyed by order id. Each belongs to the customer named in its latest update.
@@ -232,6 +236,6 @@ enum IdentitySituation: Int, CaseIterable {
     case chainOfOpenMerges, joinBeforeTheLast, eventDuringMerge, refundDuringMerge, eventOfAlias, movedOrder
     case erasure, erasureWithAliases, erasureDuringMerge, erasureOfAliasRejected, eventOfErasedID, returningCustomer
     case removalDuringSnapshot, trimmedEvents, decisionAfterMerge, followedRun
-    /// A customer's orders were compared with the model.
+    /// A customer's final orders were compared with the model.
     case comparedCustomer
 }

@@ -28,6 +28,7 @@ struct CustomerAction {
     var also: [String] = []
     /// The surviving id of a merge.
     var into = ""
+    /// True for an erasure that may name an id that was merged away, and then erases the whole person.
     var isWholePerson = false
     /// True for an order update without `updated_at`.
     var isUndated = false
@@ -75,8 +76,8 @@ final class IdentityWorkload {
     private var updates: [CustomerAction] = []
     private var requests: [CustomerAction] = []
 
-    /// Returns true for one seed in four. The random stream number is chosen to exclude the regression seeds
-    /// (Tests/SimulatorTests/SeedTests.swift).
+    /// Returns true for one seed in four. The random stream number was chosen so that the regression seeds run without
+    /// merges and erasures (Tests/SimulatorTests/SeedTests.swift).
     static func isEnabled(_ seed: UInt64) -> Bool { SeededRandom(seed, 645).one(in: 4) }
 
     init(seed: UInt64) { random = SeededRandom(seed, 648) }

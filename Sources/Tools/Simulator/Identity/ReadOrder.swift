@@ -14,8 +14,9 @@ final class ReadOrder {
 
     /// Returns the note for a transaction that commits these offsets, or nil if no records were processed.
     func note(for inputs: InputOffsets, _ world: World) -> LogEntry? {
-        // Keep only the records that these offsets cover, and only the last release of each. The intake also releases
-        // records that it discards, and processes those later or not at all.
+        // The intake releases a record to its consumer when it has processed the record. It also releases records that
+        // it discards, and then reads them again later or not at all. Keep only the records that these offsets cover,
+        // and only the last release of each.
         var seen: Set<Int> = []
         var handles: [Int] = []
         for record in released.reversed() {

@@ -1,6 +1,10 @@
 // Checks, while replaying a shard's journal, that customers stay suspended during merges. The surviving customer of a
 // merge is suspended from the `suspend` record until the last `join` record, which delivers a merged id's state. The
-// rules must not be evaluated for the customer in between, and must be evaluated once at that `join`.
+// rules must not be evaluated for the customer in between. The merge may move the customer only at that `join`, and at
+// most once in each ladder.
+//
+// A ladder is a segmentation, and its rungs are the segments. The checks read the engine's effects, which are the
+// decisions that become output events.
 import Codec
 import Engine
 import Model

@@ -49,7 +49,9 @@ final class MutantSource: RecordSource, @unchecked Sendable {
         guard var sample = real.endOffset(of: partition) else { return nil }
         if mutation == .endTooLate { sample.requestedAt = process.clock.now() }
         if mutation == .readUntilIgnored { sample.sourceWatermark = nil }
-        // The bug: this watermark may cover events that were written after the end offset was fetched.
+        // The intake (the mapping and repartition stage) publishes a watermark, the time up to which it has read its
+        // sources. The injected bug reads the watermark late, so it may cover events that were written after the end
+        // offset was fetched.
         if mutation == .readUntilHeardLate && sample.sourceWatermark != nil {
             sample.sourceWatermark = process.intakeFollower?.readUntil
         }
@@ -76,8 +78,7 @@ final class MutantSink: TransactionSink, @unchecked Sendable {
     private var lastOffsets: [TopicPartition: Int64] = [:]
     /// The messages of the open transaction. They are buffered because most mutations need to see all of them.
     private var buffered = BufferedTransaction()
-    /// The source offset records held back from the previous intake transaction. The intake is the stage that maps and
-    /// repartitions source topics.
+    /// The source offset records held back from the previous intake transaction.
     private var heldOffsetRecords: [(key: [UInt8], value: [UInt8])] = []
     private let identityMutator: IdentityMutator
 
@@ -213,7 +214,8 @@ final class MutantSink: TransactionSink, @unchecked Sendable {
         }
     }
 
-    /// Rewrites the journal records without their clock advances, and chains them to the last committed record.
+    /// Removes the clock advances from the transaction's journal records. The journal is the topic that describes each
+    /// committed batch. Each record is hashed together with its predecessor, so the hash is recomputed.
     private func removeClockAdvances(_ transaction: inout BufferedTransaction) {
         for (index, message) in transaction.messages.enumerated()
         where transaction.topics[message.topic] == World.outputs.journal {
@@ -301,8 +303,7 @@ final class MutantReader: LogReader, @unchecked Sendable {
     func close() { real.close() }
 }
 
-/// A faulty clean-up that trims the journal up to the newest known batch. The journal is the topic that describes each
-/// committed batch.
+/// A faulty clean-up that trims the journal up to the newest known batch.
 final class MutantHousekeeper: Housekeeper, @unchecked Sendable {
     private let real: SimulatedHousekeeper
     private let world: World

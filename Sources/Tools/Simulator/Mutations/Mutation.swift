@@ -1,8 +1,10 @@
-// Lists the mutations: bugs that are injected on purpose to prove that the simulator's checks can catch them. Each one
-// wraps a single interface, such as the producer or the snapshot storage, between the real code and the simulation.
+// Lists the mutations: bugs that are injected on purpose to prove that the simulator's checks can catch them. Most of
+// them wrap a single interface, such as the producer or the snapshot storage, between the real code and the simulation.
+// The others are switches in the simulated components.
 //
 // A shard is the customer state of one partition, and its journal is the log of its committed batches. A follower is a
-// read-only replica of shards. The intake is the stage that maps and repartitions source topics.
+// read-only replica of shards. The intake is the stage that maps and repartitions source topics, and its watermark is
+// the time up to which it has read every source.
 //
 // While two customer ids are being merged, the surviving id (the survivor) is suspended. The old id's shard relays that
 // customer's state, a `join` record passes it to the survivor, and the last `join` ends the suspension.
@@ -97,7 +99,8 @@ public enum Mutation: String, CaseIterable, Sendable {
     case eventsHeldBack
     /// A suspended customer's events are dropped.
     case eventsDropped
-    /// A relayed state indexes into another shard's exchange rate table.
+    /// A relayed state's orders refer to the wrong exchange rates, as if they used the indexes of another shard's rate
+    /// table.
     case sendersRateIndex
     /// A survivor is not suspended, so events, timers and new rules can change their segments during a merge.
     case suspendDropped

@@ -11,7 +11,7 @@ final class FaultInjector {
     private(set) var processes: [SimulatedProcess] = []
     private var startCount = 0
     private var rulesIndex = 0
-    /// True if, from the operator's point of view, state was lost permanently. A process may then refuse to start.
+    /// True if a fault may have made data unavailable that recovery needs. A process may then refuse to start.
     private(set) var mayRefuseToStart = false
     private var usesRebuild = false
     /// True if an input was deleted and recreated. `--rebuild` cannot recover from that, so a process must refuse to
@@ -349,8 +349,8 @@ final class FaultInjector {
         }
     }
 
-    /// Deletes consumed records from the workers' inputs and the intake's source topics, as retention does. If
-    /// `includingUnread` is true, it may also delete a few unread records.
+    /// Deletes consumed records, as retention does, from the workers' inputs and from the topics that the intake (the
+    /// mapping and repartition stage) reads. If `includingUnread` is true, it may also delete a few unread records.
     private func applyRetention(includingUnread: Bool) {
         let cluster = world.cluster
         for partition in cluster.logs.keys.sorted(by: { $0.description < $1.description })
@@ -387,7 +387,7 @@ final class FaultInjector {
         for process in alive { process.requestStop() }
     }
 
-    /// Deletes all records from the inputs and sources, and kills every live process. This follows an idle period, so
+    /// Deletes the records from the inputs and sources, and kills every live process. This follows an idle period, so
     /// snapshots must cover everything that was consumed.
     func emptyInputs() {
         traceFault("the inputs are emptied, and every process is killed")
@@ -408,7 +408,8 @@ final class FaultInjector {
         for victim in victims { world.processDied(victim) }
     }
 
-    /// Kills all processes, and then deletes and recreates one partition of an input or of the journal.
+    /// Kills all processes, and then deletes and recreates one partition of an input or of the journal, the topic that
+    /// describes each committed batch.
     private func recreatePartition(isInput: Bool) {
         if areStartsBlocked || hasRecreatedTopic { return }
         areStartsBlocked = true

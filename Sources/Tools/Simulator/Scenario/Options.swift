@@ -88,7 +88,7 @@ struct Options {
     var sessionMilliseconds: Int64
     var transactionMilliseconds: Int64
     var messageBytes: Int
-    /// The rule set numbers, in deployment order.
+    /// The rule sets that the run deploys, in order. There are three rule sets, numbered 0 to 2 (`SimulatedRules`).
     var rules: [Int]
     /// The state limits of each rule set.
     var limits: [StateLimits]
@@ -97,7 +97,7 @@ struct Options {
     var faults: [Fault]
     /// The mean interval between faults, in ms.
     var faultMilliseconds: Int64
-    /// The duration of the fault injection phase.
+    /// The duration of the fault injection phase, in ms.
     var chaosMilliseconds: Int64
     /// True if the operator restarts with `--rebuild` after a process has refused to start.
     var rebuilds: Bool
@@ -169,8 +169,9 @@ struct Options {
         }
         let lateRandom = SeededRandom(seed, 12)
         if lateRandom.chance(20) { faults.append(.lateClock) }
-        // On its own, a late request must not end any process. Combined with other faults, a transaction may time out
-        // at the same moment, which looks like being fenced by a second process.
+        // In some runs, a late request is the only fault, and it must then not end any process. With other faults, a
+        // transaction may time out at the same moment, and a worker may then conclude that a second process has fenced
+        // it.
         if lateRandom.chance(20) { faults = lateRandom.one(in: 3) ? [.lateRequest] : faults + [.lateRequest] }
         // Only the producer that left a transaction hanging can end it. With several workers, another worker may own
         // the shard by then and would wait forever.

@@ -1,6 +1,8 @@
-// Adds playbooks (automated campaigns) to the rule sets of simulated runs that have portraits (customer attributes). A
-// customer enters a playbook up to an hour after it is triggered. On the wall clock that happens only after a clock
-// jump, so most customers are still waiting when a fault strikes.
+// Adds playbooks (automated campaigns) to the rule sets of simulated runs that have portraits (customer attributes).
+//
+// A customer does not enter a playbook as soon as they trigger it, but at their own fixed offset into the hour, outside
+// the quiet hours. A wall-clock run lasts far less than an hour unless the clock jumps, so most customers are still
+// waiting when a fault strikes.
 import Codec
 import Model
 import Rules

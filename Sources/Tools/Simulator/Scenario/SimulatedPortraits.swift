@@ -10,8 +10,8 @@ final class SimulatedPortraits {
 
     init(seed: UInt64) { random = SeededRandom(seed, 429) }
 
-    /// Returns true for one seed in three. The random stream number is chosen to exclude the regression seeds
-    /// (Tests/SimulatorTests/SeedTests.swift).
+    /// Returns true for one seed in three. The random stream number was chosen so that the regression seeds run without
+    /// portraits (Tests/SimulatorTests/SeedTests.swift).
     static func isEnabled(_ seed: UInt64) -> Bool { SeededRandom(seed, 428).one(in: 3) }
 
     /// Adds the declarations to a rule set. Rule set 1 reorders the declarations of rule set 0, changes one attribute's

@@ -16,8 +16,8 @@ final class Workload {
     private var isStopped = false
     /// The current event time in runs that replay old data with the event clock, in ms.
     private var eventTime: Int64
-    /// The Kafka timestamps used in source topics. Each record gets a unique timestamp, which the auditor uses to find
-    /// the record's event or dead letter.
+    /// The Kafka timestamps used in source topics. Each record gets a unique timestamp, which the post-run checks use
+    /// to find the record's event or dead letter.
     private var usedTimestamps: Set<Int64> = []
     private var recentPurchases: [(customer: String, order: String, json: String, topic: String)] = []
 
@@ -62,6 +62,8 @@ final class Workload {
     }
 
     private struct Record {
+        /// The input to write to. If it is the intake's output topic, the record goes to one of the intake's source
+        /// topics instead.
         var topic: String
         var key: String?
         var value: String?
@@ -120,7 +122,8 @@ final class Workload {
     // MARK: Records
 
     private func makeRecords(_ identity: IdentityWorkload) -> [Record] {
-        // The auditor compares individual orders, so orders must not get old enough to be rolled up into totals.
+        // The post-run checks compare individual orders, so event time advances slowly here. Otherwise orders would get
+        // old enough to be rolled up into totals.
         if world.options.isEventClock { eventTime += random.int64(0...random.pick([3_600_000, 80 * 3_600_000])) }
         let now = world.options.isEventClock ? eventTime : world.scheduler.now - random.int64(0...20)
         let actions = identity.next(at: now)

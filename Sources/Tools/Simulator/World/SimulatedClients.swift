@@ -306,7 +306,8 @@ final class SimulatedReader: LogReader, @unchecked Sendable {
             }
             var remaining = world.random.int(4...64)
             while position < min(end, log.lastStableOffset) && remaining > 0 {
-                // The owner has trimmed the log in the meantime. A broker fails such a fetch instead of skipping ahead.
+                // The worker that owns the shard has trimmed the log in the meantime. A broker fails such a fetch
+                // instead of skipping ahead.
                 if position < log.start { throw .fatal("\(partition): the records at \(position) are gone") }
                 let entry = log.entries[Int(position)]
                 if entry.isVisible {
@@ -362,7 +363,8 @@ final class SimulatedHousekeeper: Housekeeper, @unchecked Sendable {
     }
 
     /// Returns the offset up to which the intake's events topic can be trimmed, because this batch's snapshot covers
-    /// the earlier events. Returns nil if the run has no erasure, since only erasure trims that topic.
+    /// the earlier events. Returns nil if the run does not erase customers, because the topic is trimmed only when
+    /// `erasure` is configured.
     private func eventsTrimOffset(group: String, shard: Int32, genesis: Digest, batch: UInt64) -> Int64? {
         guard world.options.hasIdentity else { return nil }
         let kept = storage.list(group: group, shard: shard).usable.first { identity in

@@ -130,8 +130,8 @@ final class SimulatedCockpit: @unchecked Sendable {
         }
     }
 
-    /// Runs all of the web UI's queries on a sample of the customers, with either the current rules or another rule
-    /// set.
+    /// Reads a sample of the customers in the ways that the web UI's queries do, with either the current rules or
+    /// another rule set.
     private func runQueries(_ shard: ShardView) {
         let asOf = shard.asOf ?? 0
         var reader = CustomerReader(shard.engine, Query(against: random.pick([shard.engine.rules] + rules)), at: asOf)

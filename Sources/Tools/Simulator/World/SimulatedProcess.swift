@@ -12,7 +12,9 @@ final class SimulatedProcess: @unchecked Sendable {
     let name: String
     /// The instance name. It is unique within the group, unless the operator makes a mistake.
     let instance: String
+    /// The number of the rule set that the process uses.
     private(set) var version: Int
+    /// True if the process was started with `--rebuild`.
     let rebuilds: Bool
 
     var fibers: [Fiber] = []
@@ -37,7 +39,8 @@ final class SimulatedProcess: @unchecked Sendable {
     private(set) var workers: [Worker] = []
     /// The stage that maps and repartitions source topics. It is nil in runs without source topics.
     private(set) var intake: IntakeStage?
-    /// The reader of the intake's watermark. It is nil in runs without source topics.
+    /// The reader of the intake's watermark, the time up to which every source has been read. It is nil in runs without
+    /// source topics.
     var intakeFollower: SimulatedWatermarkReader?
     /// The records that the intake's current producer has yet to commit. It is nil unless the run merges customer ids.
     var readOrder: ReadOrder?
@@ -47,6 +50,7 @@ final class SimulatedProcess: @unchecked Sendable {
     /// The read-only replicas of the workers' state. Only a cockpit (query) process has followers, and a cockpit has no
     /// workers.
     var followers: [Follower] = []
+    /// The fitted churn models that have been published. `fitWatcher` reads them from Kafka.
     private let fits = FitCatalog()
     private var fitWatcher: FitWatcher?
     private var endedCount = 0

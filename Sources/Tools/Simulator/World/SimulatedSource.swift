@@ -290,8 +290,9 @@ final class SimulatedSource: RecordSource, @unchecked Sendable {
         let epoch = assignmentEpoch
         for partition in positions.keys.sorted(by: { $0.description < $1.description }) {
             let requestedAt = process.clock.now()
-            // For the intake's output topic, read the intake's watermark before requesting the end offset, as the real
-            // consumer does.
+            // The intake (the mapping and repartition stage) publishes a watermark, the time up to which it has read
+            // its sources. For the intake's output topic, read the watermark before requesting the end offset, as the
+            // real consumer does.
             let isEvents = partition.topic == World.outputs.events
             let readUntil = isEvents ? process.intakeFollower?.readUntil : nil
             scheduler.after(world.random.delay(20)) { [weak self] in

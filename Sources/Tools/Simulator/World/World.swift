@@ -34,6 +34,8 @@ final class World: @unchecked Sendable {
     private var consumers: [SimulatedSource] = []
     /// Every process that was ever started. They are kept because their timers and requests may outlive them.
     private var processes: [SimulatedProcess] = []
+    /// The partitions that the workers and the intake read. A record's handle contains its partition's index in this
+    /// list.
     private var inputs: [TopicPartition] = []
     /// The partitions that the intake reads.
     private(set) var sourcePartitions: [TopicPartition] = []
