@@ -123,7 +123,7 @@ private func matches(_ uplift: CampaignResult.Uplift?, _ low: Double, _ high: Do
         #expect(result.arms[0].revenueUplift?.value == 500 && result.arms[0].revenueUplift?.interval == nil)
     }
 
-    @Test func aPlaybookWithoutEntriesIsTooEarly() {
+    @Test func aPlaybookWithoutEntriesIsTooEarlyToJudge() {
         let result = CampaignResult(campaign([:], shares: ["holdout": 0.2, "a": 0.8]))
         #expect(result.verdict == .tooEarly && result.customersNeeded == nil && result.detectableLift == nil)
         #expect(result.arms.count == 1 && result.arms[0].profit == nil && result.baseline.conversion == nil)

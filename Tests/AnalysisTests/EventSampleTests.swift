@@ -21,7 +21,7 @@ import Testing
         return sample
     }
 
-    @Test func aSampleIsBoundedAndKeepsWholeCustomers() {
+    @Test func aSampleIsBoundedAndKeepsAllEventsOfItsCustomers() {
         let forwards = sample(orders, into: EventSample(maxCustomers: 200))
         let kept = Set(forwards.events.map(\.customer))
         #expect((100...200).contains(kept.count) && forwards.share == 0.125)

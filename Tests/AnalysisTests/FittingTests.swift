@@ -130,7 +130,7 @@ import Testing
         #expect(sums.joined().allSatisfy { fit.statistics[$0]??.text == "1" })
     }
 
-    @Test func aStatisticReadsTheModelOfItsOwnFit() throws {
+    @Test func aChurnRiskStatisticUsesTheModelFromTheSameFit() throws {
         let name = "percentile(churn_risk, 100)"
         let shop = try TestShop(
             SampleOrder.shop(customers: 200, days: 300), rules: TestShop.rules(["churn_risk >= \(name)"]))
@@ -146,7 +146,7 @@ import Testing
 
     // MARK: Moves
 
-    @Test func movesCountRungsAndSilentWarningsButNotPendingDowngrades() throws {
+    @Test func thePreviewCountsRungChangesAndWarningsWithoutEventsButNotPendingDowngrades() throws {
         let rungs: [LadderSource.Rung] = [
             .init(name: "top", rule: "spend_total > percentile(spend_total, 80)"),
             .init(name: "recent", rule: "recency < 10"), .init(name: "rest", rule: nil),

@@ -77,7 +77,7 @@ extension BrokerTests {
 
         /// Starts a broker that deletes and compacts segments almost immediately. Returns the broker and its data
         /// folder.
-        private func eagerBroker() throws -> (TestCluster, String) {
+        private func startBrokerWithFastCleanup() throws -> (TestCluster, String) {
             let cluster = try TestCluster(brokers: 1)
             try cluster.start()
             let admin = try KafkaAdmin(cluster.options)
@@ -95,7 +95,7 @@ extension BrokerTests {
         }
 
         @Test func anErasedIDIsRemovedFromEveryStore() throws {
-            let (cluster, data) = try eagerBroker()
+            let (cluster, data) = try startBrokerWithFastCleanup()
             let (ports, folder) = (try TestCluster.freePorts(2), try TemporaryFolder())
             let url = try folder.write("http://127.0.0.1:\(ports[0])/hook", to: "url")
             let secret = try folder.write(MockReceivers.secret, to: "secret")
@@ -236,7 +236,7 @@ extension BrokerTests {
             withExtendedLifetime([cockpit, restarted]) {}
         }
 
-        @Test func aMoveTakesOneImportedOrderOfAnyAgeAndNoOthers() throws {
+        @Test func anOldImportedOrderMovesToAnotherCustomerWithoutTheOtherOrders() throws {
             let shop = try ShopFixture("moved", "identity: {}")
             let (daemon, cockpit) = (try shop.start(), try shop.start("cockpit"))
             func send(_ rows: String) throws {

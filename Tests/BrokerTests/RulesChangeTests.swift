@@ -200,7 +200,9 @@ extension BrokerTests {
 
         /// The shards read nothing but backfill, and their input is then switched to the intake (the mapping and
         /// repartition stage). After the switch, the shards no longer fetch that input themselves.
-        @Test(arguments: [false, true]) func backfilledShardsContinueWithoutTheirInput(changesRules: Bool) throws {
+        @Test(arguments: [false, true]) func backfilledShardsContinueAfterTheirInputMovesToTheIntake(changesRules: Bool)
+            throws
+        {
             let fixture = try DaemonFixture("moved", partitions: 1)
             let producer = try fixture.producer()
             let old = purchase("old", "e1", "20.00", "2025-01-01T00:00:00Z")

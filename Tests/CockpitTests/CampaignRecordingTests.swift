@@ -185,7 +185,7 @@ import Worker
         #expect(group.outcomes["top"]?.spend == 500)
     }
 
-    @Test func feedbackAndSkipsOfAPlaybookGoToTheirPhase() throws {
+    @Test func feedbackAndSkippedEntriesAreCountedInTheirOwnPhase() throws {
         let shop = try shop()
         func skip(daysAgo: Int64) -> TrialEvent {
             let time = Shop.time(daysAgo: daysAgo)
@@ -202,7 +202,7 @@ import Worker
         #expect(phases.map { $0.groups["action"]?.delivered } == [1, nil])
     }
 
-    @Test func aConfiguredPlaybookIsListedAndKeepsTheSendersCount() throws {
+    @Test func aConfiguredPlaybookIsListedAndKeepsItsCountOfDeliveredActions() throws {
         var version = NamedShop.version
         version.playbooks = [PlaybookSource(name: "win_back", trigger: .warning("quiet"))]
         let (named, phase, folder) = (try NamedShop.make(version), version.playbooks[0].phase, try TemporaryFolder())

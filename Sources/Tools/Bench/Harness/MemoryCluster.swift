@@ -56,13 +56,14 @@ final class MemoryCluster: Sendable {
 
     /// Filters a chunk down to the records that recovery needs. Recovery reads two topics: the one that stores each
     /// version of the rules, and the journal, which describes each committed batch.
-    static func retainedRecords(_ run: MessageChunk) -> [RetainedRecord] {
-        run.messages.compactMap { message in
-            let topic = run.topics[message.topic]
+    static func retainedRecords(_ chunk: MessageChunk) -> [RetainedRecord] {
+        chunk.messages.compactMap { message in
+            let topic = chunk.topics[message.topic]
             guard topic == outputs.journal || topic == outputs.versions else { return nil }
             return RetainedRecord(
                 partition: TopicPartition(topic: topic, partition: message.partition),
-                key: message.key.map { [UInt8](run.bytes[$0]) }, value: message.value.map { [UInt8](run.bytes[$0]) },
+                key: message.key.map { [UInt8](chunk.bytes[$0]) },
+                value: message.value.map { [UInt8](chunk.bytes[$0]) },
                 isTracked: message.isTracked)
         }
     }
@@ -229,7 +230,7 @@ final class MemorySink: TransactionSink {
     init(_ cluster: MemoryCluster) { self.cluster = cluster }
 
     func initialize(cancelled: @escaping () -> Bool) {}
-    func produce(_ run: MessageChunk) { records += MemoryCluster.retainedRecords(run) }
+    func produce(_ chunk: MessageChunk) { records += MemoryCluster.retainedRecords(chunk) }
     func commit(_ inputs: InputOffsets) -> CommitOutcome {
         defer { records = [] }
         return .committed(offsets: cluster.commit(records, inputs))

@@ -97,7 +97,7 @@ final class MutantSink: TransactionSink, @unchecked Sendable {
     func serveCallbacks() { real.serveCallbacks() }
     func close() { real.close() }
 
-    func produce(_ run: MessageChunk) { buffered.add(run) }
+    func produce(_ chunk: MessageChunk) { buffered.add(chunk) }
 
     func commit(_ inputs: InputOffsets) throws(TransportFailure) -> CommitOutcome {
         let transaction = buffered
@@ -139,7 +139,7 @@ final class MutantSink: TransactionSink, @unchecked Sendable {
     }
 
     func abort(_ inputs: InputOffsets) throws(TransportFailure) {
-        real.produce(buffered.run)
+        real.produce(buffered.chunk)
         buffered = BufferedTransaction()
         try real.abort(inputs)
     }
@@ -147,7 +147,7 @@ final class MutantSink: TransactionSink, @unchecked Sendable {
     private func commit(_ transaction: BufferedTransaction, _ inputs: InputOffsets) throws(TransportFailure)
         -> CommitOutcome
     {
-        real.produce(transaction.run)
+        real.produce(transaction.chunk)
         return try real.commit(inputs)
     }
 
@@ -238,13 +238,13 @@ struct BufferedTransaction {
     var messages: [OutputMessage] = []
     private var headers: [[RecordHeader]] = []
 
-    mutating func add(_ run: MessageChunk) {
+    mutating func add(_ chunk: MessageChunk) {
         let (start, list) = (bytes.count, headers.count)
-        bytes.append(contentsOf: run.bytes)
+        bytes.append(contentsOf: chunk.bytes)
         let moved = { (range: Range<Int>?) in range.map { $0.lowerBound + start..<$0.upperBound + start } }
-        topics = run.topics
-        headers += run.headers
-        messages += run.messages.map { message in
+        topics = chunk.topics
+        headers += chunk.headers
+        messages += chunk.messages.map { message in
             var message = message
             (message.key, message.value) = (moved(message.key), moved(message.value))
             message.headers += list
@@ -258,7 +258,7 @@ struct BufferedTransaction {
         return start..<bytes.count
     }
 
-    var run: MessageChunk { MessageChunk(topics: topics, bytes: bytes.bytes, messages: messages, headers: headers) }
+    var chunk: MessageChunk { MessageChunk(topics: topics, bytes: bytes.bytes, messages: messages, headers: headers) }
 }
 
 final class MutantReader: LogReader, @unchecked Sendable {

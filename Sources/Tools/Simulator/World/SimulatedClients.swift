@@ -118,16 +118,16 @@ final class SimulatedSink: TransactionSink, @unchecked Sendable {
         case offsets
     }
 
-    func produce(_ run: MessageChunk) {
+    func produce(_ chunk: MessageChunk) {
         let arena = world.cluster.arena
         let part = { (range: Range<Int>?) in
-            range.map { arena.store(UnsafeRawBufferPointer(rebasing: run.bytes[$0])) }
+            range.map { arena.store(UnsafeRawBufferPointer(rebasing: chunk.bytes[$0])) }
         }
-        for message in run.messages {
+        for message in chunk.messages {
             let entry = LogEntry(
                 timestamp: message.timestamp ?? world.scheduler.now, key: part(message.key), value: part(message.value),
-                headers: run.headers[message.headers])
-            let partition = TopicPartition(topic: run.topics[message.topic], partition: message.partition)
+                headers: chunk.headers[message.headers])
+            let partition = TopicPartition(topic: chunk.topics[message.topic], partition: message.partition)
             messages.append((partition, entry, message.isTracked))
         }
     }
