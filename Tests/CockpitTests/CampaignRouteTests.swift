@@ -1,4 +1,5 @@
-// Tests the routes that create, export, change and delete one-off and external campaigns.
+// Tests the routes that create, export, change and delete campaigns. rfmd selects the recipients of a one-off campaign,
+// whereas those of an external campaign are uploaded. A campaign's holdout is the control group that is not contacted.
 import Analysis
 import Codec
 import Foundation

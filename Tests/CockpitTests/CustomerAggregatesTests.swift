@@ -1,4 +1,5 @@
-// Checks the single-pass aggregates against naive day-by-day counts.
+// Tests the order and customer aggregates that the dashboard computes in a single pass over the customers. The buyer
+// counts are compared with naive counts for each period.
 import Model
 import Testing
 

@@ -1,4 +1,6 @@
-// Damages each page of the cockpit's SQLite files in turn, and checks that the damage is always detected.
+// Damages each page of the web dashboard's SQLite files in turn, and checks that the damage is always detected.
+// `history.db` is the log of customers' segment changes. `ticks.db` holds the marks with which users record that a
+// follow-up is done.
 import Foundation
 import History
 import Synchronization

@@ -1,4 +1,5 @@
-// Tests the `where` parameter of the overview, tiers, revenue and cohorts reports.
+// Tests the `where` parameter, which restricts the overview, tiers, revenue and cohorts reports to the customers who
+// match a rule.
 import Foundation
 import HTTPServer
 import History

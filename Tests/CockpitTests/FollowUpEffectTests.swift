@@ -66,7 +66,7 @@ import Testing
         let effect = try #require(try FollowUpEffect(shards, followUpStore, history, now: FollowUpEffectTests.now))
         #expect(effect.done == .init(customers: 20, ordered: 9))
         #expect(effect.others == .init(customers: 10, ordered: 0))
-        // c0 was marked as done, so c29 leaves the comparison group once the two are merged.
+        // Merge c0 into c29. c0 was marked as done, so c29 leaves the group of customers who were not followed up.
         Array("c29".utf8).withUnsafeBytes { survivor in
             let state = Array("c0".utf8).withUnsafeBytes {
                 engine.leave($0, into: survivor, at: nil, announcedAt: nil, mute: .backfill)

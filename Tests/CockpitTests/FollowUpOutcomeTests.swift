@@ -1,4 +1,5 @@
-// Tests how follow-up outcomes and notes are stored, entered and shown.
+// Tests how follow-up outcomes and notes are stored, entered and shown. A user of the cockpit (rfmd's web dashboard)
+// contacts a customer and marks the follow-up as done. The mark can carry an outcome, such as `no_answer`, and a note.
 import Foundation
 import HTTPServer
 import History

@@ -56,6 +56,7 @@ import Testing
         try shop.json("/v1/customers", parameters).objects("rows").compactMap { $0.string("customer_id") }
     }
 
+    /// The survivor is the id that remains after a merge.
     @Test func aFormerIDFindsTheSurvivor() throws {
         merge("c0", into: "c1")
         let customer = try shop.json("/v1/customers/c0")

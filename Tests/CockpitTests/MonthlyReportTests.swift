@@ -248,6 +248,7 @@ import Testing
 
     // MARK: Rules to review
 
+    /// A rung is a customer segment. It flaps if customers often leave it and return within a week.
     @Test func emptyCrowdedAndFlappingRungsNeedReview() throws {
         var orders: TestShop.Orders = [:]
         for index in 0..<100 { orders["c\(index)"] = [(60, index < 5 ? 500 : 10)] }
@@ -277,6 +278,7 @@ import Testing
         #expect(RuleFinding.ofWarnings(accuracy) == [.weakWarning(name: "weak", precision: 0.5, chance: 0.5)])
     }
 
+    /// A fit is the churn model learned from the shop. A refit is held back if it would move too many customers.
     @Test func aMissingStaleOrHeldBackFitNeedsReview() throws {
         func findings(_ rule: String, _ fit: Fit?, age: Int64, heldBack: Double? = nil) throws -> [RuleFinding] {
             let warning = WarningSource(name: "leaving", severity: .high, rule: rule)

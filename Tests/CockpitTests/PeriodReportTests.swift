@@ -1,4 +1,5 @@
-// Checks the period reports against naive computations on the orders. Also checks which customers each link selects.
+// Checks the dashboard's reports for a period against naive computations on the orders. Each metric links to a customer
+// list, and the tests also check which customers that link selects. A rung is a customer segment.
 import Foundation
 import History
 import Model
@@ -201,7 +202,7 @@ import Testing
 
     @Test func countsSurviveThePruningOfChanges() throws {
         let past = try Shop(.daemon)
-        // Without a history, a scan saves nothing by itself.
+        // Detach the history, so that the scan of the customers saves nothing in the background.
         past.shop.cockpit.history = nil
         let (aggregates, store) = (try past.shop.cockpit.aggregatesCache.current(), past.history.store)
         try past.history.saveMoveCounts(aggregates)
@@ -223,7 +224,8 @@ import Testing
     @Test func alertsCountWholeDays() throws {
         let past = try Shop(.daemon)
         let best = try #require(past.rungsByDay[Shop.today - 8]).filter { $0.value == "best" }.keys.sorted()
-        // All of these customers leave the best rung just before midnight yesterday, and return today.
+        // All of these customers leave the best rung in the last millisecond of yesterday, and return at the start of
+        // today.
         var batch = HistoryBatch()
         let midnight = Shop.today * TestShop.day - 3_600_000
         for customer in best {

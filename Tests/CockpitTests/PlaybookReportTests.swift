@@ -1,5 +1,6 @@
-// Tests what the cockpit reports about playbooks (automated campaigns): how many customers a playbook would have
-// reached, and how it appears in the rules report. Also checks that playbooks do not change the reconstructed history.
+// Tests what the dashboard reports about playbooks (automated campaigns): a playbook's reach, which is how many
+// customers would have entered it, and how it appears in the rules report. Also checks that playbooks do not change the
+// segment history that is reconstructed from the orders.
 import Codec
 import History
 import Rules

@@ -75,7 +75,7 @@ final class PortraitShop {
         }
     }
 
-    /// Returns a cockpit for the shop as of `time`. Sending another event invalidates the cockpit.
+    /// Returns a `TestShop` that responds to requests as of `time`. Sending another event invalidates it.
     func open(at time: Int64 = TestShop.now) -> TestShop {
         advance(to: time)
         return TestShop(engines, version)

@@ -78,6 +78,7 @@ import Testing
         #expect(try cockpit.checkCells(region) == 4 && region.object("other").number("customers") == 12)
     }
 
+    /// The report shows when customers order even if the shop declares no attributes or dimensions.
     @Test func theHoursNeedNoDeclaration() throws {
         let report = try TestShop(["ann": [(0, 10), (7, 10)]], ladders: []).json("/v1/portraits")
         let busy = report.objects("by_time").filter { $0.number("orders") != 0 }

@@ -1,5 +1,6 @@
-// Tests how the cockpit reconstructs past days' segments and warnings from the current state. The result is compared
-// with an engine that processed the same events as they occurred.
+// Tests how the cockpit (rfmd's web dashboard and query API) reconstructs past days' segments and warnings from the
+// current state. The result is compared with an engine that processed the same events as they occurred. Segments are
+// called rungs in the code. Rolled-up orders are old orders of which the state keeps only the totals.
 import Codec
 import Engine
 import Foundation

@@ -23,7 +23,8 @@ import Testing
 
     private func ids(_ list: TestShop.JSON) -> [String?] { list.objects("rows").map { $0.string("customer_id") } }
 
-    /// The warnings come from the first fit, which raises them without emitting events.
+    /// The shop's first fit raises these warnings without emitting events. They must still appear on the follow-up
+    /// list.
     @Test func followUpsAreSortedByRiskTimesSpendAndRiskAloneListsNobody() throws {
         let shop = try TestShop(
             RiskTests.orders, ladders: Presets.fourTierLadders, warnings: [RiskTests.rising], fit: TestShop.fit)
@@ -38,7 +39,7 @@ import Testing
             #expect(abs(product - risk * spend) < 0.006)
         }
         #expect(ids(try shop.json("/v1/follow-up", ["reason": "rising"])) == ["slipping", "small"])
-        // The healthy customer has spent the most, but is unlikely to leave.
+        // The healthy customer has spent more than "once", but comes second because they are unlikely to leave.
         let silent = try TestShop(
             RiskTests.orders, ladders: [], warnings: [RiskTests.silent], fit: TestShop.fit, followUp: "recency < 70")
         #expect(ids(try silent.json("/v1/follow-up")) == ["once", "healthy"])

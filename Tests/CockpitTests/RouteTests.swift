@@ -1,5 +1,5 @@
-// Tests the route table: who may call each route, what each route accepts, and whether openapi.json describes the same
-// API.
+// Tests the route table of the cockpit (rfmd's web dashboard and query API): who may call each route, what each route
+// accepts, and whether openapi.json describes the same API.
 import Foundation
 import HTTPServer
 import TestSupport
@@ -203,7 +203,7 @@ import Testing
     }
 
     /// Compares methods, paths and parameters. `everyResponseMatchesTheOpenAPIDescription` checks the responses of a
-    /// running cockpit.
+    /// running server.
     @Test func theTableAgreesWithTheOpenAPIDescription() throws {
         let text = try Repository.text("Sources/Serve/Cockpit/openapi.json")
         let document = try #require(try JSONSerialization.jsonObject(with: Data(text.utf8)) as? [String: Any])

@@ -32,7 +32,7 @@ struct ShopWithPast {
     let source: Source
     let shop: TestShop
     let history: HistoryQueries
-    /// The orders that count, oldest first.
+    /// The orders, oldest first. The fully refunded orders that the shop also receives are left out.
     let orders: [Order]
     /// Each customer's rung at the end of each day. These moves are random, and unrelated to the orders.
     let rungsByDay: [Int64: [String: String]]
@@ -129,7 +129,8 @@ struct ShopWithPast {
 
     var lastWholeDay: Int64 { source == .files ? ShopWithPast.today : ShopWithPast.today - 1 }
 
-    /// Returns the orders placed on these days, or nil if some of them are no longer available to the cockpit.
+    /// Returns the orders placed on these days, or nil if some of them are no longer available to the cockpit, which is
+    /// the service that computes the reports.
     func orders(in days: DayRange) -> [Order]? {
         days.lowerBound < firstKnownDay ? nil : orders.filter { days.contains($0.day) }
     }
@@ -160,7 +161,8 @@ struct ShopWithPast {
         Set(Dictionary(grouping: orders, by: \.customer).filter { days.contains($0.value[0].day) }.keys)
     }
 
-    /// Returns the customers who are on a rung today.
+    /// Returns the customers whom the rules put on a rung today, based on their order counts. This is independent of
+    /// `rungsByDay`.
     func customers(on rung: String) -> Set<String> {
         let byCustomer = Dictionary(grouping: orders, by: \.customer).mapValues(\.count)
         return Set(

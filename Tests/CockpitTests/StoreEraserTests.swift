@@ -1,4 +1,5 @@
-// Tests the cockpit's background eraser, which follows the topic of erased ids and removes those ids from the files.
+// Tests the web dashboard's background eraser, which follows the topic of erased customer ids and removes those ids
+// from the dashboard's database files.
 import Cockpit
 import Foundation
 import History

@@ -1,4 +1,4 @@
-// Tests the cockpit's user store: signing in, persistence and lockouts.
+// Tests the store of the web dashboard's users: signing in, persistence and lockouts.
 import Foundation
 import TestSupport
 import Testing

@@ -1,4 +1,4 @@
-// Tests record decoding, with one fixture for each way in which a record can be invalid.
+// Tests how input records are decoded, with one fixture for each way in which a record can be invalid.
 import Codec
 import Model
 import Testing
@@ -255,7 +255,7 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
         #expect(read(refund) == DecodedText(expected))
     }
 
-    /// Any behaviour counts as a click. The decoder ignores `action` and the other optional fields.
+    /// A click counts whatever its `action` is. This mapping declares no actions, so the decoder ignores the field.
     @Test(arguments: ["\"view\"", "\"wishlist\"", "7", "{}"])
     func countsAnyAction(action: String) {
         let click =
@@ -429,7 +429,7 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
         #expect(read("{\"after\":{},\"after\":\(purchase())}", mapping) == DecoderTests.validPurchase)
     }
 
-    /// Keys are compared as written. They are unescaped only if there is no literal match.
+    /// Keys are unescaped before they are compared, so the last of two duplicate keys wins however each is spelled.
     @Test(arguments: [
         (#""event_\u0069d""#, #""\u0065vent_id""#), (#""ev\u0065nt_id""#, #""event_id""#),
         (#""event_id""#, #""event\u005fid""#),
@@ -447,8 +447,8 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
         #expect(read(purchase().dropLast() + ",\"event_id\\x\":1}") == DecodedText("not_json"))
     }
 
-    /// A key is matched by its first and last bytes, or in full if it is longer than 16 bytes. Every byte and the
-    /// length must affect the match.
+    /// A key is matched by its length and its first and last bytes. A key that is longer than 16 bytes is also compared
+    /// in full. Every byte and the length must affect the match.
     @Test(arguments: 1...20)
     func everyByteOfAKeyMatters(length: Int) {
         let key = String(decoding: (0..<length).map { UInt8(ascii: "f") + UInt8($0) }, as: UTF8.self)

@@ -41,8 +41,8 @@ import Testing
         #expect(JSONTextTests.written("") == "\"\"")
     }
 
-    /// Puts bytes that need escaping next to the lowest byte values that do not. A borrow must not propagate from one
-    /// byte to the next.
+    /// Puts bytes that need escaping next to the nearest byte values that do not. The encoder tests eight bytes with
+    /// one subtraction, and a borrow from one byte must not change the result for the next.
     @Test func adjacentBytesDoNotAffectEscaping() {
         for one in [" ", "!", "#", "[", "]", "~", "\u{80}", "\"", "\\", "\u{1F}", "\u{7F}"] {
             for other in [" ", "!", "#", "[", "]", "~", "\u{80}", "\"", "\\", "\u{1F}", "\u{7F}"] {

@@ -1,4 +1,5 @@
-// Tests that a record decodes the same way with and without read-ahead, whatever its neighbours contain.
+// Tests that a record decodes the same way with and without read-ahead, whatever its neighbours contain. With
+// read-ahead, the decoder parses several consecutive records as one batch.
 import Codec
 import Model
 import TestSupport
@@ -6,7 +7,8 @@ import Testing
 
 @Suite struct ReadAheadTests {
     private static let validRecord = purchase()
-    /// Includes broken records that leave a token open, and fragments that start in the middle of one.
+    /// Includes broken records that end in the middle of a JSON token, and fragments that start in the middle of a
+    /// token.
     private static let edgeCases: [[UInt8]] = [
         Array(validRecord.utf8), Array(purchase("order_id", #""o\u0031\n""#).utf8),
         Array(purchase("customer_id", "\"\"").utf8),

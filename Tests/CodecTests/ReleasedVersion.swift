@@ -1,10 +1,11 @@
-// Converts a rules version that uses the `four-tier` preset to the form that release 27faa4e wrote.
+// Converts a rules version that uses the `four-tier` preset to the form that the earlier release 27faa4e wrote. A rules
+// version is the stored form of the configured rules.
 import Codec
 import Rules
 
 extension Version {
-    /// This rules version without the later additions: `readsSignsOfLife`, holds, ranks and the corrected `slipping`
-    /// rule. Its encoding therefore needs none of the optional tagged sections.
+    /// This rules version without the later additions: `readsSignsOfLife`, the `hold` and `rank` settings, and the
+    /// corrected `slipping` warning. Its encoding therefore needs none of the optional tagged sections.
     var asReleased: Version {
         var version = self
         version.readsSignsOfLife = false

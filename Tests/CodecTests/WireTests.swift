@@ -1,4 +1,6 @@
-// Tests that journal records and rules versions round-trip, and that no kind of corruption causes a crash.
+// Tests that journal records and rules versions round-trip, and that no kind of corruption causes a crash. A journal
+// record describes one committed batch. A rules version is the stored form of the configured rules, and is identified
+// by its digest.
 import Codec
 import Model
 import Rules
@@ -132,7 +134,7 @@ import Testing
         #expect(longer.withUnsafeBytes { Version(encoded: $0) } == nil)
     }
 
-    /// Everything that can change an effect or a rejection is part of the digest.
+    /// Every setting that can change an output event or a rejection is part of the digest.
     @Test func everyPartOfAVersionChangesItsDigest() {
         let changes: [(String, (inout Version) -> Void)] = [
             ("engine", { $0.engineNumber += 1 }), ("rule", { $0.ladders[0].rungs[0].rule = "true" }),

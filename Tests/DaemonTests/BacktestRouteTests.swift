@@ -1,4 +1,5 @@
-// Tests the parameters and the cache of the cockpit's backtest routes.
+// Tests the parameters and the cache of the API's backtest routes. A backtest compares the predictions as of an earlier
+// day (`cut`) with the orders of the following days (`horizon`).
 import Cockpit
 import HTTPServer
 import TestSupport

@@ -1,4 +1,5 @@
-// Runs `rfmd campaigns` on files, and against a server that stands in for the cockpit.
+// Runs `rfmd campaigns` on files, and against a server that stands in for the cockpit, which is the process that stores
+// campaigns and measures their results.
 import Analysis
 import Cockpit
 import Foundation

@@ -104,7 +104,8 @@ struct CostTests {
 
         """
 
-    /// A model in which hardly anybody drops out, which makes the series for `expected_orders` converge slowly.
+    /// A fitted churn model in which hardly anybody churns, which makes the series for `expected_orders` converge
+    /// slowly.
     static let fit = """
         format: 1
         as_of: 2021-01-01T00:00:00.000Z
@@ -117,8 +118,8 @@ struct CostTests {
 
         """
 
-    /// Returns events for 1,000 customers, each of whom has one every three weeks. One event in six is an order, and
-    /// most orders change a rung.
+    /// Returns events for 1,000 customers, each of whom has an event every three weeks. One event in six is an order,
+    /// and most orders move the customer to another segment.
     static func records(_ count: Int) -> String {
         var text = ""
         for index in 0..<count {

@@ -1,5 +1,5 @@
-// Checks that the metrics are in Prometheus's format, and that the alerts, the dashboard and the manual match the
-// exported metrics.
+// Checks that the metrics are in Prometheus's format, and that the alert rules, the Grafana dashboard and the manual
+// match the exported metrics.
 import Codec
 import Delivery
 import Foundation
@@ -59,7 +59,7 @@ import Testing
         return metrics.text
     }
 
-    /// The complete metrics of a cockpit.
+    /// The complete metrics of the cockpit, which is the process that serves rfmd's web page and query API.
     static var cockpitText: String {
         var status = FollowerStatus()
         (status.verifiedBatches, status.mismatches) = (12, 1)
@@ -126,6 +126,7 @@ import Testing
         #expect(!plain.contains("rfmd_identity") && !plain.contains("rfmd_eras") && !plain.contains("\"erase\""))
     }
 
+    /// Portrait data consists of customer attributes, order dimensions and click actions.
     @Test func portraitMetricsExistOnlyIfSomethingIsDeclared() {
         let declared = ScrapedMetrics(
             Self.text {
@@ -162,6 +163,7 @@ import Testing
         #expect(!plain.contains("playbook") && !plain.contains("rfmd_actions") && !plain.contains("feedback"))
     }
 
+    /// A fit is the churn model learned from the shop. A refit is held back if it would move too many customers.
     @Test func statusShowsTheFitAndAHeldBackRefit() {
         func status(_ metrics: String) -> String {
             DaemonStatus(scrapedAt: 0, metrics: metrics, readiness: "").text(at: "here")

@@ -1,6 +1,6 @@
 // Tries out playbooks with `rfmd replay`, `whatif` and `explain`, as a user would before switching one on. A playbook
 // is a configured campaign that reacts to a warning, a segment change or a tag. Its reach is the number of customers
-// that it would have contacted in the last 90 days.
+// who would have entered it in the last 90 days, including those who are held out as a control group.
 import Analysis
 import Codec
 import Foundation
@@ -92,7 +92,7 @@ import Testing
         let keys = ["triggered", "entered", "customers", "held_out", "actions"]
         #expect(keys.map { counts[$0] as? Int } == [6, 4, 3, 1, 3])
         #expect(counts["skipped"] as? [String: Int] == ["ordered": 1, "condition": 1])
-        // Only the windows of c7 and c8 have ended, and c8 counts once.
+        // Only the 30-day measurement windows of c7 and c8 have ended. c8 entered twice, but counts once.
         #expect(counts["conversion"] as? Double == 0.5 && counts["detectable_lift"] is NSNull)
         #expect(summary.contains(#""from":"2025-04-21T12:00:00"#) && summary.contains(#""estimate":false"#))
     }

@@ -1,4 +1,5 @@
-// Runs `rfmd init`, `rfmd import` and `rfmd explore` on exports with attributes and dimensions.
+// Runs `rfmd init`, `rfmd import` and `rfmd explore` on exports with portrait data: customer attributes such as a city,
+// and order dimensions such as a product category.
 import Foundation
 import TestSupport
 import Testing

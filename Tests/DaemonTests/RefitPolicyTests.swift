@@ -1,5 +1,6 @@
-// Tests when `rfmd fit --scheduled` computes a new fit, and whether that fit is published, held back or discarded. Also
-// tests the command-line options for publishing fits. A fit is a churn model plus statistics learned from the shop.
+// Tests when `rfmd fit --scheduled` computes a new fit, and whether that fit is published, held back or discarded. A
+// fit is a churn model plus statistics learned from the shop. A refit is held back, that is, stored but not activated,
+// if it would move too many customers to another segment. Also tests the command-line options for publishing fits.
 import Codec
 import Model
 import Rules

@@ -67,7 +67,8 @@ import Worker
         #expect(next.version != before.version)
     }
 
-    /// The daemon reads custom topic names only at start-up.
+    /// Each ladder (customer segmentation) has its own output topic. The daemon reads custom topic names only at
+    /// start-up.
     @Test func newLadderWithCustomTopicRequiresARestart() throws {
         let next = try load([
             ("tier: tiers", "tier: tiers, vip: vips"),

@@ -112,7 +112,7 @@ import Testing
         let advice = String(result.errorText.dropFirst(expectedPrefix.count).prefix { $0 != "\n" })
         #expect(result.errorText.hasPrefix(expectedPrefix + converter))
         #expect(advice.hasSuffix(" \(path) | rfmd replay --config \(configuration) -"), "\(advice)")
-        // The suggested command works exactly as printed.
+        // For a table, also check that the suggested command works exactly as printed.
         guard form == "table" else { return }
         #expect(advice.hasPrefix("rfmd import -o - --config \(configuration) \(path) |"), "\(advice)")
         #expect(result.errorText.hasSuffix("rfmd explore --config \(configuration) \(path)\n"))
@@ -155,8 +155,8 @@ import Testing
         #expect(withoutFiles.status == 64 && withoutFiles.errorText.contains("expected FILE...|-"))
     }
 
-    /// Replaying a file involves no shards, so a mismatched key causes only a warning. The daemon would reject the same
-    /// record if it came from a topic.
+    /// A file has no partitions, so a record key that is not the customer id causes only a warning. The daemon would
+    /// reject the same record if it came from a topic.
     @Test func keyMismatchesProduceAWarning() throws {
         let click =
             "{\"type\":\"click\",\"event_id\":\"e\",\"customer_id\":\"ben\",\"occurred_at\":\"2026-01-01T00:00:00Z\"}"
@@ -165,8 +165,9 @@ import Testing
         #expect(run.errorText.contains("{\"consumed\":3,\"accepted\":3,"))
     }
 
-    /// An unknown order dated between two rolled-up orders is normally a duplicate. If it is marked as backfill, it
-    /// counts as a new order.
+    /// Orders older than 400 days are rolled up into totals, and their ids are dropped. An unknown order dated between
+    /// two rolled-up orders is therefore normally taken for a duplicate. If it is marked as backfill, it counts as a
+    /// new order.
     @Test func inputBackfillConditionIsHonoured() throws {
         let configuration = try folder.write(
             "kafka: { bootstrap: b }\ninputs: [{ topic: t, intake: true, backfill: { /src: old } }]\n",

@@ -28,7 +28,8 @@ import Testing
         let (state, text) = (try saveState("all.snapshot"), try saveState("all.ndjson"))
         let lines = try String(contentsOfFile: text, encoding: .utf8)
         #expect(lines.split(separator: "\n").count == 2)
-        // The query output also contains scores, which come from a private fit.
+        // The query output also contains scores, which the query computes for itself because the state has no fitted
+        // model.
         let queried = try rfmd("query", "--state", state, "--json", "--sort", "customer_id").outputText
         #expect(queried != lines && queried.replacing(/,"scores":\{[^}]*\}/, with: "") == lines)
         let risky = try rfmd("query", "--state", state, "--csv", "churn_risk > 0.5")
@@ -79,7 +80,7 @@ import Testing
         #expect(try rfmd("query", "--state", state, "--csv").output.count { $0 == 0x0A } == 100_003)
     }
 
-    /// A reload would reject the change too.
+    /// `rfmd whatif` refuses a change of currency, because a reload of the daemon would reject it too.
     @Test func anotherCurrencyIsRefused() throws {
         let state = try saveState("all.snapshot")
         let text = try String(contentsOfFile: SavedStateTests.configuration, encoding: .utf8)

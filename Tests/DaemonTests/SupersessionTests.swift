@@ -1,5 +1,6 @@
-// Tests which dead letters may still be replayed after a recount or a rebuild has read the inputs again. A dead letter
-// is superseded if replaying it could count its record twice.
+// Tests which dead letters may still be replayed after rfmd has read the inputs again. That happens after `rfmd
+// recount`, which deletes all state, and in a rebuild of state that cannot be recovered. A dead letter is superseded if
+// replaying it could count its record twice.
 import Model
 import Testing
 import Worker

@@ -1,5 +1,5 @@
-// Tests when the output topic for tag events is in use, and what rfmd reports when the declared attributes, actions or
-// tags change.
+// Tests when the output topic for tag events is in use, and what rfmd reports when the declared customer attributes,
+// click actions or tags change. A tag is a named rule, and a customer has every tag whose rule is true.
 import Codec
 import Foundation
 import Settings

@@ -47,7 +47,8 @@ import Testing
         #expect(result.outputText.contains("\n3 records:\n     1  purchase\n"))
     }
 
-    /// The sample has the format that kafka-console-consumer prints with `print.key=true`.
+    /// The intake is the stage that repartitions records by customer id. The sample has the format that
+    /// kafka-console-consumer prints with `print.key=true`.
     @Test func keyMismatchSuggestsTheIntake() throws {
         let click =
             "{\"type\":\"click\",\"event_id\":\"e1\",\"customer_id\":\"c7\",\"occurred_at\":\"2026-01-02T10:00:00Z\"}"

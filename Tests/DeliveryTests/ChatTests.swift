@@ -1,5 +1,6 @@
 // Tests the four kinds of chat destination (DingTalk, WeCom, Feishu and Slack): their requests, signatures and size
-// limits, and how their responses are classified as verdicts.
+// limits, and the verdict on each response, such as done, refused or slow down. Each request carries a digest, which is
+// a single message that summarises several events.
 import HTTPClient
 import Testing
 

@@ -1,4 +1,5 @@
-// Tests how destinations are configured, which errors are reported, and that error messages never reveal a secret.
+// Tests how the destinations of `rfmd deliver` (webhooks, chats and marketing systems) are configured, which errors are
+// reported, and that error messages never reveal a secret.
 import Delivery
 import Foundation
 import Rules

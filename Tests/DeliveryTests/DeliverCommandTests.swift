@@ -1,4 +1,5 @@
-// Runs `rfmd deliver` and its subcommands without a broker.
+// Runs `rfmd deliver` and its subcommands without a broker. Without a subcommand, it runs the sender, which forwards
+// events to the configured destinations. Each destination has its own queue of messages.
 import Foundation
 import HTTPServer
 import History
@@ -47,7 +48,8 @@ import Worker
         try Command.run(try Repository.binary(), ["deliver", "-c", configuration] + arguments)
     }
 
-    /// Message 1 is refused, 2 is in doubt and 3 is waiting. They were queued on 1, 2 and 3 January 2026.
+    /// Returns a queue in which message 1 is refused, 2 is in doubt (it may or may not have arrived) and 3 is waiting.
+    /// They were queued on 1, 2 and 3 January 2026.
     private func preparedQueue() throws -> DeliveryQueue {
         let queue = try DeliveryQueue(queuePath)
         for (index, customer) in [#"a\u001b[2J"#, "b", "c"].enumerated() {

@@ -1,4 +1,4 @@
-// Tests that the sender removes an erased customer from the queues of destinations that are no longer configured.
+// Tests that `rfmd deliver` removes an erased customer from the queues of destinations that are no longer configured.
 import Foundation
 import Model
 import Telemetry

@@ -1,5 +1,6 @@
-// Tests how tags, consents and portrait alerts are delivered to chats and marketing systems, and how that delivery is
-// configured. A portrait is a customer's attributes, tags and preferences.
+// Tests how portrait data, such as a customer's tags and consents, is delivered to chats and marketing systems, and how
+// that delivery is configured. Also tests the wording of the alerts about clicks and regions. A sync sends every
+// customer's current profile to a destination.
 import Foundation
 import HTTPClient
 import History

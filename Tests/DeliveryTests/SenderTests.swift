@@ -1,4 +1,5 @@
-// Tests the sender (`rfmd deliver`) and its queue against a simulated receiver and clock.
+// Tests the sender and its queue against a simulated receiver and clock. The sender is `rfmd deliver`, which forwards
+// events to other systems. While a receiver keeps failing, the sender pauses and sends only single probe requests.
 import Foundation
 import HTTPClient
 import History
@@ -8,14 +9,14 @@ import Testing
 
 @testable import Delivery
 
-/// Simulates a destination, which is a webhook by default. The clock advances only while the sender waits. Event number
-/// n has the id "n".
+/// Runs a sender against a simulated destination, which is a webhook by default. The clock advances only while the
+/// sender waits. Event number n has the id "n".
 final class SenderSimulation {
     var now: Int64 = 1_767_225_600_000
     var respond: (_ number: Int) -> (outcome: WebPool.Outcome, delay: Int64) = { _ in (status(200), 10) }
     private(set) var requests: [(number: Int, time: Int64)] = []
     private(set) var bodies: [String] = []
-    /// What the sender has reported, as text.
+    /// What the sender has reported, as text. It is recorded only while `lookup` is set.
     private(set) var reports = ""
     private(set) var sender: Sender?
     let queue: DeliveryQueue
@@ -126,6 +127,7 @@ private func parsedEvent(id: String = "1", type: String = "rfm.tier.changed.v1",
         #expect(simulation.sender?.retryReason == nil)
     }
 
+    /// A digest is a chat message that summarises several events. It is in doubt if it may or may not have arrived.
     @Test func aDigestInDoubtDoesNotPauseItsChat() throws {
         let simulation = try SenderSimulation(kind: .slack)
         simulation.respond = { _ in (.unanswered("timeout"), 10) }

@@ -1,4 +1,4 @@
-// Tests `WebPool`, the sender's HTTP client, against loopback servers that respond, stall, throttle and drop
+// Tests `WebPool`, the HTTP client of `rfmd deliver`, against loopback servers that respond, stall, throttle and drop
 // connections.
 import Foundation
 import HTTPClient

@@ -9,7 +9,8 @@ import Testing
 
 @Suite struct DowngradeTests {
     /// `lifecycle` and `fallen` depend on the tier, and `mood` depends on the lifecycle. `pace` and `slow` are
-    /// independent of the tier, but they change on day 40, which is when the grace periods in these tests end.
+    /// independent of the tier, but they change on day 40, which is when the grace periods in these tests end. The
+    /// threshold for gold is `meanSpend`, which comes from the fit (the statistics learned from the shop).
     private func rules(meanSpend: Int64 = 100, grace: Int64 = 30) throws -> Ruleset {
         try Ruleset(
             [
@@ -20,6 +21,7 @@ import Testing
             fit: .reference(meanSpend: meanSpend))
     }
 
+    /// The changes on day 40 that do not depend on the tier.
     private let unrelated = ["day 40, deadline: pace fast -> slow", "day 40, deadline: raised slow low"]
 
     /// Returns an engine with a gold customer who spent 120.00 on day 0.
@@ -29,6 +31,7 @@ import Testing
         return engine
     }
 
+    /// Returns all changes on day 40 if the downgrade takes effect with the given cause.
     private func downgrade(cause: String) -> [String] {
         [
             "day 40, \(cause): tier gold -> basic", "day 40, \(cause): lifecycle vip -> other", unrelated[0],
@@ -95,7 +98,8 @@ import Testing
         }
     }
 
-    /// The pending downgrade was announced before the rebuild, so the end of the grace period must be emitted too.
+    /// A rebuild recomputes lost state from the inputs, and mutes the events that were already emitted. The pending
+    /// downgrade was announced before the rebuild, so the end of the grace period must be emitted too.
     @Test func aDowngradeRepeatedByARebuildIsNotMuted() throws {
         let engine = try goldEngine()
         #expect(try refund(engine, mute: .rebuild) == [])

@@ -78,6 +78,7 @@ import Testing
                 ($0, ReferenceCustomer($0, zone: zone, rules: EnginePropertyTests.referenceRules))
             })
         let engine = Engine(rules: rules, hashKey: UInt64(seed))
+        // The copy gets the same events, but is restored from a snapshot now and then.
         var copy = Engine(rules: rules, hashKey: UInt64(seed))
         var clock: Int64 = random.one(in: 2) ? 1_772_000_000_000 : 1_793_000_000_000
         var sent: [Event] = []

@@ -11,7 +11,8 @@ import Testing
         try Ruleset(warnings: ["risky": "churn_risk >= 0.5 && orders_total >= 5"], fit: fit)
     }
 
-    /// Returns an engine with the reference customer, whose last order is on day 0 and whose risk reaches 0.5 on day 82.
+    /// Returns an engine with one customer, whose last order is on day 0. Under `Fit.reference()`, their risk reaches
+    /// 0.5 on day 82.
     private func engine(_ rules: Ruleset) throws -> Engine {
         let engine = Engine(rules: rules, hashKey: 1)
         for day in [-200, -150, -100, -50, 0] as [Int64] { try engine.buy(40, on: day) }
@@ -44,6 +45,7 @@ import Testing
         #expect(try engine.advance(to: 500).count { $0.hasSuffix("deadline: raised risky low") } == 1)
     }
 
+    /// A sweep is the re-evaluation of all customers under new rules.
     @Test func theFirstFitStaysSilentAfterARestoreDuringItsSweep() throws {
         let (old, new) = (try rules(nil), try rules(.reference()))
         let engine = try engine(old)

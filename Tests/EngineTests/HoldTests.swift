@@ -1,5 +1,6 @@
-// Tests holds. An unpaid, cancelled or fully refunded order shows that the customer is still active, so warnings and
-// downgrades to a lower rung (segment) are postponed for a while. Also tests how a refund affects `idle`.
+// Tests holds. An unpaid, cancelled or fully refunded order shows that the customer is still active, so it postpones
+// their warnings and their downgrades to a lower rung (segment). A hold is the time for which they are postponed. Also
+// tests how a refund affects `idle`, the time since the customer was last active.
 import Model
 import Rules
 import Testing
@@ -26,7 +27,8 @@ import Testing
         return engine
     }
 
-    /// Applies a pending order or a full refund, and returns the changes up to that day.
+    /// Applies an event without an amount, such as an unpaid order or a full refund. Returns the changes up to that
+    /// day.
     @discardableResult
     private func apply(_ kind: EngineInput.Kind, _ order: String, on day: Int64, to engine: Engine) throws -> [String] {
         Event(kind: kind, customer: "c", id: "e", order: order, occurredAt: time(ofDay: day)).apply(to: engine)

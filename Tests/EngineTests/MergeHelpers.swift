@@ -91,7 +91,7 @@ extension Engine {
         join("b", other.leave("a"))
     }
 
-    /// Fires all timers that are due by `day`, and returns all effects since the last call.
+    /// Fires all timers that are due by `day`, and returns all decisions of the engine since the last call.
     @discardableResult
     func summaries(upTo day: Int64? = nil) throws -> [String] {
         repeat { finishSlice(advancingTo: day.map { time(ofDay: $0) }) } while !isSettled

@@ -22,8 +22,8 @@ import Testing
         Event(kind: .purchase, customer: customer, id: id, occurredAt: time, amount: 100)
     }
 
-    /// At the per-customer entry limit, the engine does not refuse new orders. Instead, it rolls up the oldest orders
-    /// that no window needs.
+    /// A customer's state can hold only a limited number of entries, such as orders. At that limit, the engine does not
+    /// refuse new orders. Instead, it rolls up the oldest orders that no window needs, keeping only their totals.
     @Test func retainedOrdersNeverCauseARefusal() throws {
         let engine = try OrderRetentionTests.engine()
         let start: Int64 = 1_770_000_000_000
@@ -77,7 +77,8 @@ import Testing
         }
     }
 
-    /// A budget that is large enough for 90 days stays large enough when customers also have older orders.
+    /// A memory budget that is large enough for 90 days of orders stays large enough when customers also have older
+    /// orders.
     @Test func retainedOrdersFitABudgetSizedForTheWindows() throws {
         let customers = 3_000
         // A customer with one order in the window takes 169 bytes. The rest of the budget leaves room for the order

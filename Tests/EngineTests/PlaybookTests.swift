@@ -1,5 +1,7 @@
-// Tests playbooks, which are automated campaigns. Covers only what the Python reference implementation in Tests/Oracle
-// does not: hash test vectors, new rules, rebuilds, snapshots and the size of playbook states.
+// Tests playbooks, which are automated campaigns. When a playbook is triggered, the customer enters it after an
+// optional wait, and is assigned by hash to an arm (a variant) or to the holdout. An entry into an arm causes an
+// action, which is a request to contact the customer. Covers only what the Python reference implementation in
+// Tests/Oracle does not: hash test vectors, new rules, rebuilds, snapshots and the size of playbook states.
 import Model
 import Rules
 import Testing

@@ -25,7 +25,7 @@ import Testing
         }
     }
 
-    /// Runs every kind of query that the cockpit runs, at the engine's clock or later.
+    /// Runs every kind of query that the web dashboard runs, at the engine's clock or later.
     private static func runQueries(_ engine: Engine, _ versions: [Ruleset], _ random: inout RandomSource) throws {
         let time = (engine.clock ?? 0) + random.pick([0, 0, 1, day, 100 * day])
         _ = (engine.hasDue(at: time), engine.isSettled)
@@ -107,7 +107,8 @@ import Testing
         #expect(engines[0].customerCount > 5)
     }
 
-    /// A warning that was raised by backfill is resolved without an event.
+    /// A what-if counts the events that other rules would cause. A warning that was raised without an event, as by
+    /// backfill, is also resolved without an event, so it must not be counted.
     @Test func whatIfDoesNotCountMutedEvents() throws {
         func rules(_ warnings: [WarningSource]) throws -> Ruleset {
             try Ruleset(

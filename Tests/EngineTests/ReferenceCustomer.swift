@@ -60,7 +60,7 @@ struct ReferenceCustomer {
     private struct Ledger {
         /// The orders that are still retained individually.
         var orders: [Order] = []
-        /// The orders that were rolled up.
+        /// The orders that were rolled up, which means that the engine keeps only their totals.
         var rolledUp: [Order] = []
         var pendingRefunds: [(order: String, event: String, time: Int64, read: Int64, amount: Int64?)] = []
         var refunds: [Refund] = []

@@ -41,8 +41,8 @@ import Testing
         return (header.array, chunks)
     }
 
-    /// Overwrites a number in place. In the header, the customer count follows the clock, the cursor and the version
-    /// number. A customer's record starts with their ordinal.
+    /// Overwrites a number in place. In the header, the customer count is at offset 21, after the clock, the cursor and
+    /// the version number. A customer's record starts with their ordinal.
     private static func replace<Number: FixedWidthInteger>(_ bytes: inout [UInt8], at offset: Int, with number: Number)
     {
         withUnsafeBytes(of: number.littleEndian) { bytes.replaceSubrange(offset..<offset + $0.count, with: $0) }
@@ -144,8 +144,8 @@ import Testing
     }
 
     /// Each state has exactly one encoding. A customer's entries, such as orders and refunds, must use the 16-byte
-    /// packed form if they fit. Packed entries must not use an earlier epoch than necessary, and unused fields must be
-    /// 0.
+    /// packed form if they fit. Packed entries store their times as offsets from a shared epoch, which must not be
+    /// earlier than necessary. Unused fields must be 0.
     @Test func nonCanonicalCustomerEncodingIsRejected() throws {
         let engine = Engine(rules: RestoreTests.rules, hashKey: 7)
         let time: Int64 = 1_770_000_000_000

@@ -1,6 +1,6 @@
-// Helpers for testing fits and grace periods. In these tests, everything happens at midnight UTC on a numbered day. A
-// fit holds the churn model and the statistics that rfmd has learned from a shop's customers. A ladder is an ordered
-// list of customer segments, which are called rungs.
+// Helpers for testing fits and grace periods. A fit holds the churn model and the statistics that rfmd has learned from
+// a shop's customers. A ladder is an ordered list of customer segments, which are called rungs. A grace period delays a
+// move to a worse rung. In these tests, everything happens at midnight UTC on a numbered day.
 import Engine
 import Model
 import Rules

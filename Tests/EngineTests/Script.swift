@@ -128,8 +128,9 @@ final class Script {
         return changes.map(\.description)
     }
 
-    /// Returns two lines for each rung change, such as `next big: spend(90d) >= 100 [8000 10000 no]`. The values are in
-    /// the units that the effect stores.
+    /// Returns two lines for each rung change, such as `next big: spend(90d) >= 100 [8000 10000 no]`. The brackets hold
+    /// a comparison's value, its threshold and whether it is true. The numbers are in the engine's own units, such as
+    /// cents.
     private func distances(_ engine: Engine) throws -> [[String]] {
         func line(_ name: String, _ rule: CompiledRule?, _ values: EffectConditions) throws -> String {
             guard let rule else { return values.isEmpty ? "\(name) null" : "\(name) has conditions without a rule" }

@@ -97,8 +97,8 @@ import Testing
         #expect(refused > 0 || seed % 4 != 0 || engine.limits.bytes == nil, "seed \(seed): nothing was refused")
     }
 
-    /// Returns whether the event must be refused. To find out, it applies the event to a copy of the engine. The copy
-    /// is also low on space, but has room for one more event.
+    /// Returns whether the event must be refused. To find out, it applies the event to a copy of the engine. The copy's
+    /// budget has room for one more event, but is tight enough that the copy drops old orders just as the engine does.
     private static func mustBeRefused(_ event: Event, _ engine: Engine, _ rules: Ruleset, at clock: Int64) throws
         -> Bool
     {

@@ -47,8 +47,8 @@ import Testing
         #expect(store.bytes == bytes, "seed \(seed): blocks did not coalesce")
     }
 
-    /// The index finds every ordinal by its own hash and by no other, even if many hashes share the bits that select a
-    /// bucket.
+    /// A lookup by hash finds every ordinal exactly once, even if many hashes share the bits that select a bucket. It
+    /// returns only candidates with a matching tag, which is the 16-bit part of the hash that the index stores.
     @Test(arguments: [UInt64.max, 0xFFFF_FFFF, 0x3F, 0x7_0000_0007])
     func indexFindsWhatWasInserted(mask: UInt64) {
         var random = RandomSource(seed: mask)
@@ -67,7 +67,7 @@ import Testing
         for (ordinal, hash) in hashes.enumerated() {
             let candidates = Array(index.candidates(hash))
             #expect(candidates.count { $0 == ordinal } == 1)
-            // All candidates have the same tag.
+            // The tag is bits 16 to 31 of the hash.
             #expect(candidates.allSatisfy { hashes[$0] & 0xFFFF_0000 == hash & 0xFFFF_0000 })
             switch index.probe(hash) {
             case .ordinal(let nearest): #expect(nearest == candidates.first)
@@ -190,8 +190,8 @@ import Testing
         #expect(maxMoved < customers / 100, "\(maxMoved) of \(customers) were moved at once")
     }
 
-    /// The memory pages for click activity are handed out for prefaulting only after the first click. Prefaulting
-    /// touches a page before it is needed.
+    /// Prefaulting touches a memory page before it is needed. The table offers the pages for click activity for
+    /// prefaulting only after the first click.
     @Test func activityPagesArePrefaultedOnlyAfterAClick() {
         let customers = 2_000_000
         var table = CustomerTable(seed: 1)

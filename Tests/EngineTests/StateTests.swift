@@ -117,7 +117,8 @@ import Testing
         #expect(StateTests.purchase("o2", at: now + 2, customer: "c1").apply(to: engine) == .accepted)
     }
 
-    /// XXH3 combines a short input with its seed bit by bit. An order line's key must not collide with a refund's key.
+    /// XXH3 combines a short input with its seed bit by bit, so similar ids under similar seeds can get the same hash.
+    /// The key of an order line must still not collide with the key of a refund.
     @Test func lineAndRefundOfOneOrderAreNotMistakenForEachOther() throws {
         let now: Int64 = 1_770_000_000_000
         for key in 0..<64 {
@@ -136,8 +137,8 @@ import Testing
         }
     }
 
-    /// When a click fires a customer's timer, the customer leaves the due set. Otherwise every slice would examine that
-    /// customer again during a flood of timers.
+    /// When a click fires a customer's timer, the customer leaves the due set. Otherwise the engine would examine that
+    /// customer again at every step of working through a flood of timers.
     @Test func timerFiredByAClickIsNoLongerDue() throws {
         let engine = try StateTests.engine()
         let start: Int64 = 1_770_000_000_000

@@ -110,7 +110,8 @@ import Testing
         #expect(maxEntries > 60, "expected a customer with more than 60 entries, but the maximum was \(maxEntries)")
     }
 
-    /// A block is large enough for its entries, the summary and a two-byte tag for each entry.
+    /// A memory block is large enough for its entries. A block that has a summary also has room for that summary and
+    /// for a two-byte tag per entry.
     @Test(arguments: 1...EntryStore.largestSizeClass)
     func blockFitsItsStatedCapacity(sizeClass: Int) {
         let (entries, bytes) = (

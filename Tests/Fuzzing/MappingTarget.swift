@@ -1,5 +1,6 @@
-// Fuzzes the record mapper, which converts source records of any shape into rfmd's own events. Shards must be able to
-// decode every event that the mapper produces, and one record must not affect the next.
+// Fuzzes the record mapper, which converts source records of any shape into rfmd's own events. The shards, each of
+// which processes one partition of those events, must be able to decode every event that the mapper produces. One
+// record must not affect the next.
 import Codec
 import Daemon
 import Intake
@@ -28,7 +29,7 @@ private struct MappingCheck {
     private let source: SourceMapping
     private let record: SourceRecord
 
-    /// Every built-in format, and a custom mapping that uses every feature of the mapping language.
+    /// Every built-in format, and a custom mapping that uses many features of the mapping language.
     private static let sources: [SourceMapping] = {
         let custom = """
               - topic: own
@@ -120,7 +121,8 @@ private struct MappingCheck {
                     "a shard decodes a different customer or time: \(text)")
             case .skipped, .pendingOrder:
                 try Finding.require(text.contains("\"status\":\"pending\""), "a shard skips the event: \(text)")
-            // Whether an amount is too large depends on the exchange rate, which only shards know.
+            // An amount can become too large when it is converted to the shop's currency, and only shards do that
+            // conversion.
             case .rejected(let rejection):
                 try Finding.require(rejection.reason == .amountOutOfRange, "\(rejection.message): \(text)")
             }

@@ -1,6 +1,6 @@
 // Fuzzes the rule compiler. A rejected rule must be reported with a valid byte offset. An accepted rule must agree with
-// the slow reference evaluator, unless the rule reads the date or a fit. The rule's result must also stay the same
-// until the predicted time of its next change. A fit is the churn model plus the statistics learned from a shop.
+// the slow reference evaluator, unless the rule reads the date, a score or a statistic, which that evaluator does not
+// know. The rule's result must also stay the same until the predicted time of its next change.
 import Model
 import Rules
 import SlowRules
