@@ -28,7 +28,7 @@ import Testing
 
     /// Thirty customers got a warning 40 days ago, and the first 20 were marked as done a day later. Of those 20, eight
     /// order well within the 14 days, one orders on the last day, and two order too late.
-    @Test func ordersWithinTwoWeeksCount() throws {
+    @Test func onlyOrdersWithinTwoWeeksCountAsAnEffect() throws {
         let folder = try TemporaryFolder()
         let history = try HistoryStore(folder.url("history.db").path, .init(days: 200, bytes: 1 << 30))
         let followUpStore = try FollowUpStore(folder.url("ticks.db").path)

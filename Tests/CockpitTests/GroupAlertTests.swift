@@ -80,7 +80,7 @@ import Testing
         #expect(shopsWithAlert <= 3)
     }
 
-    @Test func anEpisodeStaysWithItsRegion() throws {
+    @Test func anOpenAlertStaysWithItsRegion() throws {
         func decide(_ open: [OpenAlert], north: Int, south: Int, at now: Int64) -> AlertDecision {
             let regions = [("north", north), ("south", south), ("east", 4), ("west", 4)].map { name, recent in
                 var orders = RegionOrders()

@@ -100,7 +100,7 @@ import Testing
         #expect(try listed(["limit": "3", "page": "2"]) == ["c3", "c5"])
     }
 
-    @Test func aPersonIsOneMemberWithTheirEarliestEntry() throws {
+    @Test func mergedIDsAreOneCampaignMemberWithTheEarliestEntry() throws {
         let campaigns = try CampaignShop(shop)
         try campaigns.record(CampaignShop.entry("c0", "holdout", daysAgo: 50), CampaignShop.entry("c1", daysAgo: 45))
         merge("c0", into: "c1")

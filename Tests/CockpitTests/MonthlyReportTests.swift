@@ -268,7 +268,7 @@ import Testing
         #expect(try smallShop().text("/v1/report").contains("The checks found no rule that needs review."))
     }
 
-    @Test func aWarningNeedsReviewIfItOftenDoesNoBetterThanChance() {
+    @Test func aFrequentWarningNeedsReviewIfItDoesNoBetterThanChance() {
         let accuracy = WarningAccuracy(
             days: 0...89, cut: 89, horizon: 60, chance: 0.5,
             warnings: [

@@ -86,7 +86,7 @@ import Testing
         }
     }
 
-    @Test func seriesAndNeighboursEndWithTheData() throws {
+    @Test func seriesAndAdjacentPeriodsStayWithinTheData() throws {
         let past = try Shop(.files)
         func series(_ name: String) throws -> [Double?] {
             let values = try kpi("revenue", try past.shop.json("/v1/overview", ["period": name]))["series"] as? [Any]

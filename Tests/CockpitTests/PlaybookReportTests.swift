@@ -65,7 +65,7 @@ import Testing
         #expect(playbook.number("again_days") == 30 && playbook["arms"] as? [String] == ["action"])
     }
 
-    @Test func aDraftThatUsesUpTheWindowsNamesThePlaybookThatItBreaks() throws {
+    @Test func aDraftThatExceedsTheWindowLimitNamesThePlaybookThatItBreaks() throws {
         let rule = (1...8).map { "orders(\($0)d) > 0" }.joined(separator: " || ")
         let body = Array(#"{"ladders": {"tier": {"top": "\#(rule)"}}}"#.utf8)
         let draft = try RuleDraft(body, of: version(.warning("quiet"), when: "orders(11d) == 0"))

@@ -115,7 +115,7 @@ import Testing
         #expect(added.errorText.contains("has individual orders only since 2021-05-05"))
     }
 
-    @Test func aListOfOtherIDsIsAnError() throws {
+    @Test func aListWithOnlyUnknownIDsIsAnError() throws {
         let run = try measure("ann@x.org\n", orders: orders, twoWeeks, status: 1)
         #expect(run.errorText.contains("--recipient"))
     }

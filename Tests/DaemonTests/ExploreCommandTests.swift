@@ -64,7 +64,7 @@ import Testing
             })
     }
 
-    @Test func thePastEqualsAReplayWithTheSameFit() throws {
+    @Test func theHistoryEqualsAReplayWithTheSameFit() throws {
         try writeExport()
         _ = try folder.write("preset: adaptive\nmoney: { currency: EUR }\n", to: "shop.yaml")
         let replay = try shell(
@@ -123,7 +123,7 @@ import Testing
         #expect(try FileManager.default.contentsOfDirectory(atPath: folder.url.path) == ["orders.csv"])
     }
 
-    @Test func eventFilesGiveTheSamePastInAnyOrderAndFromAPipe() throws {
+    @Test func eventFilesGiveTheSameHistoryInAnyOrderAndFromAPipe() throws {
         try writeExport()
         let expected = try trend(try explore("orders.csv --currency EUR"))
         let stray = Order(customer: 1, time: Date(timeIntervalSince1970: 1_735_000_000), cents: 100)

@@ -109,7 +109,7 @@ import Testing
         }
     }
 
-    @Test func furtherIDsGetThePrefixOfTheCustomerID() throws {
+    @Test func additionalIDsGetThePrefixOfTheCustomerID() throws {
         let input = "intake: true, fields: { customer_id: { at: /customer_id, prefix: de- } }"
         let order =
             #"{"type":"purchase","event_id":"e","customer_id":"old","amount":"5","occurred_at":"2025-01-01T00:00:00Z"}"#

@@ -134,7 +134,7 @@ import Testing
         }
     }
 
-    @Test func replayNamesTheQueryOnceThereIsASnapshot() {
+    @Test func replaySuggestsAQueryOnceThereIsASnapshot() {
         #expect(ReplayCommand.nextStep(state: "my shop.snapshot").hasSuffix("rfmd query --state 'my shop.snapshot'"))
         #expect(ReplayCommand.nextStep(state: "customers.ndjson").hasPrefix("add --state shop.snapshot"))
     }

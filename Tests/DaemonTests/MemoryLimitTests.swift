@@ -52,7 +52,7 @@ import Testing
     }
 
     @Test(arguments: [(4, 24 << 30, "4608MiB"), (1, 8 << 30, "6GiB"), (1_000, 1 << 30, "1MiB"), (0, 1 << 30, "768MiB")])
-    func fittingBudgetIsSuggested(partitions: Int, memory: Int, text: String) {
+    func aBudgetThatFitsInMemoryIsSuggested(partitions: Int, memory: Int, text: String) {
         #expect(MemoryLimit.suggestedBudget(partitions: partitions, memory: memory) == text)
     }
 }

@@ -198,7 +198,7 @@ import Testing
         #expect(try load("campaigns: { for: 1m }").validationWarnings.map(\.key).contains("campaigns.for"))
     }
 
-    @Test func validateWarnsOfWhatSpoilsAResult() throws {
+    @Test func validateWarnsOfSettingsThatSpoilTheMeasurement() throws {
         #expect(try warnings(file("holdout: 20%")) == [])
         #expect(try warnings(file("wait: 1h")) == ["playbooks[0].holdout"])
         #expect(try warnings(file("holdout: 20%, again: 29d")) == ["playbooks[0].again"])

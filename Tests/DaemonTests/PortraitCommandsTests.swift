@@ -39,7 +39,7 @@ import Testing
         #expect(imported.errorText.contains("2 profiles, 1 of them") && !imported.errorText.contains("Weber"))
     }
 
-    @Test func customersAloneNeedADeclarationAndATime() throws {
+    @Test func aCustomerFileAloneNeedsDeclaredAttributesAndAnExportTime() throws {
         _ = try folder.write("preset: adaptive\n", to: "plain.yaml")
         _ = try folder.write("preset: adaptive\nattributes: { city: text }\n", to: "city.yaml")
         #expect(try rfmd("import -c city.yaml").status == 64)

@@ -63,7 +63,7 @@ import Testing
         #expect(try policy(old, record(fit(mean: 9), daysAgo: 1, heldBack: true)).reasonToWait == nil)
     }
 
-    @Test func onlyALaterRefitIsHeldBack() throws {
+    @Test func aRefitCanBeHeldBackButAFirstFitCannot() throws {
         let (old, new) = (record(fit(), daysAgo: 40), fit(mean: 9))
         #expect(try policy(old).decision(for: new, movedShare: 0.25) == .publish)
         #expect(try policy(old).decision(for: new, movedShare: 0.251) == .holdBack)

@@ -73,7 +73,7 @@ private typealias S = ChatSamples
         #expect(try S.text(day, .zh) == expected)
     }
 
-    @Test func aSampleIsMarkedAsATest() throws {
+    @Test func aSampleMessageIsMarkedAsATest() throws {
         let sample = [S.event("test", #""customer_id":"rfmd-test""#)]
         #expect(try !S.digest(sample).isEmpty)
         #expect(try S.text(sample).hasPrefix("rfmd: TEST message\n\nThis is a test"))

@@ -177,7 +177,7 @@ private func reasons(_ simulation: SenderSimulation) throws -> [String: String] 
         ("ann@shop.example", "Ann"), ("+86 138 0013 8000", "8613800138000"), ("张伟", "客户张伟不存在"),
         ("张伟", #"\u5f20\u4f1f"#), ("O'Brien", "o&#39;brien"), ("ann@shop.example", "other@shop.test"),
     ])
-    func theMaskHidesAContactInAnyForm(contact: String, echo: String) {
+    func aContactIsMaskedHoweverTheReceiverEchoesIt(contact: String, echo: String) {
         let mask = ContactMask([Secret(contact)])
         #expect(mask.applied(to: "HTTP 400: bad value (\(echo))") == "HTTP 400: bad value (***)")
     }

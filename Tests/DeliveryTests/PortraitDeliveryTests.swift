@@ -78,7 +78,7 @@ import Testing
         #expect(found.count == 1 && found[0].contains(expected), "\(found)")
     }
 
-    @Test func tagsMustExistAndKeepTheirProperties() {
+    @Test func tagEventsNeedTagsAndNoLadderMayTakeATagsPropertyName() {
         let destination = "destinations: [{ name: a, kind: klaviyo, key: k, events: tags }]\n"
         #expect(problems(destination) == ["there are no tag events, because the configuration has no tags"])
         let ladder = "ladders: [{ name: tag_owl, rungs: [{ name: all }] }]\n"
@@ -102,13 +102,13 @@ import Testing
         #expect(body.contains(#""tag":"owl","consent_mail":true,"consent_sms":false,"spend_30d""#))
     }
 
-    @Test func aRefusalCountsUnlessAnotherConsentIsGranted() throws {
+    @Test func aRefusedConsentCountsUnlessAnotherConsentIsGranted() throws {
         let consents = ["", #""a":null"#, #""a":true"#, #""a":false"#, #""a":false,"b":null"#, #""a":false,"b":true"#]
         let refusals = try consents.map { try event(tag("owl", consents: $0)).hasRefusedConsent }
         #expect(refusals == [false, false, false, true, true, false])
     }
 
-    @Test func aSyncSetsEveryTagLeavesOutRefusalsAndReplacesRefusedProfiles() throws {
+    @Test func aSyncSetsEveryTagSkipsOptOutsAndReplacesRefusedProfiles() throws {
         let folder = try TemporaryFolder()
         let queue = try DeliveryQueue(folder.url("crm.db").path)
         let export = """

@@ -28,7 +28,7 @@ import Testing
         #expect(Webhook.key(of: Secret("whsec_this is not base64, although it is long")) == nil)
     }
 
-    @Test func onlySuccessIsDone() {
+    @Test func eachHTTPStatusHasItsVerdict() {
         func verdict(_ status: Int, retryAfter: Int64? = nil) -> Verdict {
             Webhook.verdict(on: WebPool.Response(status: status, retryAfter: retryAfter), count: 1, now: 0)
         }

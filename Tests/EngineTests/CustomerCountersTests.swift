@@ -13,7 +13,7 @@ import Testing
             currencyExponent: 2, halfLives: [7 * ReferenceCustomer.day, 28 * ReferenceCustomer.day])
     }
 
-    @Test(arguments: 0..<4) func headcountSurvivesNewRulesAndRestores(seed: Int) throws {
+    @Test(arguments: 0..<4) func customerCountsSurviveNewRulesAndRestores(seed: Int) throws {
         var random = RandomSource(seed: UInt64(seed))
         let versions = [
             try rules([("gold", "orders(90d) >= 2"), ("warm", "recency < 30"), ("plain", nil)]),

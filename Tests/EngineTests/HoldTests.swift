@@ -108,7 +108,7 @@ import Testing
         #expect(engine.table.row(0).pointee.entryCount == 2, "expected only the order and the warning")
     }
 
-    @Test func aFirstOrderReplacesTheTimeOfItsEarlyRefund() throws {
+    @Test func idleCountsFromAFirstOrderEvenIfItsRefundArrivedEarlier() throws {
         let engine = Engine(rules: try rules(), hashKey: 1)
         try apply(.refund, "o0", on: 100, to: engine)
         try engine.buy(50, on: 0)

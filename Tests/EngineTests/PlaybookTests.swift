@@ -88,7 +88,7 @@ extension Engine {
         #expect(try stricter.steps(until: 26) == entry)
     }
 
-    @Test func removingPlaybooksEndsTheirStepsButKeepsTheirEntries() throws {
+    @Test func removingPlaybooksEndsTheirWaitsAndActionsButKeepsTheirEntries() throws {
         var contact = ContactPolicy()
         contact.cap = .init(times: 1, period: 60 * day)
         let engine = Engine(try ruleset([playbook(), playbook("call") { $0.wait = 5 * day }]))

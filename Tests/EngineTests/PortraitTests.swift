@@ -223,7 +223,7 @@ extension Engine {
         #expect(engine.size == restored.size)
     }
 
-    @Test func aShardWithNoRemainingItemsEqualsItsRestoredCopy() throws {
+    @Test func anEngineWithNoRemainingPortraitDataEqualsItsRestoredCopy() throws {
         let rules = try ruleset(["big": "spend_total > 15", "quiet": "idle > 10d"])
         let live = Engine(
             rules,
