@@ -5,8 +5,9 @@ import Model
 import Rules
 
 extension FuzzTarget {
-    /// Bit 0 of the first byte selects whether the previous rules version is known. The rest is the state header,
-    /// followed by all customers.
+    /// Bit 0 of the first byte selects whether the engine is given the previous rules, which it needs to restore a
+    /// state that was saved during a change of rules. The remaining bytes are the state's header, followed by all
+    /// customers.
     static let state = FuzzTarget(
         "state",
         check: { bytes throws(Finding) in
@@ -48,7 +49,8 @@ struct StateCheck {
         try StateCheck.checkMemoryUse(engine, bytes.count)
         let written = StateCheck.snapshot(engine)
         try Finding.require(
-            // The input header is in format 2. The field that format 3 adds is still zero.
+            // The input header is in snapshot format 2. The engine writes format 3, whose two additional fields are
+            // still zero.
             written.header.bytes.elementsEqual(header + [UInt8](repeating: 0, count: 8)),
             "the written header differs: \(written.header.array)")
         try Finding.require(
@@ -86,8 +88,8 @@ struct StateCheck {
         try engine.finishRestore()
     }
 
-    /// Checks that memory use is proportionate to the size of the input. A fixed allowance is needed because the first
-    /// customers' ordinals may be far apart.
+    /// Checks that memory use is proportionate to the size of the input. Each customer has an ordinal, which is their
+    /// index in the engine's table. A fixed allowance is needed because the first customers' ordinals may be far apart.
     private static func checkMemoryUse(_ engine: Engine, _ bytes: Int) throws(Finding) {
         let maxBytes = 64 << 20 + bytes * 4_096
         try Finding.require(
@@ -124,8 +126,8 @@ struct StateCheck {
         return found.sorted { $0.ordinal < $1.ordinal }.flatMap { [UInt8]($0.bytes) }
     }
 
-    /// Applies events for existing and new customers, advances the clock, and installs another rules version if the
-    /// engine has settled. Returns true if it installed that version.
+    /// Applies events for existing and new customers, and advances the clock. If the engine then has no work pending,
+    /// installs other rules. Returns true if it installed them.
     private static func exercise(_ engine: Engine) -> Bool {
         let begin = min(max(engine.clock ?? 0, 0), Limits.latestTime - 5_000 * 86_400_000)
         let ids: [[UInt8]] = [Array("c0".utf8), Array("c1".utf8), Array("somebody new".utf8)]

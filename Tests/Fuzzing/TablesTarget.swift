@@ -1,5 +1,5 @@
-// Fuzzes the import of exported tables. Any file must either be rejected with a reason or yield events that shards can
-// decode.
+// Fuzzes the import of exported tables. Any file must either be rejected with a reason or yield events that the daemon
+// can decode.
 import Codec
 import Import
 import Model
@@ -53,7 +53,7 @@ private enum TablesCheck {
         for line in events.bytes.split(separator: 0x0A) {
             let event = UnsafeRawBufferPointer(rebasing: line)
             let outcome = decoder.decode(event)
-            // Whether an amount is too large depends on the exchange rate, which only shards know.
+            // Whether an amount is too large depends on the exchange rate, which the import does not know.
             if case .rejected(let rejection) = outcome, rejection.reason == .amountOutOfRange { continue }
             guard case .event = outcome else {
                 throw Finding("\(outcome): \(String(decoding: event, as: UTF8.self))")

@@ -1,5 +1,5 @@
-// Fuzzes the codec for rules versions, which hold all the settings that determine rfmd's decisions. A version that
-// decodes must be usable, and must encode to the same bytes.
+// Fuzzes the codec for rules versions. A rules version holds all the settings that determine rfmd's decisions. Any
+// version that decodes must be usable, and must encode to the same bytes again.
 import Codec
 import Model
 import Rules

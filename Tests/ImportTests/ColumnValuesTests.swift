@@ -3,6 +3,8 @@ import Import
 import Testing
 
 @Suite struct ColumnValuesTests {
+    /// Each expected order is written as the customer and the amount, followed by any refunded amount with a minus
+    /// sign.
     typealias Export = OrdinaryExportsTests.Export
 
     static let exports = [

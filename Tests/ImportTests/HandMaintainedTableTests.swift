@@ -5,6 +5,8 @@ import TestSupport
 import Testing
 
 @Suite struct HandMaintainedTableTests {
+    /// Each expected order is written as the customer and the amount, followed by any refunded amount with a minus
+    /// sign.
     typealias Export = OrdinaryExportsTests.Export
 
     static let exports = [

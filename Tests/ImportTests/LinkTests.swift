@@ -1,5 +1,6 @@
-// Tests that an import links guests to accounts in the same way as the running daemon does, and respects the merges and
-// erasures that the daemon has already made. A link merges a guest's email address into the id of a customer account.
+// Tests how an import links a guest to a customer account, that is, merges the guest's email address into the account's
+// id. The import must link in the same way as the running daemon does, and must respect the merges and erasures that
+// the daemon has already made.
 import Foundation
 import Model
 import Testing

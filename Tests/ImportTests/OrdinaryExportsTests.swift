@@ -8,6 +8,8 @@ import Testing
     struct Export: CustomTestStringConvertible, Sendable {
         let testDescription: String
         let files: [String]
+        /// Each expected order is written as the customer and the amount, followed by any refunded amount with a minus
+        /// sign.
         let orders: [String]
 
         init(_ name: String, _ files: String..., orders: [String]) {

@@ -1,6 +1,6 @@
-// Tests how the import finds, converts and writes portrait data. Attributes are facts about a customer, such as their
-// region. Dimensions are facts about an order, such as its products. Profiles are events that carry only a customer's
-// attributes.
+// Tests how the import finds, converts and writes the data for customer portraits, which describe who a customer is and
+// what they buy. That data consists of attributes of the customer, such as their region, and dimensions of their
+// orders, such as the products.
 import Foundation
 import Model
 import TestSupport
@@ -33,7 +33,8 @@ import Testing
         lines(importer).compactMap { $0.firstMatch(of: #/"updated_at":"[^"]*",?(.*)\}/#).map { String($0.1) } }
     }
 
-    /// Returns each profile's customer, day and attributes.
+    /// Returns the customer, day and attributes of each `profile` event. Such an event carries a customer's attributes
+    /// without an order.
     private func profiles(_ importer: Importer) -> [String] {
         let pattern = #/"profile".*"customer_id":"([^"]*)","occurred_at":"(.{10})[^"]*","attributes":(.*)\}/#
         return lines(importer).compactMap { $0.firstMatch(of: pattern).map { "\($0.1) \($0.2) \($0.3)" } }

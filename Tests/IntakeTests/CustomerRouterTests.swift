@@ -1,6 +1,9 @@
-// Tests how `CustomerRouter` merges and erases customer ids, and how it stores its state. A merge sends `leave` to the
-// old id's shard and `suspend` to the surviving id's shard. The old id's state then comes back on the relay topic, and
-// the router forwards that state in a `join`. A link is a merge that is inferred from an event's `also` ids.
+// Tests how `CustomerRouter` merges and erases customer ids, and how it stores its state.
+//
+// Each customer's state lives in one shard, which is the state of one partition, so a merge has to move state between
+// shards. The router sends `leave` to the old id's shard, and `suspend` to the shard of the surviving id. The first
+// shard replies with the old id's state on the relay topic, and the router forwards that state to the second shard in a
+// `join`.
 import Codec
 import Model
 import Testing
@@ -26,7 +29,8 @@ extension CustomerRouter {
         }
     }
 
-    /// Routes one event. Returns descriptions of the outputs, followed by the rejection's reason if there is one.
+    /// Routes one event. `also` lists further ids of the same customer, from which the router infers merges. It counts
+    /// such a merge as a link. Returns descriptions of the outputs, followed by the rejection's reason if there is one.
     @discardableResult
     fileprivate func send(
         _ kind: SourceMapping.Kind, _ id: String, also: [String] = [], into: String = "", at time: Int64 = 10,

@@ -16,8 +16,8 @@ import Worker
         money: { currency: EUR, rates: { USD: "1", JPY: "1", GBP: "1", CNY: "1" } }
         """
 
-    /// Returns each customer's expected spend and order count, for orders that still count. All exchange rates are 1
-    /// here.
+    /// Returns each customer's expected order count and spend, in the same form as `customers`. Amounts in different
+    /// currencies are simply added up, because all exchange rates are 1 here.
     private func expected(_ topic: TopicCase) -> [String] {
         topic.customers.compactMap { customer, value in
             let state = value as? [String: Any] ?? [:]
@@ -28,7 +28,7 @@ import Worker
     }
 
     /// Returns the reason for each rejected record, followed by a line such as `ann: 2 orders, 12345` for each
-    /// customer.
+    /// customer. The last number is the customer's total spend in cents.
     static func customers(_ topic: TopicCase) throws -> [String] {
         let configuration = try Configuration.load(
             text: Array(EngineTopicTests.text.utf8), file: "test", isForKafka: false)

@@ -126,8 +126,8 @@ import Testing
         }
     }
 
-    /// Shards must be able to decode every event written by the intake, which is the mapping stage. Decoding must
-    /// preserve the customer and the time.
+    /// The mapping stage passes its events on to the shards, which hold the customers' state. The shards must be able
+    /// to decode every such event, and must get the same customer and time from it.
     @Test(arguments: try TopicCase.names)
     func shardsCanDecodeEveryMappedEvent(name: String) throws {
         let topic = try TopicCase(name)

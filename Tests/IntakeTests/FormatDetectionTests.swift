@@ -1,5 +1,6 @@
-// Tests how `rfmd init` chooses an input's settings from sampled records, and what configuration it writes. The intake
-// is the stage that maps source records to events and repartitions them by customer id.
+// Tests how `rfmd init` detects an input's format from sampled records, and the draft configuration that it writes. The
+// draft may send the input through the intake, which is the stage that maps source records to events and repartitions
+// them by customer id.
 import Codec
 import Foundation
 import Settings
@@ -53,7 +54,8 @@ import Worker
             case .empty: "empty"
             }
         #expect(found == FormatDetectionTests.formats[name] ?? name)
-        // `rfmd import --send` writes to the intake's topic.
+        // Every draft sets `identity`, so its input goes through the intake. `rfmd import --send` can then write to the
+        // intake's topic, whatever the input's format is.
         #expect(configuration.inputSources.count == 1 && configuration.identity != nil)
         #expect(draft.text.contains("\n# erasure:") == (found == "shopify"))
     }

@@ -2,6 +2,7 @@
 import Testing
 
 @Suite struct LifeCycleTests {
+    /// Each case ends with the expected customers: their id, order count and total spend in cents.
     typealias Shop = OrdinaryRecordsTests.Shop
 
     static let shops = [

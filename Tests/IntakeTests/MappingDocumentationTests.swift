@@ -29,6 +29,8 @@ import Testing
         }
     }
 
+    /// Runs the records through an input whose settings include `recipe`. Returns the reason for each rejected record,
+    /// followed by each customer's id, order count and total spend in cents.
     private func customers(_ format: String, _ recipe: String, _ records: String...) throws -> [String] {
         try EngineTopicTests.customers(
             TopicCase(input: "format: \(format)\nintake: true\n\(recipe)", records.joined(separator: "\n")))

@@ -2,6 +2,8 @@
 import Testing
 
 @Suite struct NoSaleTests {
+    /// Runs the records through the mapping and the engine. Returns the reason for each rejected record, followed by
+    /// each customer's id, order count and total spend in cents.
     private func customers(_ input: String, _ records: String...) throws -> [String] {
         try EngineTopicTests.customers(TopicCase(input: "format: \(input)", records.joined(separator: "\n")))
     }

@@ -6,6 +6,8 @@ import Testing
         let testDescription: String
         let input: String
         let records: String
+        /// The expected result: the reason for each rejected record, followed by each customer's id, order count and
+        /// total spend in cents.
         let customers: [String]
 
         init(_ name: String, _ input: String, _ records: String, _ customers: String...) {

@@ -1,6 +1,7 @@
-// Tests how mappings and the built-in formats supply portrait data. Attributes describe a customer, dimensions describe
-// an order, and an action says what a click was for. A profile is an event that carries only a customer's attributes.
-// The intake is the stage that maps source records to events and repartitions them by customer id.
+// Tests how mappings and the built-in formats supply the data for customer portraits, which describe who a customer is
+// and what they buy. The configuration declares three kinds of such data: attributes of a customer, dimensions of an
+// order, and actions, which say what a click was for. Attributes arrive either with another event, or on their own in a
+// `profile` event.
 import Codec
 import Intake
 import Model
@@ -227,6 +228,8 @@ import Testing
 
     // MARK: Inputs that are read directly
 
+    /// An input is read directly if it bypasses the intake, the stage that maps source records to events and
+    /// repartitions them by customer id.
     @Test(arguments: ["native", "cloudevents", "debezium", "segment"])
     func withoutDeclarationsADirectMappingIsUnchanged(format: String) throws {
         let input = "format: \(format), fields: { category: /c, region: /r, action: /a }"

@@ -17,6 +17,7 @@ import Testing
         }
     }
 
+    /// The start of an Avro schema for clicks. Each test appends the type of the last field and the closing brackets.
     private static let click =
         #"{"type":"record","name":"Click","fields":[{"name":"who","type":"string"},{"name":"at","type":"#
 

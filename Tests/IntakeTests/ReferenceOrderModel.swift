@@ -1,4 +1,4 @@
-// A deliberately simple reference model that computes each customer's orders from native events.
+// A deliberately simple reference model that computes each customer's orders from events in rfmd's native format.
 import Foundation
 
 /// Tracks orders as the event contract defines them. Purchases and refunds accumulate, and an order update replaces the

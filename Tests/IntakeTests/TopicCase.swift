@@ -1,4 +1,5 @@
-// Loads the fixtures in Topics. Each folder holds records from a shop's topic and the expected result.
+// Loads the fixtures in the Topics folder, and provides helpers that run records through a mapping. Each fixture holds
+// records from a shop's topic and the expected result.
 import Foundation
 import Intake
 import Settings
@@ -17,7 +18,9 @@ struct TopicCase {
     }
 
     let records: [Record]
+    /// The expected result of each record.
     let lines: [[String: Any]]
+    /// The expected final state of each customer.
     let customers: [String: Any]
     let mapping: SourceMapping
     /// The responses that a schema registry would give.
@@ -152,7 +155,7 @@ extension RecordMapper {
                 headers: headers.compactMap { name, value in
                     name.map { (UnsafeRawBufferPointer($0), value.map { UnsafeRawBufferPointer($0) }) }
                 }))
-        // The intake writes `same_order` as a header. Here it is added to the JSON instead.
+        // The daemon's mapping stage writes `same_order` as a Kafka header. Here it is added to the JSON instead.
         let texts = events.map { event in
             let json = String(decoding: event.json, as: UTF8.self)
             return event.addsToOrder ? json.dropLast() + ",\"same_order\":\"add\"}" : json

@@ -26,7 +26,8 @@ import Worker
         rd_kafka_mock_partition_set_leader(cluster, "t", 0, fastLeader)
         rd_kafka_mock_partition_set_leader(cluster, "t", 1, slowLeader)
         rd_kafka_mock_coordinator_set(cluster, "transaction", "shop/a-0", coordinator)
-        // The commit is still waiting to send its offsets when it fails, so it never gets to flush.
+        // The slow broker also coordinates the group. The commit is therefore still waiting to send its offsets when it
+        // fails, and never gets as far as flushing its messages.
         rd_kafka_mock_coordinator_set(cluster, "group", "shop", slowLeader)
 
         let options = ClientOptions(

@@ -77,7 +77,8 @@ import Worker
         #expect(throws: TransportFailure.abort("cancelled")) { try produce() }
     }
 
-    /// Kafka allows a heartbeat interval of up to a third of `session.timeout.ms`.
+    /// The daemon derives a timeout from the heartbeat interval. It cannot assume the default, because Kafka allows an
+    /// interval of up to a third of `session.timeout.ms`.
     @Test func heartbeatIntervalFollowsTheConfiguration() {
         let options = { ClientOptions(bootstrap: "", group: "g", instance: "i", properties: $0) }
         #expect(options([]).heartbeatMilliseconds == 3_000)

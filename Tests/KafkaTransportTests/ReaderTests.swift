@@ -11,8 +11,8 @@ import Worker
         let count = Atomic(0)
     }
 
-    /// A worker's reader is idle once the shards are recovered. During an outage, librdkafka generates events every 30
-    /// s and queues them until the client is polled.
+    /// A worker uses its partition reader mainly to recover its state, and then leaves it idle. During an outage,
+    /// librdkafka still generates events every 30 s, and queues them until the client is polled.
     @Test func idleReaderDrainsClientEvents() throws {
         let host = try #require(rd_kafka_new(RD_KAFKA_PRODUCER, rd_kafka_conf_new(), nil, 0))
         let cluster = try #require(rd_kafka_mock_cluster_new(host, 1))

@@ -36,8 +36,8 @@ import Testing
         for condition in conditions.dropFirst() { buffer.append(condition) }
     }
 
-    /// The distance lists the conditions that separate a customer from the rungs, or segments, above and below their
-    /// own.
+    /// When a customer changes segment, the effect's `distance` lists the conditions that separate them from the
+    /// segments above and below.
     @Test func distanceSurvivesARoundTrip() throws {
         let buffer = ByteBuffer()
         EffectTests.write(.warningRaised, to: buffer)

@@ -7,6 +7,7 @@ import Worker
 struct ContractTransaction {
     var messages: [(partition: TopicPartition, record: ContractRecord)]
     var offsets: [(TopicPartition, Int64)] = []
+    /// The indexes of the messages whose offsets the commit must report.
     var tracked: [Int] = []
 
     func commit(to sink: any TransactionSink, as membership: any Membership) throws(TransportFailure) -> CommitOutcome {

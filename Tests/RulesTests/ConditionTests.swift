@@ -24,7 +24,7 @@ import Testing
     }
 
     /// The customer has two orders, of 100.01 and 50.00. The orders are four days apart, and the second was placed a
-    /// day ago.
+    /// day ago. Numbers are reported in millionths, money in cents and durations in milliseconds.
     @Test(
         arguments: [
             ("orders_total >= 5", .number, 2_000_000, 5_000_000), ("5 <= orders_total", .number, 2_000_000, 5_000_000),

@@ -17,8 +17,8 @@ import Testing
             weights: [max(0, number(-0.2...1.5)), max(0, number(-0.3...0.8)), number(-1...0.5), number(-0.5...0.5)])
     }
 
-    /// Returns a rule that compares a feature with a threshold. The feature can change daily, and customers often cross
-    /// the threshold.
+    /// Returns a rule that compares a prediction or a score with a threshold. Such values can change daily, and the
+    /// thresholds are chosen so that customers often cross them.
     private static func randomRule(_ random: inout RandomSource) -> String {
         let probability = "0.\(random.int(1...9))\(random.int(0...9))"
         let sides = random.pick([

@@ -1,5 +1,7 @@
-// Checks every feature against its descriptor, so that a new feature cannot end up without a timer. A feature is a
-// per-customer value that rules can read. A timer re-evaluates a rule when time alone could change its result.
+// Tests the features, which are the per-customer values that rules can read, such as `recency`. Some features change as
+// time passes, so a rule that reads them needs a timer to re-evaluate it. Each feature has a descriptor that says how
+// it changes. These tests compare that descriptor with the feature's values, so that a new feature cannot end up
+// without a timer.
 import Model
 import SlowRules
 import TestSupport

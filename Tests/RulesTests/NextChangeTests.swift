@@ -1,6 +1,7 @@
-// Compares rules with the reference implementation, and tests the guarantee that timers rely on. Each evaluation
-// predicts when time alone will change its result. The result does not change before the predicted time, and it changes
-// exactly at that millisecond.
+// Compares rule evaluation with the reference implementation in Tests/SlowRules, and tests the guarantee that the
+// engine's timers rely on. Each evaluation predicts the next time at which the rule's result may change without a new
+// event. The result must never change before that time. If the rule is a single comparison whose value moves towards
+// the threshold, the result changes at exactly that millisecond.
 import Model
 import SlowRules
 import TestSupport
@@ -121,8 +122,8 @@ import Testing
         return samples.filter { $0 >= from && $0 < to }
     }
 
-    /// A single comparison on a time-varying feature changes its result at the predicted time, and not a millisecond
-    /// earlier.
+    /// A single comparison on a value that changes with time flips its result at the predicted time, and not a
+    /// millisecond earlier.
     @Test(arguments: [
         "recency < 30", "recency <= 30", "recency > 30", "30 <= recency", "recency == 30", "recency != 30",
         "recency / 7 > 4.2",
@@ -160,13 +161,14 @@ import Testing
         }
     }
 
-    /// While a decaying feature is above its threshold, a click can only postpone the crossing. A customer who keeps
-    /// clicking is therefore not re-evaluated on every click.
+    /// Activity decays between clicks. While it is above a rule's threshold, a click can only postpone the moment at
+    /// which it falls below. A click likewise postpones the moment at which `idle` reaches a threshold. A customer who
+    /// keeps clicking is therefore not re-evaluated on every click.
     @Test(arguments: [
         ("activity_trend < 0.5", true), ("activity_trend >= 0.5", true), ("activity(7d) > 0.25", true),
         ("idle < 30d", true), ("idle >= 90d", true),
-        // A click may lift a feature from below the threshold to above it. Nothing is assumed about computed
-        // expressions.
+        // Clicks matter if they can move the value across the threshold. They also matter if the comparison contains
+        // arithmetic, because rfmd then assumes nothing about their effect.
         ("activity_trend < 3.9", false), ("activity(28d) >= 2", false), ("activity(7d) * 2 > 0.5", false),
         ("idle >= 1d", false), ("idle == 40d", false), ("-idle < -90d", false), ("activity(7d) > 0 - 1", false),
     ])

@@ -1,5 +1,6 @@
-// Tests which portrait rules compile, and the error messages for invalid ones. A customer's portrait consists of their
-// attributes, order dimensions and click actions.
+// Tests the parts of the rule language that read a customer's portrait: which rules compile, and the error messages for
+// invalid ones. The portrait consists of the customer's attributes, the dimensions of their orders, such as the
+// category, and the actions that their clicks were for.
 import Model
 import Testing
 

@@ -1,6 +1,5 @@
-// Tests the churn model, and the parts of the rule language that read a fit, a score or the date. A fit holds the churn
-// model and the statistics that rfmd has learned from a shop's customers. A rung is a customer segment. A margin is a
-// factor that loosens a rung's thresholds for customers who are already on that rung.
+// Tests the churn model, and the parts of the rule language that read predictions, statistics, scores or the date.
+// Predictions and statistics come from the fit, which is what rfmd has learned from a shop's customers.
 import Model
 import Rules
 import SlowRules
@@ -124,7 +123,9 @@ import Testing
         expectProblem("1 §/ churn_risk > 2", timer + "'churn_risk' changes with time and is used as a divisor")
     }
 
-    /// In the first rule of each pair, a margin of 1.25 moves the threshold just far enough. In the second it does not.
+    /// A margin is a factor that loosens the thresholds of a segment's rule for customers who are already in that
+    /// segment. In the first rule of each pair, a margin of 1.25 moves the threshold just far enough for the rule to
+    /// hold. In the second rule it does not.
     @Test(arguments: [
         ("recency <= 24", "recency < 24"), ("24 >= recency", "24 > recency"),
         ("spend_total >= 250", "spend_total > 250"), ("250 <= spend_total", "250 < spend_total"),
@@ -149,6 +150,7 @@ import Testing
         #expect(try !holds("today >= 11-16 || today < 2026-11-15", margin: 2_000))
     }
 
+    /// A ladder is a customer segmentation, and its rungs are the segments. The ranking lists them from best to worst.
     @Test func rungsUseDeclaredRanksOrElseRankLostOnesLast() {
         var ladder = Presets.fourTierLadders[0]
         #expect(ladder.ranking.map { ladder.rungs[$0].name } == ["high_value", "potential", "ordinary", "lost"])

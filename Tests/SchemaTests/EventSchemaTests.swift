@@ -86,6 +86,8 @@ import Testing
         #expect(causes == ["event", "deadline"])
     }
 
+    /// A configuration with three playbooks. A playbook is a campaign that emits an action for each customer who
+    /// triggers it, and trial events from which the campaign's success is measured.
     private static let playbooks = """
         attributes: { marketing: consent }
         dimensions: [category]
@@ -141,8 +143,8 @@ import Testing
         playbooks: [{ name: thanks, trigger: { tag: recent } }, { name: later, trigger: { tag: recent }, wait: 5d }]
         """
 
-    /// At the time `c6` is merged and `c8` is erased, each has an open `thanks` action and is still waiting for
-    /// `later`.
+    /// When `c6` is merged and `c8` is erased, each of them has an open action from the `thanks` playbook, and is still
+    /// waiting for the action from `later`.
     private static let identityInput = """
         {"type":"purchase","event_id":"e1","customer_id":"c6","occurred_at":"2026-01-01T10:00:00Z","amount":"80"}
         {"type":"purchase","event_id":"e2","customer_id":"c8","occurred_at":"2026-01-01T11:00:00Z","amount":"20"}

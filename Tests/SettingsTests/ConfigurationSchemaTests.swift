@@ -41,7 +41,7 @@ import Testing
         add(node["additionalProperties"], ".*") { ["/a": $0] }
         for (key, property) in node["properties"] as? Object ?? [:] {
             var siblings = example(node)
-            // This key is valid only for inputs that are read directly.
+            // `same_order` is valid only for an input that does not set `intake`.
             if key == "same_order" { siblings["intake"] = nil }
             add(property, ".\(key)") { [siblings] value in siblings.merging([key: value]) { $1 } }
         }

@@ -131,8 +131,9 @@ private let minimalConfiguration = "kafka: { bootstrap: \"localhost:9092\" }\nin
         }
     }
 
-    /// Many users list their rungs, or customer segments, from lowest to highest. The first rung then matches all the
-    /// customers who belong on the higher ones.
+    /// A ladder is a list of customer segments, called rungs, and a customer is on the first rung that matches. Many
+    /// users list the rungs from lowest to highest. The lowest rung then takes all the customers who belong on the
+    /// higher ones.
     @Test func warnsOfUnreachableRungs() throws {
         let ladder = """
             ladders:
@@ -149,7 +150,8 @@ private let minimalConfiguration = "kafka: { bootstrap: \"localhost:9092\" }\nin
         #expect(reported == ["7 ladders.club.silver"])
     }
 
-    /// A configured list replaces the format's default list for that kind only.
+    /// `kind` lists the event names that mean a purchase, a refund or a click. A configured list replaces the format's
+    /// default list for that kind only.
     @Test func overridingOneKindKeepsTheOthers() throws {
         let text =
             "kafka: { bootstrap: b }\ninputs: [{ topic: t, format: segment, kind: { click: [Checkout Started], refund: [] } }]\n"
@@ -271,7 +273,8 @@ private let minimalConfiguration = "kafka: { bootstrap: \"localhost:9092\" }\nin
         #expect(try password("{ filo: /x }").contains("did you mean 'file'?"))
         unsetenv("CREDENTIALS_DIRECTORY")
         #expect(try password("{ credential: kafka }").contains("LoadCredential=kafka:"))
-        // Only the service can read the credential, so validation reports a warning instead of an error.
+        // Only the systemd service can read the credential, so validation outside the service reports a warning instead
+        // of an error.
         let text = """
             kafka: { bootstrap: b, properties: { security.protocol: sasl_ssl, sasl.mechanism: PLAIN, sasl.username: u,
               sasl.password: { credential: kafka } } }

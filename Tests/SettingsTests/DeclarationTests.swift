@@ -1,6 +1,6 @@
-// Tests how a configuration's declarations are read and merged with a preset's, and how invalid ones are reported. A
-// configuration can declare attributes, dimensions, actions and tags. Attributes describe a customer, dimensions
-// describe an order, an action says what a click was for, and a tag is a named rule.
+// Tests how a configuration declares customer attributes, order dimensions, click actions and tags, and how invalid
+// declarations are reported. Also tests how the declarations are merged with those of a preset, which is a built-in set
+// of rules.
 import Codec
 import Foundation
 import Model

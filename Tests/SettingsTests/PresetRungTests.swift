@@ -117,7 +117,8 @@ import Testing
         expectRungsMatchIDs(try rungs("preset: subscription", isFitted: true, events), count: 37)
     }
 
-    /// The first customer is right at a `four-tier` threshold, and the second one orders only once a quarter.
+    /// No model has been fitted to this shop yet. The customer `often` hovers around the default rules' threshold of
+    /// five orders in 90 days, and `quarterly` orders only about every 90 days.
     @Test func adaptiveKeepsRegularBuyersInTheirTiersWithoutAFit() throws {
         let events =
             orders("often", daysAgo: (0..<10).map { 4 + 19 * $0 }, cents: 12_000)

@@ -61,8 +61,8 @@ struct PresetShop {
         try settle(at: (today + 1) * length - 1)
     }
 
-    /// Fits the churn model and statistics to this shop's customers. The fit targets the ruleset `other`, which
-    /// defaults to the shop's own rules.
+    /// Fits the churn model and statistics to this shop's customers. The statistics are those that the ruleset `other`
+    /// needs, which defaults to the shop's own rules.
     func fit(for other: Ruleset? = nil) -> Fit { Fit([engine], rules: other ?? rules, currency: "USD") }
 
     /// Each customer's rung on the first ladder, that is, their segment in the first segmentation.

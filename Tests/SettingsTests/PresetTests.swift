@@ -1,6 +1,6 @@
-// Tests the preset files, how they combine, and the settings for ranks, downgrades, scores and fits. A preset is a
-// built-in set of warnings and ladders. A ladder is an ordered list of customer segments, called rungs. A fit holds the
-// churn model and the statistics that rfmd has learned from a shop's customers.
+// Tests the presets, which are the built-in sets of rules, and how they combine. A preset defines churn warnings and
+// ladders, which are ordered lists of customer segments called rungs. Also tests the settings for ranks, downgrades,
+// scores and model fitting.
 import Codec
 import Foundation
 import Model
@@ -25,8 +25,8 @@ import Testing
         #expect(version.ladders == Presets.fourTierLadders && version.warnings == Presets.fourTierWarnings)
     }
 
-    /// Journals written by release 0.2.0 identify the default rules by this digest. Undoing the later corrections to
-    /// those rules must give the same digest.
+    /// The batches that release 0.2.0 committed identify the default rules by this digest. Undoing the later
+    /// corrections to those rules must give the same digest.
     @Test(arguments: ["", "preset: four-tier", "preset: [four-tier]"])
     func defaultPresetWithoutLaterCorrectionsMatchesEarlierReleases(text: String) throws {
         var version = try load(text).version
@@ -95,6 +95,7 @@ import Testing
         #expect(ladder.ranking == [1, 0] && ladder.isLost(0) && !ladder.isLost(1))
     }
 
+    /// Scores without configured cut points need a fit, which is what rfmd has learned from a shop's customers.
     @Test func anEmptySectionTurnsScoresOn() throws {
         let (without, with) = (try load("").rules, try load("scores: {}").rules)
         #expect(without.scorer == nil && !without.needsFit)

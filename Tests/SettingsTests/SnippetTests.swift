@@ -121,8 +121,8 @@ import Testing
     }
 
     @Test(arguments: [
-        // Each case gives a rule and the line and column of its error. The error is always a `<` between incompatible
-        // types.
+        // Each case gives a rule, followed by the zero-based line and the one-based column of its error. The error is
+        // always a `<` between incompatible types.
         (">\n      recency < 30 &&\n      recency < 30d\n", 6, 15),
         ("|\n      recency < 30\n      && recency < 30d\n", 6, 18),
         (">2-\n\n\n      recency   <   30d\n", 7, 17), ("recency < 30 &&\n      recency < 30d\n", 5, 15),

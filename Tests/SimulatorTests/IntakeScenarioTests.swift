@@ -52,7 +52,8 @@ import Worker
         #expect(endings.count == 2 && endings.contains(where: Self.isRefused), "\(endings)")
     }
 
-    /// The second start omits `--rebuild`, as the manual instructs, and no new records have arrived by then.
+    /// The first start accepts the loss with `--rebuild`. The second start omits that option, as the manual instructs,
+    /// and no new records have arrived by then.
     @Test func acceptedLossStaysAcceptedAfterARestart() {
         let endings = Self.endings(of: [(true, Self.loseRecords), (false, { _ in })])
         #expect(endings.count == 4 && !endings.contains(where: Self.isRefused), "\(endings)")

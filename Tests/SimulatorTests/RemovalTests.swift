@@ -1,7 +1,9 @@
-// Scripted tests of customer merges and erasures, for situations that no random seed can reach. The tests use the
-// simulator's rules. In a merge, the old id leaves its shard, and its state joins the surviving id. The survivor is
-// suspended during the merge, so the engine makes no decisions about them. A sweep re-evaluates every customer after
-// the rules have changed.
+// Scripted tests of customer merges and erasures, for situations that the simulator's random seeds cannot reach. The
+// tests use the simulator's rules.
+//
+// A merge moves a customer's state between shards, each of which holds the customers of one partition. The old id
+// leaves its shard, and its state then joins the id that survives the merge. In between, the surviving id is suspended,
+// which means that the engine makes no decisions about it.
 import Codec
 import Engine
 import Model
@@ -73,7 +75,8 @@ import Worker
             return join
         }
 
-        /// Returns a (customer, name) pair for each new effect of the given kind.
+        /// Returns a (customer, name) pair for each new effect of the given kind. An effect is a decision of the
+        /// engine, and its name is that of the segmentation or tag concerned.
         func takeEffects(_ kind: EffectKind) -> [[String]] {
             var found: [[String]] = []
             engine.takeEffects { effect in
@@ -84,6 +87,7 @@ import Worker
         }
     }
 
+    /// After a change of rules, the engine re-evaluates every customer in a sweep, which takes several steps.
     @Test func removalsDuringASweepAndASnapshot() throws {
         let (shard, count) = (try TestShard(rules: 0), Limits.deadlinesPerSlice + 50)
         let oldRules = shard.engine.rules
@@ -92,8 +96,8 @@ import Worker
         try #require(!shard.engine.isSettled)
         let (digest, header, customers) = (shard.engine.stateDigest(), ByteBuffer(), ByteBuffer())
         shard.engine.beginSnapshot(into: header)
-        // The sweep has passed the first two customers, but not the third. Nor has it reached the customers who move
-        // into the vacated table slots.
+        // Remove three customers. The sweep has already visited the first two, but not the third. Nor has it visited
+        // the customers who move into the table slots that become free.
         shard.send(ControlRecord(.erase), for: "c0")
         _ = shard.leave("c1", into: "elsewhere")
         shard.send(ControlRecord(.erase), for: "c\(count - 10)")
@@ -101,7 +105,8 @@ import Worker
         shard.engine.finishSlice(advancingTo: nil)
         while shard.engine.continueSnapshot(into: customers, limit: .max) {}
 
-        // Only the new rules have this ladder.
+        // Only the new rules have the segmentation `value`, so each customer whom they are applied to changes segment
+        // in it.
         let decided = Set(shard.takeEffects(.rungChanged).filter { $0[1] == "value" })
         #expect(decided.count == count + 1 && shard.engine.isSettled && shard.engine.customerCount == count - 2)
         let restored = try TestShard(rules: 1).engine
@@ -130,7 +135,7 @@ import Worker
         receiver.buy("survivor")
         receiver.send(ControlRecord(.suspend), for: "survivor")
         receiver.send(sender.leave("old", into: "survivor"), for: "survivor")
-        // The second tag needs the late-night orders from both ids.
+        // `likes_tea` also matches two orders after 23:00, so it needs the orders of both ids.
         #expect(receiver.takeEffects(.tagEntered) == [["survivor", "adult"], ["survivor", "likes_tea"]])
         #expect(receiver.engine.clock == Self.start)
     }

@@ -112,8 +112,8 @@ import Testing
         #expect(isDetected, "\(mutation.rawValue) caused no '\(violation)' in \(mutation.seedBudget) seeds")
     }
 
-    /// The simulator has two checks that a shard uses the right fit, that is, the right churn model and statistics.
-    /// Each check must detect a bug on its own.
+    /// The simulator has two checks that the daemon uses the right fitted churn model. Each check must detect a bug on
+    /// its own.
     @Test(arguments: [
         (Mutation.newestFitOverlooked, "is older than the one before it"), (.fitsNotWatched, "finished with model"),
     ])
@@ -124,8 +124,8 @@ import Testing
             })
     }
 
-    /// A follower replays the journal to keep a copy of the state. It therefore reports a mismatch while the daemon is
-    /// running, even if no recovery takes place.
+    /// A follower keeps a copy of the daemon's state by replaying every committed batch. It therefore reports a
+    /// mismatch while the daemon is running, even if no recovery takes place.
     @Test func followerDetectsAReplayMismatch() {
         #expect(
             (1...10).contains { seed in

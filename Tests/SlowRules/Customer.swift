@@ -1,4 +1,5 @@
-// A customer stored as plain lists, whose features are computed in the slow, obvious way.
+// A customer for the reference implementation of rules. Their orders and clicks are kept in plain lists. The values
+// that rules read, called features, are computed from those lists in the slow, obvious way.
 import Foundation
 import Model
 import Rules
@@ -17,7 +18,7 @@ package struct Customer {
 
     package var zone: ZoneTable
     package var orders: [Order] = []
-    /// The effective times of the customer's clicks.
+    /// The times of the customer's clicks, in ms.
     package var clicks: [Int64] = []
     package var lastEvent: Int64 = 0
     /// The name of the customer's tier.

@@ -96,8 +96,8 @@ extension Rule {
 
 // MARK: Evaluation
 
-/// The result of a condition. It is `borderline` if a decaying feature is so near its threshold that one millisecond
-/// could change the result.
+/// The result of a condition. It is `borderline` if a value that decays over time, such as `activity`, is so near its
+/// threshold that one millisecond could change the result.
 package enum ConditionResult: Equatable {
     case yes, no, borderline
 
@@ -157,8 +157,8 @@ extension Rule {
 
     private static func compare(_ symbol: String, _ a: Double?, _ b: Double?) -> ConditionResult {
         guard let a, let b else { return .no }
-        // A decaying value shrinks by about one part in 1e9 per millisecond, and is practically zero after a few
-        // centuries.
+        // The relative tolerance covers the decay in a millisecond or two, which is about one part in 1e9 each. The
+        // absolute tolerance covers values that have decayed to practically zero.
         if abs(a - b) <= max(3e-9 * max(abs(a), abs(b)), 1e-100) { return .borderline }
         return holds(symbol, a < b ? -1 : 1) ? .yes : .no
     }

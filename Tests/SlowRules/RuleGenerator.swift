@@ -1,4 +1,5 @@
-// Generates random customers, and random rules that cover every feature and operator.
+// Generates random customers, and random rules that use every operator and every value computed from a customer's
+// orders and clicks. The rules read no predictions, scores, attributes or dates.
 import Model
 import TestSupport
 

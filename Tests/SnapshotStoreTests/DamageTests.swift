@@ -24,8 +24,8 @@ import Worker
         bytes = try folder.read(name)
     }
 
-    /// Expects that loading the file fails with `.damaged`. `list` also reports the file as damaged, unless the
-    /// corruption is inside a chunk. `list` does not read chunks.
+    /// Expects that loading the file fails with `.damaged`, and that `list` still reports the file. `list` does not
+    /// read chunks, so it reports the file as usable if the corruption is inside a chunk.
     private func expectDamaged(_ changed: [UInt8], _ scenario: String) throws {
         try folder.write(name, changed)
         let failure = #expect(throws: SnapshotFailure.self, "\(scenario)") { _ = try storage.chunks(of: original) }

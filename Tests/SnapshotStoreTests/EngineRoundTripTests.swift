@@ -1,7 +1,5 @@
 // Tests snapshots that are written incrementally while the engine keeps applying events. The restored engine must have
-// the original's state as of the start of the snapshot, and must make the same decisions from then on. A slice is the
-// part of a batch that the engine applies in one step. An effect is an engine decision that is later written as an
-// output event.
+// the original's state as of the start of the snapshot, and must make the same decisions from then on.
 import Engine
 import Model
 import Rules
@@ -36,7 +34,8 @@ import Worker
         } catch { preconditionFailure("the preset does not compile: \(error)") }
     }
 
-    /// Applies `slice` and returns its effects.
+    /// Applies a slice, which is a group of events that the engine processes in one step. Returns the engine's encoded
+    /// decisions, which are called effects.
     private func apply(_ slice: EventScript.Slice, to engine: Engine) -> [UInt8] {
         for event in slice.events { event.apply(to: engine) }
         engine.finishSlice(advancingTo: slice.advancingTo)

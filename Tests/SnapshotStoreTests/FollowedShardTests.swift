@@ -132,7 +132,8 @@ import Testing
     }
 
     /// Either the daemon or the follower has been upgraded, but not both, so their `Engine.revision` values differ. The
-    /// follower keeps retrying, so it must fail without loading a snapshot.
+    /// follower retries until the other process is upgraded too, so each attempt must fail without the cost of loading
+    /// a snapshot.
     @Test func batchesOfAnotherEngineRevisionFailWithoutLoading() throws {
         _ = try follow(daemonEngineRevision: Engine.revision - 1, snapshotsToKeep: 1) { shard, storage in
             do throws(FollowedShard.FollowError) {

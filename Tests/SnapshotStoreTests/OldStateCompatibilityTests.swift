@@ -1,5 +1,6 @@
 // Tests that state written by earlier versions of rfmd can be recovered and updated. The fixtures in Left/ are exact
-// copies of that state.
+// copies of that state, and are named after the revision of the engine that wrote them. Most consist of snapshots and
+// the records of all topics, including the journal, which records each committed batch.
 import Codec
 import Foundation
 import Model
@@ -26,7 +27,8 @@ import Testing
         }
     }
 
-    /// A journal started by an earlier release stays in format 2, and its ids keep their hashes.
+    /// A journal that an earlier release started stays in format 2. Its state keeps the hash key of that format, so
+    /// that the stored hashes of order and event ids remain valid.
     @Test func oldJournalRecordsKeepTheirBytesAndTheirHashKey() throws {
         let fixture = try StateFixture("engine-7")
         var chain = Digest.zero
@@ -43,10 +45,12 @@ import Testing
         #expect(chain != .zero && shard.engine.hashKey == shard.genesis.id.low && shard.engine.predatesPurchaseDays)
     }
 
-    /// Each customer has one retained order. Their older orders are rolled up, so only the count, the sum and the date
-    /// range remain. Of the rolled-up orders, `ann` placed 3 on separate days and `ben` placed 5 on two consecutive
-    /// days. `cleo` placed 3 on two days that are months apart, but the totals do not reveal that there were only two
-    /// days.
+    /// The old snapshot does not say on how many different days each customer ordered, so that number is estimated.
+    ///
+    /// Each customer has one recent order that is stored in full. Their older orders are rolled up, so only the count,
+    /// the sum and the date range remain. Of the rolled-up orders, `ann` placed 3 on separate days and `ben` placed 5
+    /// on two consecutive days. `cleo` placed 3 on two days that are months apart, but the totals do not reveal that
+    /// there were only two days.
     @Test func purchaseDaysAreEstimatedFromAReleasedSnapshot() throws {
         let path = Repository.root.appending(path: "Tests/SnapshotStoreTests/Left/engine-8-replay/state.snapshot")
             .path()
@@ -137,8 +141,9 @@ import Testing
             #expect(disposition == .accepted, "\(text)")
             return try OldStateCompatibilityTests.customer(customer, of: shard.engine)
         }
-        // The first order has 70 EUR left and the second is for 10 EUR, at a rate of 1.10 USD. Engine 6 stored only the
-        // converted amounts.
+        // The first order has 70 EUR left, converted at 1.08 USD, and the second is for 10 EUR, converted at 1.10. With
+        // the state of engine 7, the update converts the first order again at 1.10. Engine 6 stored only the converted
+        // amounts, so its order keeps its value.
         let expected = number == 6 ? "2 8660 potential" : "2 8800 potential"
         #expect(try order("ben", "b1", "\"amount\":\"100.00\",\"currency\":\"EUR\"") == expected)
         #expect(

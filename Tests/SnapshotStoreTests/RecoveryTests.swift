@@ -1,6 +1,8 @@
-// Tests recovery with unusable snapshots. Each one must be reported, and none may be skipped silently. Recovery loads a
-// snapshot and replays the later batches from the journal, which is the topic that records each committed batch. The
-// journal's first record is called the genesis.
+// Tests recovery in difficult cases: unusable snapshots, state from another build of rfmd, deleted input records, and
+// another group's journal. No problem may be skipped silently.
+//
+// Recovery loads a snapshot and replays the later batches from the journal, which is the topic that records each
+// committed batch. The journal's first record is called the genesis.
 import Codec
 import Engine
 import Foundation
@@ -40,7 +42,8 @@ import Testing
         #expect(observer.events == [.snapshotUnusable(shard: 0, reason: "batch 1: the snapshot contains no state")])
     }
 
-    /// A read error may be transient, so it does not count as a loss that `--rebuild` may accept.
+    /// `--rebuild` lets the operator accept that state is lost. A read error may be transient, so the error message
+    /// must not suggest that option.
     @Test func unreadableSnapshotIsNotALoss() throws {
         let folder = try TestFolder()
         let storage = try FileSnapshotStorage(folder: folder.path, instance: "one")
@@ -105,8 +108,9 @@ import Testing
         #expect(try recovery.recover().shard.engine.isSettled == isSettled)
     }
 
-    /// After a downgrade without a snapshot, this build refuses to replay the newer build's batches. The newer build
-    /// can still replay them, unless this build has committed since. In either case, `--rebuild` overrides the refusal.
+    /// After a downgrade without a snapshot, this build refuses to replay the newer build's batches. The message
+    /// advises starting the newer build again, unless this build has committed a batch since. In either case,
+    /// `--rebuild` overrides the refusal.
     @Test(arguments: [false, true]) func batchesOfANewerEngineAreRefused(thisEngineHasCommitted: Bool) throws {
         let folder = try TestFolder()
         let storage = try FileSnapshotStorage(folder: folder.path, instance: "one")
@@ -144,8 +148,8 @@ import Testing
         #expect(try recovery.recover().point == .newGenesis)
     }
 
-    /// Adds enough customers that their timers cannot all fire in one slice, then advances the clock past every
-    /// customer's first timer.
+    /// Adds so many customers that the engine cannot fire all their timers in one step, then advances the clock past
+    /// every customer's first timer.
     static func createTimerBacklog(_ engine: Engine) {
         let day: Int64 = 86_400_000
         for number in 0..<Limits.deadlinesPerSlice + 100 {

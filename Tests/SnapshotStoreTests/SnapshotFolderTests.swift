@@ -79,7 +79,8 @@ import Worker
     }
 
     @Test func snapshotsFromBeforeARebuildDoNotDisplaceNewOnes() throws {
-        // Batches 100 and 200 are from before the rebuild. Batches 50 and 150 are from after it.
+        // A rebuild discards the state and starts counting batches from the beginning again. Batches 100 and 200 are
+        // from before the rebuild, and batches 50 and 150 are from after it.
         for batch: UInt64 in [100, 200] { try storage.publish(identity(batch: batch, chain: 1), [[1]]) }
         for batch: UInt64 in [50, 150] { try storage.publish(identity(batch: batch, chain: 2), [[1]]) }
         let isCurrent = { (identity: SnapshotIdentity) in identity.chain.low == 2 }

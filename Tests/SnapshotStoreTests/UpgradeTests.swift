@@ -1,5 +1,7 @@
-// Tests how this build takes over a consumer group from a crashed build with an older engine revision. The tests cover
-// the upgrade check that runs before start-up, and the replay of the older build's batches that follows.
+// Tests how this build takes over a consumer group after an older build has crashed. The older build's last batches are
+// not in any snapshot, so this build must replay them from the journal, the topic that records each committed batch. If
+// the two builds have different engine revisions, the replay may give different results. The tests cover the upgrade
+// check that runs before start-up, and the replay that follows.
 import Codec
 import Engine
 import Glibc
@@ -107,7 +109,8 @@ import Testing
         }
     }
 
-    /// Release 0.2.0 has the same engine, but cannot start again once this release has committed.
+    /// Release 0.2.0 has the same engine revision, and is recognised by `readsSignsOfLife` being false. The check must
+    /// run anyway, because 0.2.0 cannot start again once this build has committed a batch.
     @Test func anUpgradeWithTheSameEngineIsCheckedToo() throws {
         var (old, changed) = (RecoveryTests.version(["t"]), RecoveryTests.version(["t"]))
         old.readsSignsOfLife = false

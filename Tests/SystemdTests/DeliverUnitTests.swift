@@ -18,6 +18,7 @@ import Testing
         withExtendedLifetime(folder) {}
     }
 
+    /// The cockpit is the process that serves rfmd's web page. The sender queries it through a Unix socket.
     @Test func senderMayOpenTheCockpitsSocket() throws {
         let sender = try Repository.text("systemd/rfmd-deliver.service")
         let cockpit = try Repository.text("systemd/rfmd-cockpit.service")

@@ -21,6 +21,7 @@ import Testing
         }
     }
 
+    /// Earlier releases derived each id from the message's text. Those ids must survive any change of wording.
     @Test func aRewordedMessageKeepsItsReleasedID() {
         let released: [(code: LogCode, text: String, id: String)] = [
             (.starting, "rfmd starts", "06ad0c86e23f1d11948c12126913fc7d"),

@@ -7,7 +7,8 @@ package final class MockSchemaRegistry {
     private let child: BackgroundProcess
     private let port: String
 
-    /// Starts the registry. `responses` maps each request path to its response body.
+    /// Starts the registry. `responses` maps each request path to its response body, and `options` are passed to
+    /// registry.py.
     package init(_ responses: [String: String], _ options: [String] = []) throws {
         let folder = try TemporaryFolder()
         for (path, text) in responses { try MockSchemaRegistry.write(text, at: path, in: folder) }

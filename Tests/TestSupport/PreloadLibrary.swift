@@ -1,4 +1,4 @@
-// Builds a C library that a test loads into rfmd with `LD_PRELOAD`.
+// Builds a C library that a test loads into rfmd with `LD_PRELOAD`, or into librdkafka as a plugin.
 import Foundation
 import Synchronization
 

@@ -134,7 +134,8 @@ import Testing
         }
     }
 
-    /// Checks that the last column of each row names the tests that inject the fault, and that those tests exist.
+    /// Checks that the last column of each row in docs/development/faults.md names the tests that inject that fault,
+    /// and that those tests exist.
     @Test func everyFaultNamesExistingTests() throws {
         let tests = try testNames()
         var rows = 0

@@ -21,9 +21,9 @@ import Testing
 
     /// Each C object has one owner, in the target that wraps its library.
     @Test func opaquePointersStayWithTheirOwners() throws {
-        // These files hold librdkafka and simdjson handles, the demo's mock broker, a benchmark's plain Kafka clients,
-        // a simulated thread's stack, and the raw record that is passed to the decoder. In the simulation, the raw
-        // record's pointer is just the record's number.
+        // These files hold the handles of C libraries: Kafka clients, the demo's mock broker, the JSON parser, zip
+        // archives, the HTTP server, the database and the snapshot compressor. They also hold a simulated thread's
+        // stack, and the pointer in a raw record. In the simulation, that pointer is just the record's number.
         let allowed = [
             "Sources/Runtime/KafkaTransport/", "Sources/Runtime/Worker/Ports/Ports.swift",
             "Sources/Core/Codec/Records/RecordDecoder.swift",

@@ -1,4 +1,4 @@
-// Checks that the field paths in docs/inputs.md and the preset in docs/rules.md match the code.
+// Checks that the field paths in docs/inputs.md and the default rules in docs/rules.md match the code.
 import Codec
 import Foundation
 import Rules

@@ -31,7 +31,8 @@ import Testing
         #expect(state.split(separator: "\n").count == 2, "eve must be absent, because none of her events is accepted")
     }
 
-    /// TutorialTests runs the tutorial's commands, so matching them keeps the README's commands working too.
+    /// The README's commands must be the same as the tutorial's. TutorialTests runs the tutorial's commands, so it then
+    /// covers the README's too.
     @Test(arguments: ["README.md", "README.zh-CN.md"])
     func readmeCommandsMatchTheTutorial(_ readme: String) throws {
         let commands = try Repository.text(readme).matches(of: #/(?m)^\.build/debug/(rfmd [^#\n]*[^#\s])/#)

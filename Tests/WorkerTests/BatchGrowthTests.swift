@@ -23,7 +23,7 @@ import Worker
         try run.wait(for: "the records") { run.committedOffset == workload.count }
         try run.stop()
         let journal = cluster.records(TopicPartition(topic: MemoryCluster.outputs.journal, partition: 0))
-        // The journal has one record per batch, plus an initial genesis record that must not be counted.
+        // The journal topic has one record per batch, plus an initial record that must not be counted.
         return journal.count - 1
     }
 

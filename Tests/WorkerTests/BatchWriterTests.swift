@@ -20,8 +20,8 @@ private final class NoMembership: Membership {}
             headers: [RecordHeader(name: "own", value: [1])], rejection: Rejection(.notJSON))
     }
 
-    /// Returns a batch whose messages 0 and 1 are journal records. The others are dead letters of 1,000, 900, 400 and 0
-    /// bytes.
+    /// Returns a batch whose messages 0 and 1 go to the journal, the topic that records each committed batch. The other
+    /// messages are dead letters with values of 1,000, 900, 400 and 0 bytes.
     private static func batch() -> SealedBatch {
         func part(_ shard: Int32, _ deadLetters: [DeadLetter]) -> SealedBatch.Part {
             SealedBatch.Part(
@@ -102,7 +102,8 @@ private final class NoMembership: Membership {}
         #expect(!sink.recorded[3].headers.contains { $0.name == "trace" } && sink.recorded[3].value != nil)
     }
 
-    /// Another transaction would fence the producer that has replaced this one.
+    /// A cancelled producer may already have been replaced. A retry would start another transaction, which would fence
+    /// the new producer.
     @Test func cancelledBatchIsNotRetried() {
         let (sink, writer) = BatchWriterTests.writer([.refused(tooLarge: [2]), .committed(offsets: [1, 2])])
         #expect(throws: TransportFailure.self) { try writer.commit(BatchWriterTests.batch()) { true } }

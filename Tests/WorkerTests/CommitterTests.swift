@@ -1,5 +1,5 @@
-// Tests that the committer reports a commit's result immediately, but accepts the next batch only after waiting for the
-// transaction markers.
+// Tests the committer, which commits a worker's batches in the background. It must report a commit's result
+// immediately, but accept the next batch only after waiting for the transaction markers.
 import Codec
 import Synchronization
 import Testing

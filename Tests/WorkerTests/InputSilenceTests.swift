@@ -18,7 +18,7 @@ import Testing
         sample = EndOffsetSample(offset: 7, requestedAt: 1_015_300)
         #expect(event(15_400) == .inputsResponding)
         #expect(event(30_300) == nil)
-        // The reported duration is the age of the last response.
+        // The reported duration is the time since the last successful request was sent.
         #expect(event(30_301) == .inputsSilent([partition], milliseconds: 15_001))
     }
 }

@@ -31,7 +31,8 @@ import Testing
         #expect(index.takePendingRecords().isEmpty)
     }
 
-    /// An anonymous point-of-sale order is attributed to the customer who claims it later.
+    /// An anonymous point-of-sale order, whose owner is stored as `-`, is attributed to the first customer who claims
+    /// it.
     @Test func namedCustomerReplacesAnAnonymousOwner() {
         let index = OrderOwnerIndex()
         for customer in ["-", "-", "ann", "-", "bob"] { remember(index, customer, "1001", "north") }

@@ -1,4 +1,5 @@
-// Tests how recovery interprets the brokers' responses about topics.
+// Tests how a worker that is recovering its state handles a missing input topic, and what it reads from the output
+// topics.
 import Codec
 import Engine
 import Model
@@ -77,7 +78,7 @@ import Testing
         } catch { if case .lost = error { Issue.record("a configured input must not count as lost: \(error)") } }
     }
 
-    /// The result is the latest `decided_at` of all events, which is not necessarily in the last event.
+    /// Recovery needs the latest `decided_at` of all output events, which is not necessarily in the last event.
     @Test func latestDecisionTimeIsReadFromEvents() throws {
         let latest = try SentEvents.latest(
             in: [TopicPartition(topic: "events", partition: 0)], Reader(), progress: {})

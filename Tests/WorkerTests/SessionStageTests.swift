@@ -1,4 +1,5 @@
-// Tests that a worker session allows only the transitions shown in the diagram in SessionStage.swift.
+// Tests that a worker session allows only the transitions documented in SessionStage.swift, and tests its partition
+// assignment. A session lasts from the creation of a worker's Kafka clients until a failure or a stop request.
 import Testing
 
 @testable import Worker

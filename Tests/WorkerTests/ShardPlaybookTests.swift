@@ -1,5 +1,6 @@
-// Tests which topics a playbook's events go to, including when the playbook is removed, and how they are counted. A
-// playbook is a configured campaign that acts on a warning, a tier change or a tag.
+// Tests which topics a playbook's events go to, including when the playbook is removed from the rules, and how the
+// events are counted. A playbook is a configured campaign that acts on a warning, a tier change or a tag. It emits
+// actions for other systems to carry out, and trial events from which its success is measured.
 import Codec
 import Engine
 import Model
@@ -78,6 +79,7 @@ private final class NoMembership: Membership {}
         #expect(counted.sorted() == ["later/removed/", "now//action", "now//action", "now/removed/action"])
     }
 
+    /// Feedback events report what happened to a campaign's message. They name the campaign and its arm, or variant.
     @Test func feedbackIsCountedWithoutTheNamesOfCampaignsAndArms() throws {
         var sent = SentCounts()
         for name in ["spring", "autumn"] {

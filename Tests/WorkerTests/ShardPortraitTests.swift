@@ -1,5 +1,6 @@
-// Tests a shard's portrait counters, and which topic a removed tag's events go to. A portrait consists of a customer's
-// attributes and tags.
+// Tests how a shard handles customer attributes and tags, which together make up a customer's portrait. The shard must
+// count the attribute values that it drops, and must still write to the tags topic when the last tag is removed from
+// the rules.
 import Codec
 import Engine
 import Model
