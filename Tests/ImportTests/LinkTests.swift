@@ -39,7 +39,7 @@ import Testing
 
     private func time(day: Int) -> Int64 { CivilTime.parse("2025-03-0\(day)T10:00:00Z") ?? 0 }
 
-    @Test func anAddressBelongsToItsFirstAccount() throws {
+    @Test func anEmailAddressIsLinkedToTheFirstAccountThatUsesIt() throws {
         let linked = try importer()
         #expect(ids(linked) == ["71 ann@x.de", "71 ann@x.de", "72", "bo@x.de", "73 cy@x.de"])
         #expect(linked.report.contains("5 orders of 4 customers") && linked.report.contains("1 guest was linked"))

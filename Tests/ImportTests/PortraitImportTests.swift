@@ -170,7 +170,7 @@ import Testing
         #expect(try ids(Self.items, "Customer ID,Email,City\n17,ann@x.de,Bonn\n19,ann@x.de,Rom\n") == ["17", "19"])
     }
 
-    @Test func aProfileIsNoLaterThanItsFileOrTheLastOrder() throws {
+    @Test func aProfileIsDatedNoLaterThanItsFileOrTheLastOrder() throws {
         let customers = "Email,City\nann@x.de,Bonn\n"
         for (name, day) in [
             ("c.csv", "2025-09-15"), ("2025-11-01.csv", "2025-09-15"), ("2025-08-01.csv", "2025-08-01"),

@@ -158,7 +158,7 @@ struct TablePitfallTests {
         #expect(summaries(try Importer.read(files, choices).events) == ["ann 1.00", "bo 2.00", "ann 3.00", "cy 4.00"])
     }
 
-    @Test func dealUsesItsIdAndCloseDate() throws {
+    @Test func wonDealIsImportedWithItsIdAndCloseDate() throws {
         let text = """
             Opportunity ID,Opportunity Name,Account ID,Stage,Created Date,Close Date,Amount
             061,Tea,A1,Closed Won,8/1/2025,9/14/2025,10.00

@@ -15,7 +15,7 @@ struct UnreadableValueTests {
         ("GBP - British Pound", "GBP"), ("Euro (EUR)", "EUR"), ("CAD ($)", "CAD"), ("€ EUR", "EUR"), ("人民币CNY", "CNY"),
         ("AED - United Arab Emirates Dirham", "AED"),
     ])
-    func currencyColumnWithACodeAmongWords(cell: String, code: String) throws {
+    func currencyCodeIsFoundAmongOtherWords(cell: String, code: String) throws {
         let text = "Order,Date,Customer,Total,Currency\n1,2025-09-14,ann,5.00,\(cell)\n"
         #expect(amounts(try ImportResults.events(text, currency: "USD")) == ["5.00 \(code)"])
     }
@@ -24,7 +24,7 @@ struct UnreadableValueTests {
         "Waehrung", "Divisa", "Monnaie", "Para Birimi", "Pénznem", "Valuutta", "Munteenheid", "币别", "幣種", "貨幣", "Ccy",
         "Cur", "Curr.", "Whg",
     ])
-    func currencyColumnUnderAnotherName(name: String) throws {
+    func currencyColumnIsRecognisedUnderOtherNames(name: String) throws {
         let text = "Order,Date,Customer,Total,\(name)\n1,2025-09-14,ann,5.00,EUR - Euro\n"
         #expect(amounts(try ImportResults.events(text, currency: "USD")) == ["5.00 EUR"])
     }

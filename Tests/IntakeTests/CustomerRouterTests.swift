@@ -84,7 +84,7 @@ extension CustomerRouter {
         #expect(router.relay("b", open[utf8("b")]) == [])
     }
 
-    @Test func anErasureClosesMergesAndLastsUntilANewOrder() {
+    @Test func anErasureEndsOpenMergesAndDropsEventsUntilANewOrder() {
         let router = CustomerRouter(maxIDs: 9)
         router.send(.merge, "a", into: "b")
         let number = router.aliases.openMerges[utf8("a")]

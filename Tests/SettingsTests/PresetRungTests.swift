@@ -37,7 +37,7 @@ import Testing
         #expect(try rungs("preset: \(preset)", events) == ["buyer": buyer, "visitor": visitor])
     }
 
-    @Test func cn8HasAGroupForEachSideOfTheThreeMeans() throws {
+    @Test func cn8GroupsCustomersByBeingAboveOrBelowThreeMeans() throws {
         var events = [clicks("unrated", daysAgo: [1])]
         for (value, spend) in [("key", Int64(90_000)), ("general", 3_000)] {
             let groups: [(String, [Int64])] = [

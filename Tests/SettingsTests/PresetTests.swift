@@ -63,7 +63,7 @@ import Testing
         #expect(unknown.status == 64 && unknown.errorText.hasPrefix("rfmd presets: 'gold' is not one of activity, "))
     }
 
-    @Test func onlyTheTwoTierPresetsShareNames() throws {
+    @Test func noPresetExceptFourTierReusesALadderOrWarningName() throws {
         let versions = try PresetFiles.names.filter { $0 != "four-tier" }.map { try load("preset: \($0)").version }
         for names in [versions.flatMap(\.ladders).map(\.name), versions.flatMap(\.warnings).map(\.name)] {
             #expect(Set(names).count == names.count, "\(names)")

@@ -168,7 +168,7 @@ import Worker
     @Test(arguments: [
         "recency >= 10000000", "recency >= 200000000000", "idle >= 1000000000 * 30d", "since_order > 99999999999d",
     ])
-    func distantDeadlineSurvivesASnapshot(rule: String) throws {
+    func stateWithAVeryDistantThresholdSurvivesASnapshot(rule: String) throws {
         let rules: Ruleset
         do throws(RulesetProblem) {
             rules = try Ruleset(

@@ -51,7 +51,7 @@ import Testing
     /// the sum and the date range remain. Of the rolled-up orders, `ann` placed 3 on separate days and `ben` placed 5
     /// on two consecutive days. `cleo` placed 3 on two days that are months apart, but the totals do not reveal that
     /// there were only two days.
-    @Test func purchaseDaysAreEstimatedFromAReleasedSnapshot() throws {
+    @Test func purchaseDaysAreEstimatedFromAnOldSnapshot() throws {
         let path = Repository.root.appending(path: "Tests/SnapshotStoreTests/Left/engine-8-replay/state.snapshot")
             .path()
         var (encodedVersion, chunks): ([UInt8], [[UInt8]]) = ([], [])

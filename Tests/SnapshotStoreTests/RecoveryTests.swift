@@ -114,11 +114,11 @@ import Testing
     @Test(arguments: [false, true]) func batchesOfANewerEngineAreRefused(thisEngineHasCommitted: Bool) throws {
         let folder = try TestFolder()
         let storage = try FileSnapshotStorage(folder: folder.path, instance: "one")
-        let (old, new) = (RecoveryTests.version(["t"], engine: Engine.revision + 1), RecoveryTests.version(["t"]))
+        let (newer, current) = (RecoveryTests.version(["t"], engine: Engine.revision + 1), RecoveryTests.version(["t"]))
         let genesis = Genesis(
             id: Digest(high: 1, low: 2), group: "rfmd", createdAt: 0, emitFrom: .min, startOffsets: ["t": 0])
         var (records, chain) = ([[UInt8]](), Digest.zero)
-        for (batch, version) in [old, old, new].prefix(thisEngineHasCommitted ? 3 : 2).enumerated() {
+        for (batch, version) in [newer, newer, current].prefix(thisEngineHasCommitted ? 3 : 2).enumerated() {
             var slice = Slice(version: version.digest, wallTime: 5, caughtUpAt: nil, ranges: [0..<0])
             slice.installsVersion = batch == 2
             var record = JournalRecord(
@@ -130,9 +130,9 @@ import Testing
         let log = FixedLog(records)
         let history = try JournalHistory.read(TopicPartition(topic: "journal", partition: 0), of: "rfmd", log) {}
         let cache = VersionCache(source: "/rfmd/test")
-        try cache.setConfigured(new)
-        cache.stored = [old.digest: old.encoded]
-        var recovery = RecoveryTests.recovery(new, storage, log, RecordingObserver(), history, cache)
+        try cache.setConfigured(current)
+        cache.stored = [newer.digest: newer.encoded]
+        var recovery = RecoveryTests.recovery(current, storage, log, RecordingObserver(), history, cache)
         do throws(WorkerFailure) {
             _ = try recovery.recover()
             Issue.record("recovery succeeded, but should have been refused")
@@ -144,7 +144,8 @@ import Testing
             #expect(text.contains("--rebuild"), "\(text)")
             #expect(text.contains("Start that build of rfmd again") != thisEngineHasCommitted, "\(text)")
         }
-        recovery = RecoveryTests.recovery(new, storage, log, RecordingObserver(), history, cache, allowsRebuild: true)
+        recovery = RecoveryTests.recovery(
+            current, storage, log, RecordingObserver(), history, cache, allowsRebuild: true)
         #expect(try recovery.recover().point == .newGenesis)
     }
 

@@ -78,7 +78,7 @@ import Worker
         #expect(folder.names == folder.snapshots, "the temporary file has become the snapshot")
     }
 
-    @Test func publishOutlivesTheSinkAndDrop() throws {
+    @Test func publishingCompletesEvenIfTheSinkIsDropped() throws {
         do {
             let sink = try storage.beginFile(identity(batch: 5))
             sink.finish()

@@ -210,7 +210,7 @@ import Worker
     }
 
     /// Two writers publish the same snapshot. The last rename wins, and the file is complete either way.
-    @Test func twoWritersOfOneSnapshot() throws {
+    @Test func twoWritersMayPublishTheSameSnapshot() throws {
         let path = folder.path
         let problems = FailureCollector()
         DispatchQueue.concurrentPerform(iterations: 2) { writer in

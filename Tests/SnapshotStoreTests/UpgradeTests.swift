@@ -204,7 +204,7 @@ import Testing
         #expect(group.refusal() == nil)
     }
 
-    @Test func otherRefusalsAlsoComeBeforeTheStart() throws {
+    @Test func upgradeCheckRefusesAnotherCurrencyAndDeletedRecords() throws {
         let group = try Group()
         var otherCurrency = group.new
         otherCurrency.money = MoneyRules(currency: "USD", exponent: 2)

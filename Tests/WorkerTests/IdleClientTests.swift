@@ -61,7 +61,7 @@ import Testing
         ) {}
     }
 
-    @Test func clientsAreServedBeforeAndAfterRecovery() throws {
+    @Test func clientCallbacksAreServedBeforeAndAfterRecovery() throws {
         let cluster = MemoryCluster(Workload(customers: 10, mixed: 0), limit: 0)
         let (readerPolls, producerPolls) = (CallCounter(), CallCounter())
         let (noOp, scratch) = (NoOpObserver(), try ScratchStorage())
