@@ -94,17 +94,6 @@ import Worker
         #expect(text.hasSuffix(expected))
     }
 
-    /// A shard that has not been loaded yet.
-    private struct LoadingShard: ShardProvider {
-        let shardCount = 1
-        let status = FollowerStatus()
-        func start() {}
-        func stop() {}
-        func queryShards(_: @escaping @Sendable (ShardView) -> Void, finally: @escaping @Sendable ([Int32]) -> Void) {
-            finally([1])
-        }
-    }
-
     @Test func aCustomerIsNotUnknownWhileAShardIsLoading() throws {
         let shards = FollowedShards()
         let engine = Engine(rules: try NamedShop.version.ruleset(), limits: StateLimits(), hashKey: 1)

@@ -4,9 +4,11 @@ import Codec
 import Engine
 import Foundation
 import HTTPServer
+import History
 import Model
 import Rules
 import Testing
+import Worker
 
 @testable import Cockpit
 
@@ -70,6 +72,13 @@ struct TestShop {
         cockpit = Cockpit(shards, options)
     }
 
+    /// Creates a cockpit for several shards.
+    init(shards providers: [any ShardProvider], followUpStore: FollowUpStore? = nil) throws {
+        let shards = FollowedShards()
+        shards.start(providers)
+        cockpit = Cockpit(shards, try TestShop([:], ladders: []).cockpit.options, followUpStore: followUpStore)
+    }
+
     private static func advance(_ engine: Engine, to time: Int64) {
         engine.finishSlice(advancingTo: time)
         engine.effects.removeAll()
@@ -94,6 +103,17 @@ struct TestShop {
 
     func caveats(_ path: String, _ parameters: [String: String] = [:]) -> [String] {
         cockpit.handle(HTTPRequest(path, parameters)).headers.filter { $0.name == Cockpit.caveatHeader }.map(\.value)
+    }
+}
+
+/// A shard that is unavailable because its state is still being restored.
+struct LoadingShard: ShardProvider {
+    let shardCount = 1
+    let status = FollowerStatus()
+    func start() {}
+    func stop() {}
+    func queryShards(_: @escaping @Sendable (ShardView) -> Void, finally: @escaping @Sendable ([Int32]) -> Void) {
+        finally([1])
     }
 }
 

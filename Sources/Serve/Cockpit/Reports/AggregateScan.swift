@@ -15,6 +15,7 @@ final class AggregateScan: @unchecked Sendable {
     // The lock guards the properties below.
     private let lock = ConditionLock()
     private var aggregates: CustomerAggregates?
+    private var omittedShards = 0
     private var failure: Problem?
 
     init(followUp condition: String?, _ display: DisplayFit, of selection: CustomerQuery? = nil) {
@@ -23,11 +24,15 @@ final class AggregateScan: @unchecked Sendable {
 
     func run(_ shards: FollowedShards) throws(Problem) -> CustomerAggregates {
         let (startedAt, wallClockStart) = (TrustedClock.monotonic(), TrustedClock.systemClocks().real)
-        let metadata = shards.query { [self] in scan($0) }
-        let (result, problem) = lock.withLock { (aggregates, failure) }
+        // Each shard has its own clock, and a shard without customers has none. Daily totals can be added only if all
+        // shards count back from the same day, so they all use the most advanced clock.
+        let time = shards.query { _ in }.latestTime
+        let metadata = shards.query { [self] in scan($0, at: time ?? $0.asOf ?? 0) }
+        let (result, omitted, problem) = lock.withLock { (aggregates, omittedShards, failure) }
         if let problem { throw problem }
         guard var aggregates = result else { throw .noShardsAvailable(shards) }
         aggregates.metadata = metadata
+        aggregates.metadata.omit(shards: omitted)
         aggregates.days.finish()
         (aggregates.startedAt, aggregates.wallClockStart) = (startedAt, wallClockStart)
         aggregates.duration = TrustedClock.monotonic() - startedAt
@@ -35,7 +40,7 @@ final class AggregateScan: @unchecked Sendable {
     }
 
     /// Scans one shard. It runs on the thread that keeps the shard's replica up to date.
-    private func scan(_ shard: ShardView) {
+    private func scan(_ shard: ShardView, at time: Int64) {
         let rules = shard.engine.rules
         let followUps: FollowUpEntries
         let selector: CustomerReader?
@@ -46,7 +51,7 @@ final class AggregateScan: @unchecked Sendable {
             return lock.withLock { failure = error }
         }
         var partial = CustomerAggregates(
-            rules, currency: shard.version.money.currency, today: rules.zone.day(of: shard.asOf ?? 0),
+            rules, currency: shard.version.money.currency, today: rules.zone.day(of: time),
             hasOrderArchive: followUps.reader.hasOrderArchive)
         if let query = selector?.query, let condition = query.source.condition {
             partial.filter = ReportFilter(condition: condition, caveats: Caveats(display, readsModel: query.readsModel))
@@ -56,14 +61,16 @@ final class AggregateScan: @unchecked Sendable {
         partial.lag = shard.lagMilliseconds
         partial.emitFrom = shard.emitFrom
         lock.withLock {
-            // Shards can disagree while a new rules version takes effect or a new day starts. The first shard to finish
-            // determines the rules and the day. Shards that differ from it are left out of this scan.
+            // Shards can disagree while a new rules version takes effect. The first shard to finish determines the
+            // rules. Shards that differ from it are left out of this scan, which then reports them as unavailable.
             guard let combined = aggregates else {
                 aggregates = partial
                 return
             }
             if combined.rules === rules || combined.rules.hasSameShape(as: rules), combined.today == partial.today {
                 aggregates?.add(partial)
+            } else {
+                omittedShards += 1
             }
         }
     }

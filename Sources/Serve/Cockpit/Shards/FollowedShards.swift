@@ -102,6 +102,8 @@ package struct QueryMetadata: Sendable {
 
     /// The earliest time at which a shard was evaluated, in milliseconds. It is nil if there are no customers.
     package private(set) var asOf: Int64?
+    /// The latest time at which a shard was evaluated, in milliseconds.
+    private(set) var latestTime: Int64?
     /// The active rules version. While a new version is taking effect, it is the version of an arbitrary shard.
     package private(set) var version: Digest?
     package let shardCount: Int
@@ -114,11 +116,14 @@ package struct QueryMetadata: Sendable {
 
     mutating func add(_ shard: ShardView) {
         respondingShards += 1
-        if let time = shard.asOf { asOf = min(asOf ?? time, time) }
+        if let time = shard.asOf { (asOf, latestTime) = (min(asOf ?? time, time), max(latestTime ?? time, time)) }
         version = version ?? shard.digest
         if shard.version.mergesCustomers || shard.version.erasesCustomers { removesCustomers = true }
         if shard.lagMilliseconds > QueryMetadata.staleMilliseconds { staleShards.append(shard.index) }
     }
+
+    /// Records that the results of some shards could not be used, so that they count as unavailable.
+    mutating func omit(shards count: Int) { respondingShards -= count }
 }
 
 extension FollowedShards {

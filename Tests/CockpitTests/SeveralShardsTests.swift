@@ -1,0 +1,54 @@
+// Tests the dashboard's results when the shards, each of which holds the customers of one Kafka partition, differ in
+// their clocks or rules, or do not all finish a scan.
+import Codec
+import Engine
+import HTTPServer
+import Model
+import Rules
+import Testing
+
+@testable import Cockpit
+
+@Suite struct SeveralShardsTests {
+    /// Returns a shard whose customers each ordered once, ten days before the shard's clock. They all have a warning.
+    private func shard(
+        _ index: Int32, customers: Int, daysBehind: Int64 = 0, warning: String = "quiet"
+    ) throws -> StaticShard {
+        let version = Version(
+            engineNumber: Engine.revision, ladders: [],
+            warnings: [WarningSource(name: warning, severity: .low, rule: "recency >= 8")],
+            halfLives: [7 * TestShop.day, 28 * TestShop.day], zone: .utc, clockMode: .event, maxFuture: 600_000,
+            money: MoneyRules(currency: "USD", exponent: 2), mappings: [.native(topic: "shop")])
+        let engine = Engine(rules: try version.ruleset(), limits: StateLimits(), hashKey: 1)
+        let clock = TestShop.now - daysBehind * TestShop.day
+        for number in 0..<customers {
+            Array("c\(index)-\(number)".utf8).withUnsafeBytes { id in
+                let time = clock - 10 * TestShop.day
+                let order = EngineInput(
+                    kind: .purchase, customer: id, event: id, order: id, occurredAt: time, amount: 100)
+                #expect(engine.apply(order, at: time) == .accepted)
+            }
+        }
+        if customers > 0 { repeat { engine.finishSlice(advancingTo: clock) } while !engine.isSettled }
+        return StaticShard(engine, version, index: index)
+    }
+
+    private func aggregates(_ shards: [any ShardProvider]) throws -> CustomerAggregates {
+        let cockpit = try TestShop(shards: shards).cockpit
+        return try AggregateScan(followUp: nil, try cockpit.displayFit()).run(cockpit.shards)
+    }
+
+    @Test func shardsWithDifferentClocksOrWithoutCustomersAreAllCounted() throws {
+        let result = try aggregates([
+            shard(0, customers: 0), shard(1, customers: 2, daysBehind: 1), shard(2, customers: 3),
+        ])
+        #expect(result.customers == 5 && result.metadata.respondingShards == 3)
+        #expect(result.today == TestShop.now / TestShop.day)
+        #expect([11, 10].map { result.days.revenueByDay[result.today - $0] } == [200, 300])
+    }
+
+    @Test func aShardWithOtherRulesCountsAsUnavailable() throws {
+        let result = try aggregates([shard(0, customers: 2), shard(1, customers: 2, warning: "silent")])
+        #expect(result.customers == 2 && result.metadata.respondingShards == 1 && result.metadata.shardCount == 2)
+    }
+}
