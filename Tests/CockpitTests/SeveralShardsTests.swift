@@ -51,4 +51,13 @@ import Testing
         let result = try aggregates([shard(0, customers: 2), shard(1, customers: 2, warning: "silent")])
         #expect(result.customers == 2 && result.metadata.respondingShards == 1 && result.metadata.shardCount == 2)
     }
+
+    /// A scan checks for a disconnected client after every 8,192 customers, so only the small shard finishes.
+    @Test(arguments: ["/v1/customers", "/v1/follow-up"]) func anInterruptedListIsNotCached(path: String) throws {
+        let shop = try TestShop(shards: [shard(0, customers: 1), shard(1, customers: 9_000)])
+        var request = HTTPRequest(path)
+        request.isDisconnected = { true }
+        #expect(shop.cockpit.handle(request).status == 503)
+        #expect(try shop.json(path, ["page": "2", "limit": "1"]).number("pages") == 9_001)
+    }
 }

@@ -84,7 +84,9 @@ final class CustomerSearch: @unchecked Sendable {
         var top = ShardRanking(reader, limit: limit, ranking.idOrder, cutoff: ranking.cutoff)
         let matchesSearch = criteria.searchFilter(reader)
         for index in 0..<candidates.count(reader) {
-            if index % CustomerSearch.checkInterval == CustomerSearch.checkInterval - 1 && isDisconnected() { return }
+            if index % CustomerSearch.checkInterval == CustomerSearch.checkInterval - 1 && isDisconnected() {
+                return lock.withLock { problem = .disconnected }
+            }
             guard let ordinal = candidates.ordinal(index, reader) else { continue }
             if matchesSearch?(ordinal) == false { continue }
             if let orders = criteria.orders {
@@ -135,6 +137,9 @@ extension Query.Value {
 }
 
 extension Problem {
+    /// Ends a scan whose client has gone. The scan must fail, because its partial result would otherwise be cached.
+    static var disconnected: Problem { Problem(503, "the client has disconnected") }
+
     /// Returns the error for a request that arrives before any shard is available.
     static func noShardsAvailable(_ shards: FollowedShards) -> Problem {
         let allShards = shards.status.flatMap(\.shards)

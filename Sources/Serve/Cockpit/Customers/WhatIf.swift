@@ -73,7 +73,7 @@ final class WhatIfSearch: @unchecked Sendable {
         var shardDelayed: Set<Move> = []
         var shardPortraits = PortraitChanges(shard.engine, to: query.rules)
         for ordinal in 0..<reader.customerCount {
-            if ordinal % 8_192 == 8_191 && isDisconnected() { return }
+            if ordinal % 8_192 == 8_191 && isDisconnected() { return lock.withLock { failure = .disconnected } }
             if reader.awaitsFirstDecision(ordinal) { continue }
             customerCount += 1
             let change = reader.change(of: ordinal)

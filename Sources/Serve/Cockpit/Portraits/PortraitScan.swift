@@ -56,10 +56,7 @@ final class PortraitScan: @unchecked Sendable {
         let matchesSearch = criteria.searchFilter(reader)
         var (partial, incomplete) = (PortraitCounts(layout), 0)
         for index in 0..<candidates.count(reader) {
-            // A scan that is cut short must fail, so that its counts are not cached.
-            if (index + 1) % PortraitScan.checkInterval == 0 && isDisconnected() {
-                throw Problem(503, "the client has disconnected")
-            }
+            if (index + 1) % PortraitScan.checkInterval == 0 && isDisconnected() { throw .disconnected }
             guard let ordinal = candidates.ordinal(index, reader) else { continue }
             if matchesSearch?(ordinal) == false { continue }
             if let orders = criteria.orders {
