@@ -5,6 +5,7 @@ import Engine
 import HTTPServer
 import Model
 import Rules
+import Synchronization
 import Testing
 
 @testable import Cockpit
@@ -59,5 +60,19 @@ import Testing
         request.isDisconnected = { true }
         #expect(shop.cockpit.handle(request).status == 503)
         #expect(try shop.json(path, ["page": "2", "limit": "1"]).number("pages") == 9_001)
+    }
+
+    @Test(arguments: [(nil, 10_500), ("10200", 10_200), ("3", 3)] as [(String?, Int)])
+    func aFollowUpExportIsNotLimitedToThePagedRows(limit: String?, rows: Int) throws {
+        let shop = try TestShop(shards: [shard(0, customers: 5_000), shard(1, customers: 5_500)])
+        let audited = Mutex<[Int]>([])
+        var options = shop.cockpit.options
+        options.onExport = { _, _, count in audited.withLock { $0.append(count) } }
+        let request = HTTPRequest("/v1/follow-up.csv", limit.map { ["limit": $0] } ?? [:])
+        guard case .whole(let bytes) = Cockpit(shop.cockpit.shards, options).handle(request).body else {
+            throw CancellationError()
+        }
+        #expect(bytes.count { $0 == UInt8(ascii: "\n") } == 1 + rows)
+        #expect(audited.withLock { $0 } == [rows])
     }
 }

@@ -127,17 +127,20 @@ extension Cockpit {
     ) throws(Problem) -> HTTPResponse {
         let page = try Page(request.parameters)
         let query = try FollowUpQuery(request.parameters, principal)
-        let list = try followUpCache.value("\(format) \(query)", requiresFresh: page.number == 1 || format != .json) {
-            () throws(Problem) in
+        func search(limit: Int) throws(Problem) -> FollowUpList {
             try FollowUpSearch(
-                query, options.followUpRule, try displayFit(), format, limit: Cockpit.maxPagedRows,
-                marks: followUpStore?.marks ?? [:],
-                isDisconnected: request.isDisconnected
+                query, options.followUpRule, try displayFit(), format, limit: limit,
+                marks: followUpStore?.marks ?? [:], isDisconnected: request.isDisconnected
             ).run(shards)
         }
+        let list = try followUpCache.value("\(format) \(query)", requiresFresh: page.number == 1 || format != .json) {
+            () throws(Problem) in try search(limit: Cockpit.maxPagedRows)
+        }
         if format != .json {
-            reportExport(request, principal, rows: list.shown.customers)
-            return exportResponse(format, list.header, list.rows, list.caveats, request, "follow-up")
+            let count = min(request.parameters["limit"].flatMap { Int($0) } ?? .max, list.shown.customers)
+            let exported = count > list.rows.count ? try search(limit: count) : list
+            reportExport(request, principal, rows: min(count, exported.rows.count))
+            return exportResponse(format, exported.header, exported.rows, exported.caveats, request, "follow-up")
         }
         let effect = followUpEffect()
         func write(_ name: String, _ sum: FollowUpSum, to json: JSONWriter) {
