@@ -3,6 +3,7 @@
 import Codec
 import Engine
 import HTTPServer
+import History
 import Model
 import Rules
 import Synchronization
@@ -74,5 +75,14 @@ import Testing
         }
         #expect(bytes.count { $0 == UInt8(ascii: "\n") } == 1 + rows)
         #expect(audited.withLock { $0 } == [rows])
+    }
+
+    @Test func aCustomerIsNotReportedAsUnlistedWhileAShardIsLoading() throws {
+        let shop = try TestShop(
+            shards: [shard(0, customers: 1), LoadingShard()], followUpStore: try FollowUpStore(Database.inMemory))
+        let statuses = ["c0-0", "c1-0"].map { id in
+            shop.cockpit.handle(HTTPRequest("/v1/follow-up", ["id": id], post: Array(#"{"done":true}"#.utf8))).status
+        }
+        #expect(statuses == [204, 503])
     }
 }

@@ -35,10 +35,8 @@ extension Cockpit {
         }
         if metadata.respondingShards == 0 { throw .noShardsAvailable(shards) }
         guard let bytes = result.bytes.withLock({ $0 }) else {
-            let unavailable = metadata.shardCount - metadata.respondingShards
-            if unavailable == 0 { return nil }
-            throw Problem(
-                404, "there is no customer '\(id)'", "\(unavailable) of \(metadata.shardCount) shards are unavailable")
+            guard let unavailable = metadata.unavailableShards else { return nil }
+            throw Problem(404, "there is no customer '\(id)'", unavailable)
         }
         if isText { return HTTPResponse(200, .whole(bytes), type: RowFormat.table.contentType) }
         return json { json in

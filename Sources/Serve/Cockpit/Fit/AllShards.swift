@@ -33,9 +33,8 @@ struct AllShards: CustomerSource, Sendable {
     func scanShards<Part: Sendable>(_ body: @escaping @Sendable (ShardView) -> Part) throws(Problem) -> [Part] {
         let (parts, metadata) = collect(body)
         if parts.isEmpty { throw .noShardsAvailable(followed) }
-        if parts.count < metadata.shardCount {
-            let missing = "\(metadata.shardCount - parts.count) of \(metadata.shardCount) shards are unavailable"
-            throw Problem(503, missing, followed.problem ?? "try again when they are back")
+        if let unavailable = metadata.unavailableShards {
+            throw Problem(503, unavailable, followed.problem ?? "try again when they are back")
         }
         return parts
     }

@@ -56,7 +56,7 @@ extension Cockpit {
         guard let followUpStore else {
             throw Problem(
                 404, "this cockpit does not store follow-up marks",
-                "cockpit.ticks is false, or the cockpit's folder is not writable")
+                "they are turned off (cockpit.ticks: false), or the cockpit's folder is not writable")
         }
         let body = try MarkRequest(request.body)
         guard let listed = try listedCustomer(Array(id.utf8), marks: followUpStore.marks) else {
@@ -108,7 +108,11 @@ extension Cockpit {
             result.customer.withLock { $0 = listed }
         }
         if metadata.respondingShards == 0 { throw .noShardsAvailable(shards) }
-        return result.customer.withLock { $0 }
+        let listed = result.customer.withLock { $0 }
+        if listed == nil, let unavailable = metadata.unavailableShards {
+            throw Problem(503, unavailable, "one of them may hold this customer: try again when they are back")
+        }
+        return listed
     }
 }
 

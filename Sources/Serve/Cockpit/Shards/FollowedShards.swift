@@ -122,6 +122,11 @@ package struct QueryMetadata: Sendable {
         if shard.lagMilliseconds > QueryMetadata.staleMilliseconds { staleShards.append(shard.index) }
     }
 
+    /// Says how many shards did not respond, or is nil if all did.
+    var unavailableShards: String? {
+        respondingShards == shardCount ? nil : "unavailable shards: \(shardCount - respondingShards) of \(shardCount)"
+    }
+
     /// Records that the results of some shards could not be used, so that they count as unavailable.
     mutating func omit(shards count: Int) { respondingShards -= count }
 }
@@ -135,7 +140,7 @@ extension FollowedShards {
         let customers = available.reduce(0) { $0 + $1.customers }
         let lagSeconds = (available.compactMap(\.lagMilliseconds).max() ?? 0) / 1_000
         let line =
-            "following \(available.count) of \(shards.count) shards, \(customers) customers, \(lagSeconds) s behind"
+            "following \(available.count) of \(shards.count.counted("shard")), \(customers.counted("customer")), \(lagSeconds) s behind"
         return line + (problem.map { ": \($0)" } ?? "")
     }
 }
