@@ -1,6 +1,7 @@
 // Tests fits on small, young and degenerate shops. A fit is the churn model and the statistics estimated from a shop's
 // orders. Also tests the preview of which customers a fit would move to another rung (segment).
 import Analysis
+import Codec
 import Engine
 import Model
 import Rules
@@ -174,5 +175,18 @@ import Testing
         #expect(diluted.largestShare == 0.2)
         let warned = Moves(shop.engines, rules: try TestShop.rules(["spend_total > 0.1"], ladders: ladders))
         #expect(warned.moved == 0 && warned.largestShare == 0.8)
+    }
+
+    /// A scheduled refit is held back according to the counts that arrive in this encoding.
+    @Test func aFitReportKeepsEveryCountInItsEncoding() throws {
+        let shop = try TestShop((1...50).map { SampleOrder("c\($0)", day: start, cents: Int64($0)) })
+        let version = Version(
+            engineNumber: Engine.revision, ladders: [], warnings: [], halfLives: [7 * 86_400_000, 28 * 86_400_000],
+            zone: .utc, clockMode: .event, maxFuture: 0, money: MoneyRules(currency: "USD", exponent: 2), mappings: [])
+        var report = FitReport(shop.fit(), shop.engines, version: version)
+        (report.moves.moved, report.moves.warningsRaisedWithoutEvent) = (1, 2)
+        (report.moves.customersWithWarningEvent, report.moves.customersWithoutOrder) = (4, 45)
+        let decoded = try #require(report.encoded.withUnsafeBytes(FitReport.init(encoded:)))
+        #expect(decoded.moves == report.moves && decoded.moves.largestShare == 0.8)
     }
 }

@@ -14,11 +14,13 @@ package struct FitReport: Sendable, Equatable {
         (self.fit, moves) = (fit, try Moves(source, rules: version.ruleset(with: fit)))
     }
 
+    private static var totals: [WritableKeyPath<Moves, Int>] {
+        [\.customers, \.moved, \.warningsRaisedWithoutEvent, \.customersWithWarningEvent, \.customersWithoutOrder]
+    }
+
     package var encoded: [UInt8] {
         let (buffer, fit) = (ByteBuffer(capacity: 2_048), fit.encoded)
-        for number in [moves.customers, moves.moved, moves.warningsRaisedWithoutEvent, fit.count] {
-            buffer.append(Int64(number))
-        }
+        for number in FitReport.totals.map({ moves[keyPath: $0] }) + [fit.count] { buffer.append(Int64(number)) }
         buffer.append(contentsOf: fit)
         for (move, customers) in moves.sorted {
             for name in [move.ladder, move.from ?? "", move.to] { buffer.appendLengthPrefixed(name) }
@@ -27,16 +29,13 @@ package struct FitReport: Sendable, Equatable {
         return buffer.array
     }
 
-    /// Decodes the output of `encoded`. Returns nil for anything else. The encoding omits `customersWithWarningEvent`
-    /// and `customersWithoutOrder`, so they are 0 in the decoded `moves`.
+    /// Decodes the output of `encoded`. Returns nil for anything else.
     package init?(encoded bytes: UnsafeRawBufferPointer) {
         var reader = ByteReader(bytes)
         func number() throws(ByteReader.CorruptDataError) -> Int { Int(try reader.read(Int64.self)) }
         do {
             moves = Moves()
-            (moves.customers, moves.moved, moves.warningsRaisedWithoutEvent) = (
-                try number(), try number(), try number()
-            )
+            for total in FitReport.totals { moves[keyPath: total] = try number() }
             let length = try number()
             guard length >= 0, let fit = Fit(encoded: try reader.readBytes(length)) else { return nil }
             self.fit = fit
