@@ -163,29 +163,33 @@ package final class HistoryFeed: Sendable {
     }
 
     /// Returns the offset at which to start each partition: the stored offset if it is still valid, and otherwise the
-    /// log start offset. Also returns the event partitions that lost records before the feed could read them.
+    /// log start offset. Also returns the event partitions that lost some, but not all, of their unread records.
     private func startOffsets() throws(FeedError) -> ([TopicPartition: Int64], Set<TopicPartition>) {
         let stored: [HistoryBatch.Partition: Int64]
         do throws(DatabaseFailure) { stored = try store.offsets() } catch { throw FeedError(error) }
         var offsets: [TopicPartition: Int64] = [:]
-        var truncated: Set<TopicPartition> = []
+        var (truncated, emptied) = (Set<TopicPartition>(), HistoryBatch())
         do throws(TransportFailure) {
             let reader = try ports.reader()
             defer { reader.close() }
             for partition in options.events + options.deadLetters {
                 let range = try reader.range(of: partition)
-                let next = stored[HistoryBatch.Partition(partition.topic, partition.partition)]
-                if let next, next >= range.first, next <= range.end {
+                let key = HistoryBatch.Partition(partition.topic, partition.partition)
+                if let next = stored[key], next >= range.first, next <= range.end {
                     offsets[partition] = next
                     continue
                 }
                 offsets[partition] = range.first
-                if range.first > 0 && options.events.contains(partition) { truncated.insert(partition) }
+                guard range.first > 0 && options.events.contains(partition) else { continue }
+                if range.first < range.end { truncated.insert(partition) } else { emptied.offsets[key] = range.end }
             }
         } catch { throw FeedError(error) }
         // If a partition has lost all of its records, no record shows when the gap ended, so the history is complete
-        // only from now on.
-        if truncated.contains(where: { offsets[$0] == 0 }) { try recordHistoryStart(nil) }
+        // only from now on. The offset is stored, so that the next start does not find the same loss again.
+        if !emptied.offsets.isEmpty {
+            try recordHistoryStart(nil)
+            do throws(DatabaseFailure) { try store.write(emptied) } catch { throw FeedError(error) }
+        }
         return (offsets, truncated)
     }
 
