@@ -164,12 +164,13 @@ final class TopicFeed {
         let ranges = try kafka { () throws(TransportFailure) in try ports.ranges(wanted.sorted()) }
         let known = try stored { () throws(DatabaseFailure) in try queue.offsets() }
         let knownTopics = Set(known.keys.map(\.topic))
-        var (next, lost) = ([TopicPartition: Int64](), Int64(0))
+        var (next, lost, topicsStartedAtEnd) = ([TopicPartition: Int64](), Int64(0), Set<String>())
         for (partition, range) in ranges {
             // If an existing destination begins to read the actions topic, an arm has been moved to it. Skip the
             // earlier actions, because they went to another destination.
             let hasGainedArm = partition.topic == topics.actions && !known.isEmpty
             let startsAtEnd = (!destination.startsAtEarliest || hasGainedArm) && !knownTopics.contains(partition.topic)
+            if startsAtEnd { topicsStartedAtEnd.insert(partition.topic) }
             var offset = known[partition] ?? (startsAtEnd ? range.end : range.first)
             if offset < range.first {
                 report(.lost(partition, count: range.first - offset))
@@ -191,8 +192,7 @@ final class TopicFeed {
         var changed = next.filter { known[$0.key] != $0.value }
         for topic in wanted.subtracting(knownTopics).sorted() {
             changed[TopicPartition(topic: topic, partition: -1)] = 0
-            report(
-                .beginsTopic(topic, atEnd: !destination.startsAtEarliest && ranges.keys.contains { $0.topic == topic }))
+            report(.beginsTopic(topic, atEnd: topicsStartedAtEnd.contains(topic)))
         }
         try stored { () throws(DatabaseFailure) in
             // An action must not be sent if its withdrawal may be among records that the feed skips.

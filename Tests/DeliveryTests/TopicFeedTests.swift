@@ -1,0 +1,35 @@
+// Tests where a destination starts to read a topic, and that it reports the same starting point.
+import FoundationEssentials
+import TestSupport
+import Testing
+import Worker
+
+@testable import Delivery
+
+@Suite struct TopicFeedTests {
+    /// An action is a message from an automated campaign. Earlier actions went to another destination, so an existing
+    /// destination skips them even with `start: earliest`.
+    @Test func anExistingDestinationStartsAtTheEndOfTheActionsTopic() throws {
+        let folder = try TemporaryFolder()
+        let queue = try DeliveryQueue(folder.url("erp.db").path)
+        var destination = Destination(name: "erp", kind: .webhook)
+        destination.startsAtEarliest = true
+        let ports = FeedPorts(
+            source: { _ throws(TransportFailure) in throw .retriable("no consumer is needed") },
+            ranges: { topics in
+                Dictionary(
+                    uniqueKeysWithValues: topics.map { (TopicPartition(topic: $0, partition: 0), (first: 0, end: 7)) })
+            })
+        var reported: [String] = []
+        for actions in [nil, "actions"] {
+            let topics = DestinationTopics(events: ["tiers"], ladders: [], actions: actions)
+            let feed = TopicFeed(destination, topics, queue, ports, clock: TrustedClock()) { event in
+                if case .beginsTopic(let topic, let atEnd) = event { reported.append("\(topic) \(atEnd)") }
+            }
+            #expect(throws: TopicFeed.Failure.self) { try feed.step() }
+        }
+        let offsets = try queue.offsets()
+        #expect(["tiers", "actions"].map { offsets[TopicPartition(topic: $0, partition: 0)] } == [0, 7])
+        #expect(reported == ["tiers false", "actions true"])
+    }
+}
