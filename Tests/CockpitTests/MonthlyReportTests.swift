@@ -246,6 +246,14 @@ import Testing
         for text in ["<img>", "<a>", "too old", "too new"] { #expect(!html.contains(text), "\(text)") }
     }
 
+    @Test(
+        arguments: [(1_440, "1 day"), (720, "12 hours"), (2_160, "36 hours"), (90, "90 minutes")] as [(Int64, String)])
+    func aCampaignsWindowIsNotRoundedToDays(minutes: Int64, text: String) throws {
+        var campaign = campaign("flash", on: "2026-01-05", buyers: ["action": 50])
+        campaign.window = minutes * 60_000
+        #expect(try page(campaigns: [campaign]).contains("orders are counted for \(text) after"))
+    }
+
     // MARK: Rules to review
 
     /// A rung is a customer segment. It flaps if customers often leave it and return within a week.

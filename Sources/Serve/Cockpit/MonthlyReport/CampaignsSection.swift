@@ -104,14 +104,12 @@ struct CampaignsSection {
 
     private func note(_ result: CampaignResult) -> String {
         let campaign = result.campaign
-        let (days, margin) = (
-            Int(campaign.window / CivilTime.millisecondsPerDay), words.percent(campaign.economics.margin)
-        )
+        let (window, margin) = (words.duration(campaign.window), words.percent(campaign.economics.margin))
         let start = campaign.firstEntryAt.map { words.date(zone.day(of: $0)) } ?? ""
         var sentences: [String?] = [
             words.pick(
-                "This campaign started on \(start). Each customer’s orders are counted for \(days.counted("day")) after they enter it.",
-                "活动从 \(start)开始，统计每位客户进入后 \(days) 天内的订单。"),
+                "This campaign started on \(start). Each customer’s orders are counted for \(window) after they enter it.",
+                "活动从 \(start)开始，统计每位客户进入后 \(window)内的订单。"),
             result.comparison == .holdout
                 ? words.pick("Profit assumes a margin of \(margin).", "利润按 \(margin) 的毛利率计算。")
                 : words.pick(

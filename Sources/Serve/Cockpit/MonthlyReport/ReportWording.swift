@@ -107,6 +107,13 @@ struct ReportWording {
         fixed(Double(value), digits: 0, isSigned: isSigned)
     }
 
+    /// Formats a duration in the largest unit that expresses it exactly, down to minutes.
+    func duration(_ milliseconds: Int64) -> String {
+        let units = [(CivilTime.millisecondsPerDay, "day", "天"), (3_600_000, "hour", "小时")]
+        let (size, english, chinese) = units.first { milliseconds % $0.0 == 0 } ?? (60_000, "minute", "分钟")
+        return pick((milliseconds / size).counted(english), "\(milliseconds / size) \(chinese)")
+    }
+
     func customers(_ value: some BinaryInteger) -> String {
         count(value) + pick(value == 1 ? " customer" : " customers", " 位客户")
     }
