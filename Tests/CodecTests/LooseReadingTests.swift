@@ -9,6 +9,7 @@ extension Mapping {
     var asReleased: Mapping {
         var mapping = self
         (mapping.kindsIgnoreCase, mapping.ignoresPlaceholderAddresses) = (false, false)
+        mapping.triesHeaderAfterPlaceholder = false
         return mapping
     }
 }
@@ -34,6 +35,15 @@ extension Mapping {
     ])
     func anAddressOfOneCustomerIsAnID(address: String) {
         #expect(read(record(of: address)).text.hasPrefix("purchase \(address) "))
+    }
+
+    /// In a binary-mode CloudEvent, a `subject` member of the data is not the event's subject.
+    @Test func theSubjectHeaderIsTriedAfterAPlaceholder() {
+        let headers = ["ce_type": "click", "ce_id": "k1", "ce_subject": "c7", "ce_time": "2026-11-23T10:00:00Z"]
+        let (mapping, data) = (Mapping.cloudEvents(topic: "t"), #"{"customer_id":"","subject":"sale"}"#)
+        #expect(read(data, mapping, headers: headers).text.hasPrefix("click c7 "))
+        #expect(read(#"{"customer_id":0}"#, mapping, headers: headers).text.hasPrefix("click c7 "))
+        #expect(read(data, mapping.asReleased, headers: headers).text.hasPrefix("click sale "))
     }
 
     @Test func theNextPathIsTriedAfterAPlaceholderAddress() {

@@ -151,6 +151,7 @@ import Testing
             ("kind", { $0.mappings[3].kinds["sale"] = .click }), ("unit", { $0.mappings[0].timeUnit = .seconds }),
             ("amounts", { $0.mappings[0].amountsAreInMinorUnits = true }),
             ("addresses", { $0.mappings[0].ignoresPlaceholderAddresses = false }),
+            ("subject", { $0.mappings[0].triesHeaderAfterPlaceholder = false }),
             ("topic", { $0.mappings[0].topic = "x" }), ("backfill", { $0.mappings[3].backfillValues = [] }),
             ("skipped", { $0.mappings[1].skippedValues = ["d"] }),
             ("skipped at", { $0.mappings[1].skipPointers = ["/op"] }),

@@ -242,7 +242,9 @@ extension Mapping {
         buffer.appendStrings(skipPointers)
         buffer.appendStrings(skippedValues.sorted())
         // Trailing false flags are omitted, so that a mapping that predates these flags keeps its digest.
-        var optionalFlags = [amountsAreInMinorUnits, listsProducts, ignoresPlaceholderAddresses]
+        var optionalFlags = [
+            amountsAreInMinorUnits, listsProducts, ignoresPlaceholderAddresses, triesHeaderAfterPlaceholder,
+        ]
         while optionalFlags.last == false { optionalFlags.removeLast() }
         buffer.appendIntegers(
             [
@@ -277,7 +279,7 @@ extension Mapping {
         let skipPointers = try reader.readStrings()
         let skippedValues = try reader.readStrings()
         let numbers = try reader.readIntegers()
-        guard let unit = texts.first.flatMap(TimeUnit.init), (4...7).contains(numbers.count) else { throw corruptData }
+        guard let unit = texts.first.flatMap(TimeUnit.init), (4...8).contains(numbers.count) else { throw corruptData }
         if kinds.values.contains(.order) {
             for field in Field.orderFields where try reader.read(UInt8.self) == 1 {
                 fields[field] = try reader.readSource()
@@ -296,6 +298,7 @@ extension Mapping {
         amountsAreInMinorUnits = numbers.count > 4 && numbers[4] == 1
         listsProducts = numbers.count > 5 && numbers[5] == 1
         ignoresPlaceholderAddresses = numbers.count > 6 && numbers[6] == 1
+        triesHeaderAfterPlaceholder = numbers.count > 7 && numbers[7] == 1
     }
 }
 

@@ -93,6 +93,9 @@ package struct Mapping: Sendable, Equatable {
     /// If true, CloudEvents attributes may be in the record's headers (binary mode). The value then holds only the
     /// data.
     package var readsCloudEventHeaders = false
+    /// If true, the `ce_subject` header is also tried after a customer id that is a placeholder. This flag is false in
+    /// CloudEvents mappings that earlier releases stored, so that replaying their journal gives the same result.
+    package var triesHeaderAfterPlaceholder = false
     package var portrait = PortraitMapping()
     package var feedback = FeedbackMapping()
 
@@ -173,7 +176,7 @@ package struct Mapping: Sendable, Equatable {
         mapping.fields[.eventID] = .pointers(["/data/event_id", "/event_id", "/id"])
         mapping.fields[.customerID] = .pointers(["/data/customer_id", "/customer_id", "/subject"])
         mapping.fields[.occurredAt] = .pointers(["/data/occurred_at", "/occurred_at", "/time"])
-        mapping.readsCloudEventHeaders = true
+        (mapping.readsCloudEventHeaders, mapping.triesHeaderAfterPlaceholder) = (true, true)
         return mapping
     }
 

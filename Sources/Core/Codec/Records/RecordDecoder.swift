@@ -403,16 +403,22 @@ package final class RecordDecoder {
     {
         let range = fieldSlots[field.rawValue]
         for index in range.first..<range.end {
-            if slots[index] != attributeSlots[field.rawValue] {
-                if let value = first(SlotRange(first: index, end: index + 1)) { return try scalar(value, field) }
-            } else if let text = attributes[field.rawValue] {
-                guard String(validating: text, as: UTF8.self) != nil else {
-                    throw invalidField(field)
-                }
-                return (text, false)
-            }
+            if let found = try scalar(field, at: index, readsHeader: true) { return found }
         }
         return nil
+    }
+
+    /// Reads one of a field's pointers, or with `readsHeader` the header that stands in for it.
+    private func scalar(_ field: Field, at index: Int, readsHeader: Bool) throws(Rejection) -> (
+        text: UnsafeRawBufferPointer, isNumber: Bool
+    )? {
+        guard readsHeader && slots[index] == attributeSlots[field.rawValue] else {
+            guard let value = first(SlotRange(first: index, end: index + 1)) else { return nil }
+            return try scalar(value, field)
+        }
+        guard let text = attributes[field.rawValue] else { return nil }
+        guard String(validating: text, as: UTF8.self) != nil else { throw invalidField(field) }
+        return (text, false)
     }
 
     @inline(__always)
@@ -443,9 +449,9 @@ package final class RecordDecoder {
     /// For example, RudderStack writes an empty `userId` for visitors who are not identified yet.
     private func fallbackCustomerID(_ placeholder: UnsafeRawBufferPointer) throws(Rejection) -> UnsafeRawBufferPointer {
         let range = fieldSlots[Field.customerID.rawValue]
+        let readsHeader = isBinary && mapping.triesHeaderAfterPlaceholder
         for index in range.first..<range.end {
-            guard let value = first(SlotRange(first: index, end: index + 1)) else { continue }
-            let text = try scalar(value, .customerID).text
+            guard let text = try scalar(.customerID, at: index, readsHeader: readsHeader)?.text else { continue }
             if !namesNobody(text) { return text }
         }
         if placeholder.isEmpty { return placeholder }
