@@ -26,6 +26,12 @@ import Testing
         #expect(try shop().json("/v1/customer", ["id": id]).string("customer_id") == id)
     }
 
+    @Test func anExplanationShowsTheControlCharactersOfAnIDAsSpaces() throws {
+        let id = "ann\u{1B}[2J\nbo"
+        let shop = try TestShop([id: [(1, 10)]], ladders: Presets.fourTierLadders)
+        #expect(try shop.text("/v1/customer", ["id": id, "as": "text"]).hasPrefix("ann [2J bo: "))
+    }
+
     @Test(arguments: ["17850.5", "ann weber", " "])
     func otherSpellingsAreUnknown(id: String) throws {
         #expect(try shop().cockpit.handle(HTTPRequest("/v1/customer", ["id": id])).status == 404)

@@ -129,12 +129,6 @@ extension CustomerDetails {
             distributions?.percentile(index, of: ordinal, reader).map { "\(index.rawValue) \($0)" }
         }
         if !indices.isEmpty { lines.append("percentiles: " + indices.joined(separator: ", ")) }
-        return lines.isEmpty ? [] : ["", "portrait"] + lines.map { "  " + CustomerDetails.printable($0) }
-    }
-
-    /// Replaces control characters with spaces, so that customer data cannot inject line breaks or terminal commands.
-    static func printable(_ text: String) -> String {
-        String(
-            String.UnicodeScalarView(text.unicodeScalars.map { $0.properties.generalCategory == .control ? " " : $0 }))
+        return lines.isEmpty ? [] : ["", "portrait"] + lines.map { "  " + $0 }
     }
 }

@@ -77,7 +77,13 @@ extension CustomerDetails {
                 }
             return "  \(day(change.at))  \(description)"
         }
-        return lines.joined(separator: "\n") + "\n"
+        return lines.map(CustomerDetails.printable).joined(separator: "\n") + "\n"
+    }
+
+    /// Replaces control characters with spaces, so that customer data cannot inject line breaks or terminal commands.
+    private static func printable(_ text: String) -> String {
+        String(
+            String.UnicodeScalarView(text.unicodeScalars.map { $0.properties.generalCategory == .control ? " " : $0 }))
     }
 
     private func scoreLines() -> [String] {
@@ -88,7 +94,7 @@ extension CustomerDetails {
             let orders = JSONWriter.decimal(
                 Int128(((features.score(.expectedOrders) ?? 0) + 5_000) / 10_000), digits: 2)
             lines += [
-                "risk of no order within \(horizon) days: \(percent(.churnRisk)) (it was \(percent(.baseRisk)) on the day of the last order)",
+                "risk of no order within \(horizon.counted("day")): \(percent(.churnRisk)) (it was \(percent(.baseRisk)) on the day of the last order)",
                 "p_alive \(percent(.pAlive)), expected_orders \(orders), expected_spend \(money(features.score(.expectedSpend) ?? 0))",
             ]
         }
@@ -133,7 +139,7 @@ extension CustomerDetails {
             }
             if condition.unit == .boolean {
                 guard attributes.count == 1 else { return line }
-                return "\(line), actual \(CustomerDetails.printable(fields.text(attributes[0], portrait) ?? "(none)"))"
+                return "\(line), actual \(fields.text(attributes[0], portrait) ?? "(none)")"
             }
             let comparesDates =
                 !names.contains("years") && attributes.contains { rules.schema.attributes[$0].type == .date }
