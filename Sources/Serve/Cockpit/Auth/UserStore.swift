@@ -79,7 +79,7 @@ package final class UserStore: Sendable {
         else {
             throw Failure(
                 text:
-                    "a user name must be 1 to \(UserStore.maxNameBytes) bytes long and must not start or end with a space"
+                    "a user name must be 1 to \(UserStore.maxNameBytes) bytes long, must not contain control characters, and must not start or end with a space"
             )
         }
         guard password.count >= UserStore.minPasswordLength else {

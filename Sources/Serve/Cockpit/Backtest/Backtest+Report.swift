@@ -122,13 +122,13 @@ extension Backtest: HistoricalReportContent {
     private var warningLines: [String] {
         guard let warnings else {
             return [
-                "No warnings were tested: either the rules define none, or none was raised at least one full horizon before the end of the data."
+                "No warnings were tested: either the rules define none, or the order history is too short to follow a warning for a full horizon."
             ]
         }
         let (first, last) = (warnings.days.lowerBound, warnings.days.upperBound)
         let model = warnings.fit.missingModelReason.map { " That fit had no model, because \($0)." } ?? ""
         return [
-            "Warnings raised from \(CivilTime.text(day: first)) to \(CivilTime.text(day: last)), using the fit from \(CivilTime.text(day: first - 1)).\(model) A warning was right if no order followed within \(split.horizon) days.",
+            "Warnings raised from \(CivilTime.text(day: first)) to \(CivilTime.text(day: last)), using the fit from \(CivilTime.text(day: first - 1)).\(model) A warning was right if no order followed within \(split.horizon.counted("day")).",
             "warning\traised\tright\tprecision",
         ]
             + warnings.warnings.map {

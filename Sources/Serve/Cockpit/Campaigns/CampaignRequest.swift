@@ -19,7 +19,10 @@ struct CampaignRequest {
         if (1...Limits.campaignNameBytes).contains(name.utf8.count), !hasControlCharacters, name != ".", name != ".." {
             return
         }
-        throw .invalidParameter("name", name, "give the campaign a name of at most \(Limits.campaignNameBytes) bytes")
+        throw .invalidParameter(
+            "name", name,
+            "give the campaign a name of 1 to \(Limits.campaignNameBytes) bytes, without control characters, and other than '.' or '..'"
+        )
     }
 
     /// Requires the body to be empty or `{}`. Silently ignoring a selection in the body would enrol every customer.

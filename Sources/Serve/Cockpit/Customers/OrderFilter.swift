@@ -52,7 +52,7 @@ extension OrderFilter {
             }
             if ordered == nil {
                 throw Problem(
-                    400, "missing parameter", "'min_orders' requires 'ordered', \(DayRange.form)",
+                    400, "missing parameter", "'min_orders' requires 'ordered', which takes \(DayRange.form)",
                     parameter: "min_orders")
             }
             minOrders = count
