@@ -249,6 +249,26 @@ private let minimalConfiguration = "kafka: { bootstrap: \"localhost:9092\" }\nin
         #expect(try zone("$RFMD_TEST_ZONE").contains("unknown time zone"))
     }
 
+    /// Returns whether an input with these keys goes through the intake, which is the mapping stage.
+    private func usesIntake(_ keys: String) throws -> Bool {
+        let text = "kafka: { bootstrap: b }\nattributes: { city: text }\ninputs: [{ topic: t, \(keys) }]\n"
+        return try withFile(text) { try Configuration.load($0).settings.inputs[0].intake != nil }
+    }
+
+    @Test(arguments: [
+        ("format: $RFMD_TEST_VALUE", "segment", "shopify"),
+        ("fields: { customer_id: $RFMD_TEST_VALUE }", "/id", "key/id"),
+        ("fields: { customer_id: { at: $RFMD_TEST_VALUE } }", "/id", "header/id"),
+        ("fields: { occurred_at: { at: /t, unit: $RFMD_TEST_VALUE } }", "ms", "ns"),
+        ("fields: { attributes: { city: $RFMD_TEST_VALUE } }", "/city", "/addresses/*/city"),
+    ])
+    func theValueOfAVariableSelectsTheIntake(keys: String, directValue: String, intakeValue: String) throws {
+        setenv("RFMD_TEST_VALUE", directValue, 1)
+        #expect(try usesIntake(keys) == false)
+        setenv("RFMD_TEST_VALUE", intakeValue, 1)
+        #expect(try usesIntake(keys) == true)
+    }
+
     @Test func secretsAreReadOnlyFromPrivateFiles() throws {
         func password(_ source: String) throws -> String {
             let text = "kafka: { bootstrap: b, properties: { sasl.password: \(source) } }\ninputs: [{ topic: t }]\n"

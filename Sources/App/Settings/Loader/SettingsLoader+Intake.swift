@@ -19,7 +19,7 @@ extension SettingsLoader {
         }
         let problemsBefore = section.problems.list.count
         let choice = section.choice("intake", Choice.self)
-        let name = format(section)
+        let name = section.node("format").flatMap(expandedText)
         let intakeKey = choice == .yes ? "intake" : keyRequiringIntake(node, section, name)
         if intakeKey == nil && !settings.routesCustomers {
             // None of the intake's keys is present. Looking them up marks them as known, so that error messages can
@@ -85,10 +85,11 @@ extension SettingsLoader {
         )
     }
 
-    private static func format(_ section: Section) -> String? {
-        var section = section
-        guard case .scalar(let name, _)? = section.node("format")?.content else { return nil }
-        return name
+    /// Returns the text of a scalar with its environment variables expanded, or nil for any other node. A text that
+    /// cannot be expanded is returned as written, because the problem is reported when the value is read.
+    private static func expandedText(_ node: YAMLNode) -> String? {
+        guard case .scalar(let text, _) = node.content else { return nil }
+        return (try? Environment.expand(text, keepsUnsetVariables: true)) ?? text
     }
 
     /// Returns the first key that requires the intake, either by its presence or because of its value.
@@ -119,7 +120,7 @@ extension SettingsLoader {
         if intakeOnly.contains(name) { return true }
         guard name == "attributes", case .mapping(let attributes) = value.content else { return requiresIntake(value) }
         return attributes.contains { _, source in
-            if case .scalar(let path, _) = source.content, path.contains("/*") || path.contains("/[") { return true }
+            if let path = expandedText(source), path.contains("/*") || path.contains("/[") { return true }
             if case .mapping(let options) = source.content, options.count > 1 { return true }
             return requiresIntake(source)
         }
@@ -127,15 +128,13 @@ extension SettingsLoader {
 
     private static func requiresIntake(_ source: YAMLNode) -> Bool {
         switch source.content {
-        case .scalar(let text, _): return isNonPointerPath(text)
+        case .scalar: return isNonPointerPath(expandedText(source) ?? "")
         case .sequence: return true
         case .mapping(let pairs):
             return pairs.contains { key, value in
                 guard case .scalar(let option, _) = key.content else { return false }
-                if case .scalar(let text, _) = value.content, option == "at" { return isNonPointerPath(text) }
-                if case .scalar(let text, _) = value.content, option == "unit" {
-                    return ["ns", "d", "any"].contains(text)
-                }
+                if option == "at", let text = expandedText(value) { return isNonPointerPath(text) }
+                if option == "unit" { return ["ns", "d", "any"].contains(expandedText(value) ?? "") }
                 return [
                     "sum", "times", "join", "of", "zone", "scale", "decimal", "case", "digits", "counts", "gone",
                     "pending", "after", "prefix", "values",
