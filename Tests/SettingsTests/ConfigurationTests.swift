@@ -269,6 +269,15 @@ private let minimalConfiguration = "kafka: { bootstrap: \"localhost:9092\" }\nin
         #expect(try usesIntake(keys) == true)
     }
 
+    @Test(arguments: [
+        "occurred_at: { at: /t, earlier: 10s }", "occurred_at: { at: /t, zone: UTC }", "status: { at: /s, else: next }",
+        "amount: { sum: /total, minus: /tax }", "customer_id: { at: [/id, /email] }", "customer_id: { of: order }",
+        "order_id: { at: /id, prefix: de- }", "channel: { at: /c, values: { web: [www] } }",
+    ])
+    func anOptionOfTheMappingLanguageSelectsTheIntake(field: String) throws {
+        #expect(try usesIntake("fields: { \(field) }") == true)
+    }
+
     @Test func secretsAreReadOnlyFromPrivateFiles() throws {
         func password(_ source: String) throws -> String {
             let text = "kafka: { bootstrap: b, properties: { sasl.password: \(source) } }\ninputs: [{ topic: t }]\n"

@@ -248,8 +248,22 @@ struct MappingReader {
     private static let expectedSourceMessage =
         "expected a path such as /order/id, a list of paths, or one of {at: …}, {value: …}, {sum: …}, {join: […]}, {of: order}"
 
-    private func source(_ node: YAMLNode, _ path: String, _ field: String) -> MappingSettings.Source? {
-        var section = Section(node, path: path, problems: problems)
+    /// Every key that the source of some field accepts. They are collected by reading an empty source, so that a new
+    /// option needs no entry in a list.
+    static let sourceKeys: Set<String> = {
+        let problems = Problems(file: "", source: SourceText(""))
+        var section = Section(nil, path: "", problems: problems)
+        let reader = MappingReader(section: section, problems: problems, schema: PortraitSchema(), isBuiltIn: false)
+        var source = MappingSettings.Source(.sum([], times: []))
+        for field in MappingSettings.fieldNames + ["attribute"] {
+            _ = reader.readOrigins(&section, field)
+            reader.readOptions(&section, field, &source)
+        }
+        return section.knownKeys
+    }()
+
+    /// Reads the keys that say where a value comes from. A valid source has exactly one origin.
+    private func readOrigins(_ section: inout Section, _ field: String) -> [MappingSettings.Source.Origin] {
         var origins: [MappingSettings.Source.Origin] = []
         if let node = section.node("at") { origins.append(.at(recordPaths(node, section.fullKey("at"), section))) }
         if let value = section.text("value") { origins.append(.constant(value)) }
@@ -269,6 +283,12 @@ struct MappingReader {
             }
             origins.append(of.value == "nobody" ? .noCustomer : .customerOfOrder)
         }
+        return origins
+    }
+
+    private func source(_ node: YAMLNode, _ path: String, _ field: String) -> MappingSettings.Source? {
+        var section = Section(node, path: path, problems: problems)
+        let origins = readOrigins(&section, field)
         guard origins.count == 1, var source = origins.first.map(MappingSettings.Source.init) else {
             section.finish()
             if origins.isEmpty { problems.add(node.location, path, MappingReader.expectedSourceMessage) }

@@ -40,7 +40,8 @@ struct Section {
     let problems: Problems
     private var pairs: [String: (location: FileLocation, value: YAMLNode)] = [:]
     private var orderedKeys: [String] = []
-    private var knownKeys: Set<String> = []
+    /// The keys that have been looked up so far.
+    private(set) var knownKeys: Set<String> = []
 
     /// Creates a section from a mapping. For any other kind of node, it reports a problem and creates an empty section.
     init(_ node: YAMLNode?, path: String, problems: Problems) {

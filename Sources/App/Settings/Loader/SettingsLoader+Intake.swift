@@ -110,7 +110,7 @@ extension SettingsLoader {
 
     /// Returns whether an entry of `kind` or `fields` needs the intake. A list of names for a kind does not, because
     /// direct inputs accept that too. Only the intake accepts `skip`, `excluded`, a list of paths, a path that is not a
-    /// JSON pointer, and the units and options listed below.
+    /// JSON pointer, the units listed below, and any key of a source other than `at`, `value` and `unit`.
     private static func requiresIntake(_ key: YAMLNode, _ value: YAMLNode, inKind: Bool) -> Bool {
         guard case .scalar(let name, _) = key.content else { return false }
         if inKind && name != "at" { return name == "skip" }
@@ -135,11 +135,7 @@ extension SettingsLoader {
                 guard case .scalar(let option, _) = key.content else { return false }
                 if option == "at", let text = expandedText(value) { return isNonPointerPath(text) }
                 if option == "unit" { return ["ns", "d", "any"].contains(expandedText(value) ?? "") }
-                return [
-                    "sum", "times", "join", "of", "zone", "scale", "decimal", "case", "digits", "counts", "gone",
-                    "pending", "after", "prefix", "values",
-                ]
-                .contains(option) || option == "at"
+                return option != "value" && MappingReader.sourceKeys.contains(option)
             }
         }
     }
