@@ -167,6 +167,33 @@ import Worker
         #expect(shown.hasSuffix("\n      - { kind: slak, name: a, url: *** }\n                ^"), "\(shown)")
     }
 
+    @Test(arguments: [
+        "contact:\n  quiet: 21-99", "contact: { quiet: 21:00 - 99:00, consent: marketing }", "erasure: { within: 3x }",
+        "identity: { max_ids: many }", "campaigns: { margin: 400%, for: 30d }",
+        "playbooks: [{ name: p, trigger: { warning: overdue }, when: 'clicks(7d, \"cart\") > recncy', wait: 1d }]",
+        "playbooks:\n  - name: p\n    trigger: { warning: overdue }\n    when: >\n      recncy > 3",
+    ])
+    func valuesInTheSectionsAfterTheDestinationsAreShown(section: String) throws {
+        let found = problems("destinations: [{ \(chat) }]\n\(section)")
+        let lastLine = try #require(section.split(separator: "\n").last)
+        #expect(found.joined().contains("\n    \(lastLine)\n"), "\(found)")
+    }
+
+    /// Each case is a part of a destination that is misindented, or that was pasted below another section.
+    @Test(arguments: [
+        "contact: email\n    key: HIDDEN", "contact: email key: HIDDEN", "tags: [vip]\n    key: HIDDEN",
+        "warnings: overdue\n    key: HIDDEN", "ladders:\n      - tier\n    key: HIDDEN",
+        "erasure:\n  within: 30d\n  - { name: b, kind: klaviyo, key: HIDDEN }",
+        "workers: 1\nidentity: {}\ntime:\n  zone: UTC\n  - { name: b, kind: klaviyo, key: HIDDEN }",
+        "playbooks:\n  - { name: b, kind: slack, url: 'https://chat.example/HIDDEN' }",
+    ])
+    func secretsInTheSectionsAfterTheDestinationsAreMasked(section: String) {
+        // Only the snippets are checked, because a message may name an unknown key.
+        let found = problems("destinations:\n  - name: a\n    kind: klaviyo\n\(section)")
+        let snippets = found.flatMap { $0.split(separator: "\n").dropFirst() }.joined()
+        #expect(snippets.contains("******") && !snippets.contains("HIDDEN"), "\(found)")
+    }
+
     @Test func theAlertsNameAndTopicAreReservedOnlyIfAlertsAreEnabled() {
         for text in [
             "ladders: [{ name: alerts, rungs: [{ name: all }] }]\n", "outputs: { topics: { warnings: rfm.alerts } }\n",

@@ -9,9 +9,10 @@ enum SecretMask {
     ]
     private static let shownKeys = wordKeys.union(["keyword", "certificates", "file", "credential"])
     private static let otherSections: Set<String> = [
-        "actions", "activity", "attributes", "cockpit", "deliver", "dimensions", "emit_from", "fit", "http", "inputs",
-        "instance", "kafka", "ladders", "limits", "money", "outputs", "partitions", "preset", "schema_registry",
-        "scores", "snapshots", "tags", "time", "warnings", "workers",
+        "actions", "activity", "attributes", "campaigns", "cockpit", "contact", "deliver", "dimensions", "emit_from",
+        "erasure", "fit", "http", "identity", "inputs", "instance", "kafka", "ladders", "limits", "money", "outputs",
+        "partitions", "playbooks", "preset", "schema_registry", "scores", "snapshots", "tags", "time", "warnings",
+        "workers",
     ]
 
     static func resemblesSecret(_ text: String) -> Bool { text.contains("://") || text.contains("whsec_") }
@@ -23,18 +24,37 @@ enum SecretMask {
     /// Returns the line at `index` with every potentially secret character replaced by an asterisk, or nil if the line
     /// is outside `destinations`. This works on the raw text, because the file may not be valid YAML.
     static func masked(_ lines: [[Unicode.Scalar]], at index: Int) -> [Unicode.Scalar]? {
-        var start = index
+        var (start, isMisplaced) = (index, false)
         while true {
             let text = String(String.UnicodeScalarView(lines[start].prefix { $0 != "#" }))
             // Users sometimes name this section `webhooks` or `alerts` by mistake.
             if text.contains("destination") && text.contains(/(^|[\s{,"'])destinations?["']?\s*:/) { break }
             if text.hasPrefix("webhooks:") || text.hasPrefix("alerts:") { break }
-            if start == 0 || otherSections.contains(String(text.prefix { $0 != ":" })) { return nil }
+            if start == 0 { return nil }
+            if !isMisplaced && startsSection(lines[start]) {
+                guard holdsDestination(lines[start...]) else { return nil }
+                isMisplaced = true
+            }
             start -= 1
         }
         var isUnderShownKey = false
         for line in lines[start..<index] { _ = masked(line, &isUnderShownKey) }
         return masked(lines[index], &isUnderShownKey)
+    }
+
+    private static func startsSection(_ line: [Unicode.Scalar]) -> Bool {
+        otherSections.contains(String(String.UnicodeScalarView(line.prefix { $0 != ":" })))
+    }
+
+    /// Returns whether the section that starts with the first of `lines` has a key under which destinations keep a
+    /// secret. That happens if a destination was pasted at the end of the file, or if one of its keys, such as `tags`,
+    /// lost its indentation and now looks like a section. The schema registry has a `url` of its own.
+    private static func holdsDestination(_ lines: ArraySlice<[Unicode.Scalar]>) -> Bool {
+        if lines.first?.starts(with: "schema_registry:".unicodeScalars) == true { return false }
+        let section = lines.prefix(1) + lines.dropFirst().prefix { !startsSection($0) }
+        return section.contains { line in
+            String(String.UnicodeScalarView(line)).contains(/(^|[\s{,"'])(url|secrets?|key|site_id|proxy)["']?\s*:/)
+        }
     }
 
     /// Masks one line. Keys stay visible. After a key in `shownKeys`, so does the first word of the value, or each item
