@@ -138,6 +138,17 @@ private func usageError(_ arguments: String...) -> String {
         #expect(usageError() == String(Help.overview.prefix { $0 != "\n" }))
     }
 
+    /// The last three begin with the letter of a short option.
+    @Test(arguments: [
+        ("replay", "-json", "json"), ("run", "-rebiuld", "rebuild"), ("run", "-config=a.yaml", "config"),
+        ("fit", "-output", "output"), ("backtest", "-horizon", "horizon"),
+    ])
+    func aLongOptionWithOneDashIsNamedInTheError(command: String, argument: String, name: String) {
+        #expect(
+            usageError(command, argument)
+                == "rfmd \(command): '\(argument)' is not a valid option; did you mean '--\(name)'?")
+    }
+
     /// If an option takes a value, the next argument is that value, even if it looks like an option.
     @Test func aValueIsNotMistakenForAnOption() throws {
         #expect(try parse("replay", "--config", "--input", "f").value("config") == "--input")

@@ -49,8 +49,8 @@ package enum CommandLineParser {
 
     private static func parse(_ command: CommandSpec, _ arguments: [String]) -> ParseResult {
         let options = command.options
-        // getopt_long would accept abbreviated long options. Check the names first, so that only full names are
-        // accepted.
+        // Check the names first. getopt_long would accept abbreviated long options, and would read a long option with
+        // one dash as a series of letters.
         var expectsValue = false
         for argument in arguments {
             if expectsValue {
@@ -62,12 +62,14 @@ package enum CommandLineParser {
                 expectsValue = option.argument != nil
                 continue
             }
-            guard argument.hasPrefix("--") else { continue }
+            guard argument.hasPrefix("--") else {
+                if let problem = shortOptionProblem(argument, options) { return usage(command, problem) }
+                continue
+            }
             let name = String(argument.dropFirst(2).prefix { $0 != "=" })
             if name == "help" { return .help(Help.text(command)) }
             guard let option = options.first(where: { $0.name == name }) else {
-                let hint = Spelling.nearest(name, among: options.map(\.name)).map { "; did you mean '--\($0)'?" } ?? ""
-                return usage(command, "there is no option '--\(name)'\(hint)")
+                return usage(command, "there is no option '--\(name)'\(hint(name, options))")
             }
             expectsValue = option.argument != nil && !argument.contains("=")
         }
@@ -130,6 +132,21 @@ package enum CommandLineParser {
             invocation.add(operand, of: "config")
         }
         return .run(invocation)
+    }
+
+    /// Returns the problem with an argument that starts with a single dash, or nil if it is a valid short option or an
+    /// operand. The full name of a long option is refused, because `-output` would otherwise mean `-o utput`.
+    private static func shortOptionProblem(_ argument: String, _ options: [Option]) -> String? {
+        guard argument.hasPrefix("-"), let letter = argument.dropFirst().first else { return nil }
+        let name = String(argument.dropFirst().prefix { $0 != "=" })
+        let isKnownLetter = letter == "h" || options.contains(where: { $0.letter == letter })
+        if isKnownLetter && !options.contains(where: { $0.name == name }) { return nil }
+        return "'\(argument)' is not a valid option\(hint(name, options))"
+    }
+
+    /// Suggests the long option that is closest to `name`. Returns an empty string if none is close.
+    private static func hint(_ name: String, _ options: [Option]) -> String {
+        Spelling.nearest(name, among: options.map(\.name)).map { "; did you mean '--\($0)'?" } ?? ""
     }
 
     private static func usage(_ command: CommandSpec, _ message: String) -> ParseResult {
