@@ -245,6 +245,11 @@ private func usageError(_ arguments: String...) -> String {
         #expect(fish.contains("from replay' -l until -x -d") && fish.contains("from run' -s c -l config -r -F -d"))
     }
 
+    @Test func allBenchmarksMayBeNamedAtOnce() throws {
+        let names = try bashCompletions("bench", "").sorted()
+        #expect(try parse(arguments: ["bench"] + names).operands == names)
+    }
+
     @Test func parsesDurations() {
         #expect(CommandLineParser.duration("20s") == 20_000)
         #expect(CommandLineParser.duration("2m") == 120_000)

@@ -58,6 +58,6 @@ private func helpText(for name: String) throws -> String {
                 "Usage: rfmd demo [--duration TIME] [--listen ADDRESS] [--stay] [--json]\n"))
         #expect(try helpText(for: "import").hasPrefix("Usage: rfmd import [OPTIONS] [FILE...|-]\n"))
         #expect(try helpText(for: "replay").hasPrefix("Usage: rfmd replay [OPTIONS] [FILE...|-]\n"))
-        #expect(try helpText(for: "bench").hasPrefix("Usage: rfmd bench [OPTIONS] engine|decode|"))
+        #expect(try helpText(for: "bench").hasPrefix("Usage: rfmd bench [OPTIONS] [BENCHMARK...]\n"))
     }
 }

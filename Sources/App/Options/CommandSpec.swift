@@ -53,12 +53,15 @@ package struct CommandSpec: Sendable {
     /// The operands as shown in the usage line. Empty if the command takes none.
     package var operands: String
     package var operandCount: ClosedRange<Int>
+    /// The valid operands, if they are too many to list in `operands`.
+    var operandChoices: [String]
     /// Whether the operand is another way to name the configuration file. The parser stores it as `--config`.
     var operandIsConfig: Bool
 
     init(
         _ name: String, _ summary: String, group: CommandGroup, details: String = "", options: [Option] = [],
-        operands: String = "", operandCount: ClosedRange<Int> = 0...0, operandIsConfig: Bool = false
+        operands: String = "", operandCount: ClosedRange<Int> = 0...0, operandChoices: [String] = [],
+        operandIsConfig: Bool = false
     ) {
         self.name = name
         self.summary = summary
@@ -67,6 +70,7 @@ package struct CommandSpec: Sendable {
         self.options = options
         self.operands = operands
         self.operandCount = operandCount
+        self.operandChoices = operandChoices
         self.operandIsConfig = operandIsConfig
     }
 
@@ -74,9 +78,10 @@ package struct CommandSpec: Sendable {
 
     /// The words to offer when completing the first operand. Only an operand with a fixed set of choices has any.
     var operandWords: [String] {
+        if !operandChoices.isEmpty { return operandChoices }
         if operands == "[COMMAND]" { return OptionTable.commands.map(\.name) }
         if operands.hasPrefix("[") { return [] }
-        let words = operands.replacing("| ", with: "|").prefix { $0 != " " && $0 != "." }
+        let words = operands.prefix { $0 != " " && $0 != "." }
         // A single word, such as ID, is a placeholder.
         return takesFiles || !words.contains("|") ? [] : words.split(separator: "|").map(String.init)
     }

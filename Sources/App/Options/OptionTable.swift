@@ -472,9 +472,11 @@ package enum OptionTable {
                 Option("rate", "N", defaultText: "40000", help: "events per second, for latency and asked"),
                 Option("json", help: "print the results as JSON"),
             ],
-            operands:
-                "engine|decode|workers|snapshot|restore|deadlines|questions|fit|deliver| end-to-end|latency|asked...",
-            operandCount: 0...11),
+            operands: "[BENCHMARK...]", operandCount: 0...10_000,
+            operandChoices: [
+                "engine", "decode", "workers", "snapshot", "restore", "deadlines", "questions", "fit", "deliver",
+                "end-to-end", "latency", "asked",
+            ]),
         CommandSpec("version", "print the version", group: .other),
         CommandSpec(
             "help", "list the commands, or show help for one", group: .other, operands: "[COMMAND]", operandCount: 0...1
