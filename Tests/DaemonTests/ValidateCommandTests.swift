@@ -93,6 +93,16 @@ import Testing
             "\(others.outputText)")
     }
 
+    @Test func aSubtractedAmountIsNotListedAsUnmapped() throws {
+        let result = try validate(
+            "  - { topic: t, format: jdbc, fields: { amount: { sum: /total, minus: /refund_fee } } }",
+            #"{"id":7,"customer_id":51,"total":"33.00","status":"paid","refund_fee":"3.00","refund_state":"no","created_at":"2026-10-05T09:00:00Z"}"#
+        )
+        #expect(
+            result.outputText.contains("\nThe mapping does not read these fields: refund_state. If"),
+            "\(result.outputText)")
+    }
+
     @Test func reportShowsThePathsThatTheMappingRead() throws {
         let input = """
               - topic: t

@@ -2,6 +2,7 @@
 // and unreadable records are rejected with a reason.
 import Codec
 import Intake
+import Model
 import TestSupport
 import Testing
 
@@ -77,6 +78,45 @@ import Testing
         let value = [0, 0, 0, 0, 9] + Array(#"{"who":"ann","at":"2025-09-14T08:12:31Z"}"#.utf8)
         #expect(read(mapper, value, key: [0, 0, 0, 0, 8, 6, 0x62, 0x6F, 0x62]).contains(#""customer_id":"bob""#))
         #expect(read(mapper, value, key: Array("eve".utf8)).contains(#""customer_id":"eve""#))
+    }
+
+    /// Reads a JSON value whose Avro key has the schema `keySchema`. Schema 8 decodes the key as an object with the id
+    /// `bob` and a fee of 2, and any other schema is unknown. Returns the outcome, followed by any further ids.
+    private func readAvroKey(_ rule: String, keySchema: UInt8 = 8) throws -> String {
+        let input = "format: mapped\nfields: { customer_id: /who, occurred_at: /at }\nevents: [{ \(rule) }]"
+        var mapping = try TestMapping.read(input, money: "currency: EUR")
+        mapping.identity = IdentityPolicy()
+        mapping.schema = PortraitSchema(attributes: [PortraitSchema.Attribute("id", .text)])
+        let schemas = StubSchemaSource()
+        let fields = #"[{"name":"id","type":"string"},{"name":"fee","type":"int"}]"#
+        let schema = RegisteredSchema(text: #"{"type":"record","name":"Key","fields":\#(fields)}"#)
+        schemas.responses[.number(8)] = .schema(schema)
+        let mapper = RecordMapper(mapping, owners: TestOwners(), schemas: schemas)
+        let value = Array(#"{"who":"ann","at":"2025-09-14T08:12:31Z","total":10}"#.utf8)
+        var text = read(mapper, value, key: [0, 0, 0, 0, keySchema, 6, 0x62, 0x6F, 0x62, 4])
+        for event in mapper.events {
+            for id in event.also + [event.into] { text += " " + String(decoding: id, as: UTF8.self) }
+        }
+        return text
+    }
+
+    @Test(arguments: [
+        ("type: click, fields: { also: key/id }", " bob"), ("type: merge, fields: { into: key/id }", " bob"),
+        ("type: click, fields: { attributes_in: key }", #""attributes":{"id":"bob"}"#),
+        ("type: feedback, fields: { feedback: { value: unsubscribed }, campaign: key/id }", #""campaign":"bob""#),
+        ("type: purchase, fields: { amount: { sum: /total, minus: key/fee } }", #""amount":"8.00""#),
+    ])
+    func theKeyIsDecodedWhicheverFieldReadsIt(rule: String, expected: String) throws {
+        let text = try readAvroKey(rule)
+        #expect(text.contains(expected), "\(text)")
+    }
+
+    @Test func anUndecodableKeyRejectsOnlyARecordThatNeedsIt() throws {
+        let click = try readAvroKey("type: click, fields: { also: key, attributes_in: key }", keySchema: 9)
+        #expect(click.hasPrefix(#"{"type":"click""#) && !click.contains("bob"), "\(click)")
+        let amount = "amount: { sum: /total, minus: key/fee }"
+        let purchase = try readAvroKey("type: purchase, fields: { \(amount) }", keySchema: 9)
+        #expect(purchase.hasPrefix("unknown_schema: schema 9"), "\(purchase)")
     }
 
     @Test func unreadableRecordsAreRejectedWithAReason() throws {

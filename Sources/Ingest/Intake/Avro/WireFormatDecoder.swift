@@ -162,13 +162,3 @@ final class WireFormatDecoder {
         Rejection(reason, field: "schema \(id)", expected: expected)
     }
 }
-
-extension SourceMapping {
-    /// True if any path refers to the record key, in which case the key must be decoded too.
-    var readsKeys: Bool {
-        let conditions = (testConditions + backfillConditions + events.flatMap(\.when)).joined()
-        let sources = events.flatMap { $0.fields.values.joined() } + events.flatMap(\.excluded)
-        let inputPaths = eventPaths + deletionMarks
-        return (inputPaths + conditions.flatMap(\.allPaths) + sources.flatMap(\.paths)).contains { $0.root == .key }
-    }
-}

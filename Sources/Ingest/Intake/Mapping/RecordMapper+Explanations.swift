@@ -89,14 +89,7 @@ extension RecordMapper {
     /// Returns the names of the item's scalars that the mapping does not use. Names are compared loosely, like column
     /// names in databases.
     private func unusedMembers(of item: TypedNode) -> [String] {
-        let conditions = (mapping.testConditions + mapping.backfillConditions + rules.flatMap(\.when)).joined()
-        let sources =
-            rules.flatMap { Field.allCases.flatMap($0.sources) + $0.excluded + $0.feedback.values.joined() }
-            + rules.flatMap { $0.also + $0.into + $0.person }
-        let usedByMapping =
-            conditions.flatMap(\.allPaths) + sources.flatMap(\.paths) + mapping.deletionMarks
-            + rules.flatMap(\.portrait.paths)
-        let names = usedByMapping.filter { $0.root == .item }.compactMap(\.firstName)
+        let names = usedPaths.all.filter { $0.root == .item }.compactMap(\.firstName)
         return view.names(in: item).filter { name in !names.contains { $0.matchesLoosely(MemberName(name.utf8)) } }
     }
 

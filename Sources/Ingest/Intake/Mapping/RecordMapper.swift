@@ -58,6 +58,7 @@ package final class RecordMapper {
 
     let mapping: SourceMapping
     let rules: [MappingRule]
+    let usedPaths: UsedPaths
     let owners: any OrderOwners
     private let valueDecoder: WireFormatDecoder
     /// Nil if the mapping does not use the record key.
@@ -91,12 +92,13 @@ package final class RecordMapper {
         self.mapping = mapping
         self.owners = owners
         valueDecoder = WireFormatDecoder(.value, of: mapping, schemas)
-        keyDecoder = mapping.readsKeys ? WireFormatDecoder(.key, of: mapping, schemas) : nil
         let links = mapping.identity != nil
         rules = mapping.events.filter {
             !$0.isOptional || !mapping.schema.attributes.isEmpty || links && !$0.also.isEmpty
         }
         .map { MappingRule($0, schema: mapping.schema, links: links) }
+        usedPaths = UsedPaths(mapping, rules)
+        keyDecoder = usedPaths.readsKey ? WireFormatDecoder(.key, of: mapping, schemas) : nil
         view = RecordView(matchesNamesLoosely: mapping.namesAreLoose)
         fields = FieldReader(mapping, view)
         portraits = mapping.schema.isEmpty ? nil : PortraitWriter(fields, mapping.schema)
@@ -117,7 +119,7 @@ package final class RecordMapper {
         let value: WireFormatDecoder.Decoded
         do throws(WireFormatDecoder.Failure) {
             value = try valueDecoder.read(bytes, record.headers)
-            if let keyDecoder, let key = record.key { record.key = try keyDecoder.read(key, record.headers).text }
+            if let keyDecoder, let key = record.key { record.key = try decode(key, record.headers, with: keyDecoder) }
         } catch {
             switch error {
             case .rejected(let rejection): return .rejected(rejection)
@@ -186,6 +188,18 @@ package final class RecordMapper {
     }
 
     // MARK: Records
+
+    /// Decodes a record's key. Returns nil if the key cannot be decoded and the mapping can do without it.
+    private func decode(
+        _ key: UnsafeRawBufferPointer, _ headers: [SourceRecord.Header], with decoder: WireFormatDecoder
+    )
+        throws(WireFormatDecoder.Failure) -> UnsafeRawBufferPointer?
+    {
+        do throws(WireFormatDecoder.Failure) { return try decoder.read(key, headers).text } catch {
+            if case .rejected = error, !usedPaths.requiresKey { return nil }
+            throw error
+        }
+    }
 
     /// Returns an empty object for a binary-mode CloudEvent without data, whose attributes are all in headers. Returns
     /// nil for any other record.

@@ -88,12 +88,18 @@ package struct SourceMapping: Sendable {
 
         var isCustomerOfOrder: Bool { if case .customerOfOrder = self { true } else { false } }
 
-        /// The paths that the source reads.
+        /// The paths at which the source looks for its value.
         var paths: [RecordPath] {
             switch self {
             case .at(let paths, _), .sum(let paths, _, _), .join(let paths): paths
             case .constant, .customerOfOrder, .anonymous: []
             }
+        }
+
+        /// Every path that the source reads, including those of the amounts that a sum subtracts.
+        var allPaths: [RecordPath] {
+            guard case .sum(let paths, _, let options) = self else { return self.paths }
+            return paths + options.deductions
         }
 
         package var readsCustomerID: Bool {

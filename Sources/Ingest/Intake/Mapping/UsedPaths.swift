@@ -1,0 +1,34 @@
+// Collects every path that a mapping reads, to find out whether the record key must be decoded and which members of a
+// record are unused.
+import Codec
+
+struct UsedPaths {
+    /// The paths of all conditions and fields. They do not include `each`, which is not relative to an event.
+    let all: [RecordPath]
+    /// True if any path refers to the record key, in which case the key must be decoded too.
+    let readsKey: Bool
+    /// True if a record is rejected when its key cannot be decoded. Otherwise the key counts as missing, because it
+    /// supplies only portrait data, feedback, further ids or `person`. An unusable value in one of these must not cost
+    /// an order, an unsubscribe or an erase request.
+    let requiresKey: Bool
+
+    init(_ mapping: SourceMapping, _ rules: [MappingRule]) {
+        var conditions: [[SourceMapping.Condition]] = mapping.testConditions + mapping.backfillConditions
+        var essential: [RecordPath] = mapping.deletionMarks
+        var supplementary: [RecordPath] = []
+        for rule in rules {
+            conditions += rule.when
+            for field in Field.allCases { essential += rule.sources(field).flatMap(\.allPaths) }
+            for source in rule.excluded + rule.into { essential += source.allPaths }
+            for source in rule.also + rule.person { supplementary += source.allPaths }
+            for source in rule.feedback.values.joined() { supplementary += source.allPaths }
+            supplementary += rule.portrait.paths
+        }
+        for condition in conditions.joined() { essential += condition.allPaths }
+        let isKeyEssential = (mapping.eventPaths + essential).contains { $0.root == .key }
+        let isKeySupplementary = supplementary.contains { $0.root == .key }
+        all = essential + supplementary
+        readsKey = isKeyEssential || isKeySupplementary
+        requiresKey = isKeyEssential
+    }
+}
