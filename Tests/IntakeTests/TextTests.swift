@@ -34,6 +34,15 @@ import Testing
     ])
     func parsesHumanFormattedAmounts(text: String, expected: String) { #expect(amount(text) == expected, "\(text)") }
 
+    @Test(arguments: [
+        ("(5.00) EUR", "-5 EUR"), ("(1.234,56) €", "-1234.56 EUR"), ("($5.00)", "-5 USD"), ("€ (5.00)", "-5 EUR"),
+        ("(59,-)", "-59"), ("12.50 (EUR)", "12.5 EUR"), ("(EUR) 12.50", "12.5 EUR"), ("-12.50 (EUR)", "-12.5 EUR"),
+        ("(EUR) -12.50", "-12.5 EUR"),
+    ])
+    func onlyParenthesesAroundTheDigitsMeanANegativeAmount(text: String, expected: String) {
+        #expect(amount(text) == expected, "\(text)")
+    }
+
     @Test func explicitDecimalSeparatorResolvesAmbiguity() {
         #expect(amount("1,234", ",") == "1.234")
         #expect(amount("1,234", ".") == "1234")

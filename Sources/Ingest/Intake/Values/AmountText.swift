@@ -52,8 +52,7 @@ package struct AmountText: Equatable {
         for scalar in text[..<first] + text[(last + 1)...] {
             switch scalar {
             case "-", "\u{2212}": isNegative = true
-            case "(": isNegative = text.last == ")"
-            case "+", ")", " ", "\u{A0}", "\u{202F}", "\t": break
+            case "+", "(", ")", " ", "\u{A0}", "\u{202F}", "\t": break
             default: currencyText.unicodeScalars.append(scalar)
             }
         }
@@ -63,6 +62,9 @@ package struct AmountText: Equatable {
             isNegative = text[..<first].contains { $0 == "-" || $0 == "\u{2212}" }
             currencyText.removeAll { ",.\u{2013}\u{2014}".contains($0) }
         }
+        // Parentheses mean a negative amount only if they enclose the digits, unlike those in `12.50 (EUR)`.
+        let lastParenthesis: Unicode.Scalar? = text[..<first].last { $0 == "(" || $0 == ")" }
+        if lastParenthesis == "(" && text[(last + 1)...].contains(")") { isNegative = true }
         if !currencyText.isEmpty {
             guard let candidates = CurrencySymbols.currencies(currencyText) else { throw .noAmount }
             currencies = candidates
