@@ -154,7 +154,9 @@ import Worker
         #expect(try validate(words.replacing("%", with: "opend"), record).contains("did you mean 'opened'"))
         let constant = "kind: { feedback: [mail] }, fields: { campaign: /name, feedback: { value: % } }"
         let direct = try validate(constant.replacing("%", with: "sent"), record)
-        #expect(direct.contains("feedback sent the mapping") && direct.contains("campaign june /name"), "\(direct)")
+        #expect(
+            direct.contains("feedback sent a constant in the mapping") && direct.contains("campaign june /name"),
+            "\(direct)")
         #expect(try validate(constant.replacing("%", with: "opend"), record).contains("did you mean 'opened'"))
     }
 

@@ -133,7 +133,7 @@ import Testing
                   customer  a@b.example                       /buyer/mail
                   order     17                                /no
                   amount    6.00 USD
-                            sum of /lines/*/price, each times its quantity, the mapping
+                            sum of /lines/*/price, each times its quantity; currency set in the mapping
                   status    counts
                   time      2026-01-02T10:00:00.000Z          /at
 
@@ -144,6 +144,16 @@ import Testing
                   rejected  missing_field: customer_id: expected a value (at /buyer/id or /buyer/mail)
                 """), "\(result.outputText)")
         for line in result.outputText.split(separator: "\n") { #expect(line.count <= 100, "\(line)") }
+    }
+
+    @Test(arguments: ["false", "true"]) func aConstantIsShownAsItsOwnSource(intake: String) throws {
+        let fields = "fields: { customer_id: { value: c7 }, currency: { value: USD } }"
+        let result = try validate(
+            "  - { topic: t, intake: \(intake), \(fields) }",
+            #"{"type":"purchase","event_id":"e1","amount":"6.00","occurred_at":"2026-01-02T10:00:00Z"}"#)
+        for source in ["  a constant in the mapping\n", "  /amount; currency set in the mapping\n"] {
+            #expect(result.outputText.contains(source), "\(result.outputText)")
+        }
     }
 
     @Test func skippedUnpaidOrdersAndOrderEditsAreExplained() throws {
@@ -160,11 +170,11 @@ import Testing
 
     /// Each of these records is read correctly once its input has `intake: true`.
     @Test(arguments: [
-        ("native", "\u{0}\u{0}\u{0}\u{0}\u{7}{\"type\":\"click\"}", "a schema registry's serializer wrote them"),
+        ("native", "\u{0}\u{0}\u{0}\u{0}\u{7}{\"type\":\"click\"}", "was written by a schema registry's serializer"),
         (
             "cloudevents",
             "{\"type\":\"purchase\",\"id\":\"e1\",\"subject\":\"c7\",\"time\":\"2026-01-02T10:00:00Z\",\"data\":\"{\\\"amount\\\":8.25}\"}",
-            "they hold documents in texts"
+            "the fields are in JSON that is embedded in a string"
         ),
     ])
     func wrappedRecordsSuggestTheIntake(format: String, record: String, reason: String) throws {

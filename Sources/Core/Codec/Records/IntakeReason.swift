@@ -33,6 +33,14 @@ package enum IntakeReason: String, CaseIterable, Sendable {
         self = reason
     }
 
+    /// The reason as `rfmd validate` prints it, for any number of records.
+    package var explanation: String {
+        switch self {
+        case .schema: "the value was written by a schema registry's serializer"
+        case .document: "the fields are in JSON that is embedded in a string"
+        }
+    }
+
     /// The text that follows "expected" in the rejection's message.
     var expected: String {
         switch self {

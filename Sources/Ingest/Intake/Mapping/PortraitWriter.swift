@@ -211,6 +211,6 @@ final class PortraitWriter {
     private func describe(_ source: SourceMapping.Source) -> String {
         let present = source.paths.filter { fields.scalar($0) != nil }.map(\.text)
         if case .join = source { return present.joined(separator: " and ") }
-        return present.first ?? "the mapping"
+        return present.first ?? RecordMapper.constantLabel
     }
 }

@@ -28,6 +28,8 @@ extension RecordMapper {
         package var unusedMembers: [String] = []
     }
 
+    /// The text that stands in place of a path if the mapping itself gives the value.
+    package static let constantLabel = "a constant in the mapping"
     private static let fromOrderLabel = "an earlier record of the order"
 
     /// The explanations for the most recently read record. The record's bytes must still be valid. The array is empty
@@ -52,7 +54,7 @@ extension RecordMapper {
                 status: status(rule))
             explanation.feedbackPaths = rule.feedback.compactMapValues { sources in
                 fields.text(of: sources).map { found in
-                    found.source.paths.first { fields.scalar($0) != nil }?.text ?? "the mapping"
+                    found.source.paths.first { fields.scalar($0) != nil }?.text ?? RecordMapper.constantLabel
                 }
             }
             if let mark = deletionMark.flatMap(pathValue) {
@@ -129,7 +131,7 @@ extension RecordMapper {
     private func describeSource(_ source: SourceMapping.Source, _ field: Field) -> String? {
         switch source {
         case .at(let paths, _): paths.first { hasValue($0, field) }?.text
-        case .constant: "the mapping"
+        case .constant: RecordMapper.constantLabel
         case .sum(let paths, let quantityMembers, let options):
             options.deductions.isEmpty
                 ? describeSum(paths, quantityMembers) : describeNetSum(paths, quantityMembers, options.deductions)
@@ -201,7 +203,7 @@ package final class PointerFinder {
         guard !mapping.isEmpty, view.open(record, value, encoding: .plain), let root = view.root else { return paths }
         defer { view.close() }
         func path(_ source: Mapping.Source) -> String {
-            guard case .pointers(let pointers) = source else { return "the mapping" }
+            guard case .pointers(let pointers) = source else { return RecordMapper.constantLabel }
             let candidates = pointers.compactMap { try? RecordPath($0) }
             let found =
                 candidates.first { view.all($0, in: root).contains(where: view.hasContent) }

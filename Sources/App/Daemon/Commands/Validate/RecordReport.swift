@@ -308,7 +308,7 @@ final class RecordInspector {
     }
 
     private func path(_ source: Mapping.Source, _ record: OfflineRecord, isCustomer: Bool = false) -> String {
-        guard case .pointers(let pointers) = source else { return "the mapping" }
+        guard case .pointers(let pointers) = source else { return RecordMapper.constantLabel }
         return record.value.flatMap { finder.first(pointers, in: $0, isCustomer: isCustomer) }?.path ?? ""
     }
 
@@ -352,15 +352,14 @@ final class RecordInspector {
     private func fields(_ path: (Field) -> String) -> RecordReport {
         let event = decoder.event.pointee
         var report = RecordReport(outcome: .event(event.kind.name))
-        func add(_ name: String, _ value: String, _ fields: Field...) {
-            var paths: [String] = []
-            for path in fields.map(path) where !path.isEmpty && !paths.contains(path) { paths.append(path) }
-            report.lines.append(.init(name: name, value: value, path: paths.joined(separator: ", ")))
+        func add(_ name: String, _ value: String, _ field: Field) {
+            report.lines.append(.init(name: name, value: value, path: path(field)))
         }
         add("customer", String(decoding: event.customer, as: UTF8.self), .customerID)
         if event.kind.concernsOrder {
             add("order", String(decoding: event.order, as: UTF8.self), .orderID)
-            add("amount", amount(event), .amount, .currency)
+            let source = RecordInspector.source(ofAmount: path(.amount), currency: path(.currency))
+            report.lines.append(.init(name: "amount", value: amount(event), path: source))
         }
         if event.kind == .order {
             let orderState = decoder.orderState.pointee
@@ -371,6 +370,14 @@ final class RecordInspector {
         let isDated = event.occurredAt != RecordDecoder.unknownTime
         add("time", isDated ? CivilTime.text(event.occurredAt) : "(when it is read)", .occurredAt)
         return report
+    }
+
+    /// Combines the sources of an amount and of its currency. Either may be empty.
+    private static func source(ofAmount amount: String, currency: String) -> String {
+        if currency.isEmpty || currency == amount { return amount }
+        let isConstant = currency == RecordMapper.constantLabel
+        let parts: [String] = [amount, isConstant ? "currency set in the mapping" : currency]
+        return parts.filter { !$0.isEmpty }.joined(separator: isConstant ? "; " : ", ")
     }
 
     private func amount(_ event: DecodedEvent) -> String {

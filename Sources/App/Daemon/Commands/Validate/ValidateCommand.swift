@@ -235,7 +235,7 @@ struct ValidateCommand {
         } else if let need = IntakeReason.allCases.first(where: { inspector.intakeNeeds[$0] != nil }) {
             let count = inspector.intakeNeeds[need] ?? 0
             reason =
-                "\(count.counted("record")) cannot be read directly: \(need.rawValue)."
+                "\(count.counted("record")) cannot be read directly: \(need.explanation)."
         }
         if let reason {
             let location = configuration.settings.inputs.first { $0.topic.value == input.topic }?.topic.location
