@@ -130,7 +130,8 @@ import Testing
             ("\"string\"", [2, 0xFF], "the string is not valid UTF-8"), ("\"int\"", [], "the value is truncated"),
             ("\"int\"", [0x80, 0x80, 0x80, 0x80, 0x10], "2147483648 does not fit in an int"),
             ("\"long\"", [UInt8](repeating: 0xFF, count: 11), "a number is longer than 64 bits"),
-            ("\"int\"", [0, 0], "1 bytes remain after the value"),
+            ("\"int\"", [0, 0], "1 byte remains after the value"),
+            (#"["int"]"#, [2], "union or enum index 1 is out of range for 1 choice"),
             (#"["null","int"]"#, [4], "union or enum index 2 is out of range for 2 choices"),
             (
                 #"{"type":"enum","name":"e","symbols":[]}"#, [1],

@@ -30,8 +30,8 @@ import Testing
             "unknown rung 'gold' in the ladder 'tier'. Known rungs: high_value, potential, lost, ordinary")
         expectProblem(
             "typical_gap §+ 3 > 3d", "'+' needs two values of the same type, but these are a duration and a number")
-        expectProblem(
-            "tier §- tier == tier", "'-' needs two values of the same type, but these are a string and a string")
+        expectProblem("tier §- tier == tier", "'-' needs numbers, amounts or durations, but these are strings")
+        expectProblem("true §+ true > 1", "'+' needs numbers, amounts or durations, but these are conditions")
         expectProblem(
             "spend_total §* spend_total > 3",
             "'*' multiplies a number, an amount or a duration by a number, but these are an amount of money and an amount of money"
@@ -72,13 +72,13 @@ import Testing
         let start = "cannot compute when this condition changes: "
         expectProblem(
             "recency < §recency + 1",
-            start + "'recency' and 'recency' both change with time; compare each with something that does not")
+            start + "'recency' changes with time and is used twice; use it only once in a comparison")
         expectProblem(
             "idle < 3 * §since_order",
             start + "'idle' and 'since_order' both change with time; compare each with something that does not")
         expectProblem(
             "activity(7d) + §activity(28d) < 1",
-            start + "'activity' and 'activity' both change with time; compare each with something that does not")
+            start + "'activity' changes with time and is used twice; use it only once in a comparison")
         expectProblem("10 §/ recency < 1", start + "'recency' changes with time and is used as a divisor")
         expectProblem(
             "30d §/ since_order < 1", start + "'since_order' changes with time and is used as a divisor")

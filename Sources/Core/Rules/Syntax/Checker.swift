@@ -193,12 +193,18 @@ extension Parser {
         let type: ValueType
         switch kind {
         case .add, .subtract:
-            guard a.type == b.type, a.type != .boolean, a.type != .text else {
+            let symbol = kind == .add ? "+" : "-"
+            guard a.type == b.type else {
                 throw RuleProblem(
                     offset: offset,
                     message:
-                        "'\(kind == .add ? "+" : "-")' needs two values of the same type, but these are \(describeOperands(left, right))"
+                        "'\(symbol)' needs two values of the same type, but these are \(describeOperands(left, right))"
                 )
+            }
+            guard a.type != .boolean, a.type != .text else {
+                let found = a.type == .text ? "strings" : "conditions"
+                throw RuleProblem(
+                    offset: offset, message: "'\(symbol)' needs numbers, amounts or durations, but these are \(found)")
             }
             type = a.type
         case .multiply:
@@ -290,8 +296,12 @@ extension Parser {
     }
 
     private func twoTimeVaryingFeaturesProblem(_ a: Int32, _ b: Int32) -> RuleProblem {
-        RuleProblem(
-            offset: Int(nodes[Int(max(a, b))].offset),
+        let offset = Int(nodes[Int(max(a, b))].offset)
+        if name(of: a) == name(of: b) {
+            return unpredictableChangeProblem(a, "is used twice; use it only once in a comparison", offset: offset)
+        }
+        return RuleProblem(
+            offset: offset,
             message:
                 "cannot compute when this condition changes: '\(name(of: min(a, b)))' and '\(name(of: max(a, b)))' both change with time; compare each with something that does not"
         )

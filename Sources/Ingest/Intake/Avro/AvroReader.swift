@@ -20,7 +20,8 @@ package final class AvroReader {
         var decoder = AvroDecoder(schema: schema, bytes: bytes, text: text)
         try decoder.value(schema.root, depth: 1)
         if decoder.cursor != bytes.count {
-            throw AvroFailure("\(bytes.count - decoder.cursor) bytes remain after the value")
+            let unread = bytes.count - decoder.cursor
+            throw AvroFailure("\(unread.counted("byte remains", "bytes remain")) after the value")
         }
     }
 }
@@ -73,7 +74,7 @@ private struct AvroDecoder {
     mutating func value(_ typeIndex: Int, depth: Int) throws(AvroFailure) {
         let type = types + typeIndex
         if text.count > maxOutputBytes {
-            throw AvroFailure("the decoded value is too large for \(bytes.count) bytes of input")
+            throw AvroFailure("the decoded value is too large for \(bytes.count.counted("byte")) of input")
         }
         switch type.pointee.form {
         case .null: text.append(contentsOf: "null")
@@ -174,7 +175,7 @@ extension AvroDecoder {
         let choice = try readLong()
         let choices = type.pointee.parts
         guard choice >= 0, choice < choices.count else {
-            throw AvroFailure("union or enum index \(choice) is out of range for \(choices.count) choices")
+            throw AvroFailure("union or enum index \(choice) is out of range for \(choices.count.counted("choice"))")
         }
         return choices.lowerBound + Int(choice)
     }
