@@ -120,7 +120,7 @@ import Testing
 
     @Test(arguments: [
         ("holdout: 20", "holdout", "such as 20% or 0.2"), ("holdout: 100%", "holdout", "below 100%"),
-        ("holdout: 0.001%", "holdout", "steps of 0.01%"), ("wait: 401d", "wait", "must be between"),
+        ("holdout: 0.001%", "holdout", "up to two decimal places"), ("wait: 401d", "wait", "must be between"),
         ("expires: 0d", "expires", "must be between"), ("measure: { for: 366d }", "measure.for", "must be between"),
         ("measure: { margin: 0% }", "measure.margin", "above 0"), ("cost: -1", "cost", "expected an amount"),
         ("measure: { limit: 0.001 }", "measure.limit", "at most 2 decimal places"),

@@ -140,7 +140,7 @@ private func usageError(_ arguments: String...) -> String {
 
     /// The last three begin with the letter of a short option.
     @Test(arguments: [
-        ("replay", "-json", "json"), ("run", "-rebiuld", "rebuild"), ("run", "-config=a.yaml", "config"),
+        ("query", "-json", "json"), ("run", "-rebiuld", "rebuild"), ("run", "-config=a.yaml", "config"),
         ("fit", "-output", "output"), ("backtest", "-horizon", "horizon"),
     ])
     func aLongOptionWithOneDashIsNamedInTheError(command: String, argument: String, name: String) {
@@ -203,6 +203,12 @@ private func usageError(_ arguments: String...) -> String {
             synopsis.contains(".B rfmd run\n[\\-c|\\-\\-config FILE] [\\-\\-rebuild]\n.br\n.B rfmd cockpit\n"),
             "\(synopsis)")
         for line in manual.split(separator: "\n") { #expect(!line.hasPrefix(" "), "\(line)") }
+    }
+
+    /// `--help` collapses spaces when it wraps a line, but the man page and the completions keep them.
+    @Test func manPageHasNoDoubleSpaces() {
+        let manual = Help.manual(version: "1.2.3", date: "2026-11-30")
+        for line in manual.split(separator: "\n") { #expect(!line.contains("  "), "\(line)") }
     }
 
     /// Returns the completions that bash offers for the last word of `rfmd WORDS`.

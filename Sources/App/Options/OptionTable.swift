@@ -14,13 +14,13 @@ package enum OptionTable {
     private static let state = Option(
         "state", "FILE",
         help:
-            "query this file instead of the daemon: either an event file or a snapshot from  'rfmd replay --state NAME.snapshot'"
+            "query this file instead of the daemon: either an event file or a snapshot from 'rfmd replay --state NAME.snapshot'"
     )
     package static let stateAdvice = "To read a file of events or a saved state instead of Kafka, add --state FILE."
     static let input = Option(
         "input", "TOPIC[=FILE]",
         help:
-            "use this input's mapping for the file arguments, or for the FILE after  '=' (default: the first input); may be repeated"
+            "use this input's mapping for the file arguments, or for the FILE after '=' (default: the first input); may be repeated"
     )
     private static let listen = Option(
         "listen", "ADDRESS", defaultText: "a free port on 127.0.0.1",

@@ -32,7 +32,7 @@ extension SettingsLoader {
         playbook.again = section.duration("again", in: delayRange)
         playbook.expires = section.duration("expires", in: lifetimeRange)
         playbook.holdout = section.share(
-            "holdout", in: 0...Assignment.buckets - 1, "below 100%, such as 20% or 0.2")
+            "holdout", in: 0...Assignment.buckets - 1, bounds: "below 100%", example: "20% or 0.2")
         playbook.salt =
             section.checked("salt") {
                 $0.utf8.count > Limits.campaignNameBytes ? "must be at most \(Limits.campaignNameBytes) bytes" : nil
@@ -212,20 +212,24 @@ extension Section {
         return name
     }
 
-    /// Reads a percentage or a fraction, and returns it in ten-thousandths.
-    fileprivate mutating func share(_ key: String, in range: ClosedRange<Int>, _ expected: String) -> Int? {
+    /// Reads a percentage or a fraction, and returns it in ten-thousandths. `bounds` describes `range` in the error
+    /// message.
+    fileprivate mutating func share(_ key: String, in range: ClosedRange<Int>, bounds: String, example: String) -> Int?
+    {
         guard let text = text(key) else { return nil }
         let percent = text.value.wholeMatch(of: /(\S+?)\s*[%％]/)?.1
         let parts = try? Decimal(written: percent.map(String.init) ?? text.value)?
             .minorUnits(exponent: percent == nil ? 4 : 2)
         if let parts, range.contains(Int(parts)) { return Int(parts) }
         problems.add(
-            text.location, text.key, "expected a share \(expected), in steps of 0.01%, found '\(text.value)'")
+            text.location, text.key,
+            "expected a percentage \(bounds), with up to two decimal places, such as \(example), found '\(text.value)'")
         return nil
     }
 
     fileprivate mutating func margin() -> Double? {
-        share("margin", in: 1...10_000, "above 0 and up to 100%, such as 40% or 0.4").map { Double($0) / 10_000 }
+        share("margin", in: 1...10_000, bounds: "above 0 and at most 100%", example: "40% or 0.4")
+            .map { Double($0) / 10_000 }
     }
 
     /// Reads an amount that may have more decimal places than its currency.

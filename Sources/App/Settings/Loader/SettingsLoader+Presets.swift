@@ -26,7 +26,9 @@ extension SettingsLoader {
     private static func presetNames(_ root: inout Section) -> [Located<String>] {
         let names: [Located<String>]
         if let node = root.node("preset"), case .sequence(let items) = node.content {
-            if items.isEmpty { root.problems.add(node.location, "preset", "the list is empty: name a preset, or none") }
+            if items.isEmpty {
+                root.problems.add(node.location, "preset", "the list is empty: name a preset, or write 'preset: none'")
+            }
             names = items.compactMap { root.text(of: $0, key: "preset") }
         } else {
             names = root.nonEmpty("preset").map { [$0] } ?? []
