@@ -37,7 +37,7 @@ public enum Simulation {
         let hasIntake = mutation?.needsIntake ?? SourceOptions.isEnabled(seed)
         if hasIntake || options.hasIdentity {
             options.topics[options.topics.count - 1] = World.outputs.events
-            if SeededRandom(seed, 17).one(in: 3) { options.faults.append(.registryAway) }
+            if SeededRandom(seed, 17).one(in: 3) { options.faults.append(.registryDown) }
             if SeededRandom(seed, 18).one(in: 3) { options.faults.append(.replayKilled) }
         }
         options.hasFits = mutation?.needsFits ?? FitPublisher.isEnabled(seed)

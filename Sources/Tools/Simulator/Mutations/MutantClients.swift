@@ -47,15 +47,15 @@ final class MutantSource: RecordSource, @unchecked Sendable {
 
     func endOffset(of partition: TopicPartition) -> EndOffsetSample? {
         guard var sample = real.endOffset(of: partition) else { return nil }
-        if mutation == .endTooLate { sample.requestedAt = process.clock.now() }
-        if mutation == .readUntilIgnored { sample.sourceWatermark = nil }
+        if mutation == .endOffsetStampedLate { sample.requestedAt = process.clock.now() }
+        if mutation == .watermarkIgnored { sample.sourceWatermark = nil }
         // The intake (the mapping and repartition stage) publishes a watermark, the time up to which it has read its
         // sources. The injected bug reads the watermark late, so it may cover events that were written after the end
         // offset was fetched.
-        if mutation == .readUntilHeardLate && sample.sourceWatermark != nil {
-            sample.sourceWatermark = process.intakeFollower?.readUntil
+        if mutation == .watermarkReadLate && sample.sourceWatermark != nil {
+            sample.sourceWatermark = process.watermarkReader?.readUntil
         }
-        if mutation == .hiddenEventsPassed && sample.sourceWatermark != nil {
+        if mutation == .hiddenEventsSkipped && sample.sourceWatermark != nil {
             sample.offset = min(sample.offset, world.cluster.log(partition).lastStableOffset)
             // Record the offset as a genuine broker response, so that only a skipped event can reveal the mutation.
             world.recordEndOffset(partition, sample)
@@ -64,7 +64,7 @@ final class MutantSource: RecordSource, @unchecked Sendable {
     }
 
     func committedOffsets(_ partitions: [TopicPartition]) throws(TransportFailure) -> [TopicPartition: Int64] {
-        if mutation == .unstablePositions {
+        if mutation == .unstableOffsets {
             return world.cluster.group.committed.filter { partitions.contains($0.key) }
         }
         return try real.committedOffsets(partitions)
@@ -107,12 +107,13 @@ final class MutantSink: TransactionSink, @unchecked Sendable {
         switch mutation {
         case .commitBeforeFlush:
             if world.random.one(in: 4) { dropLastMessage(&changed) { World.eventTopics.contains($0) } }
-        case .letterLost: if world.random.one(in: 4) { dropLastMessage(&changed) { $0 == World.outputs.deadLetters } }
+        case .deadLetterLost:
+            if world.random.one(in: 4) { dropLastMessage(&changed) { $0 == World.outputs.deadLetters } }
         case .offsetTooSmall: shiftOffset(&positions, by: -1)
         case .offsetTooLarge: shiftOffset(&positions, by: 1)
         case .laterGeneration:
             if let membership = world.cluster.group.anyMembership { positions.membership = membership }
-        case .positionsLeftOut:
+        case .offsetsOmitted:
             if inputs.offsets.allSatisfy({ lastOffsets[$0.0] == $0.1 }) { positions.offsets = [] }
             for (partition, position) in inputs.offsets { lastOffsets[partition] = position }
         case .versionNotWritten: dropLastMessage(&changed) { $0 == World.outputs.versions }
@@ -122,16 +123,16 @@ final class MutantSink: TransactionSink, @unchecked Sendable {
                 changed.messages[index].partition = (changed.messages[index].partition + 1) % world.options.shards
             }
         case .clockNotJournaled: removeClockAdvances(&changed)
-        case .readUntilTooEarly: appendEarlyWatermark(&changed)
-        case .sourcePositionsLate: delaySourceOffsets(&changed)
+        case .watermarkTooEarly: appendEarlyWatermark(&changed)
+        case .sourceOffsetsLate: delaySourceOffsets(&changed)
         default: if mutation.needsIdentity { identityMutator.apply(to: &changed, inputs) }
         }
         do throws(TransportFailure) { return try commit(changed, positions) } catch {
-            guard case .abort = error, mutation == .committedAgain || mutation == .doubtTakenForDone else {
+            guard case .abort = error, mutation == .committedAgain || mutation == .inDoubtCommitTrusted else {
                 throw error
             }
             try real.initialize { false }
-            if mutation == .doubtTakenForDone {
+            if mutation == .inDoubtCommitTrusted {
                 return .committed(offsets: transaction.messages.filter(\.isTracked).map { _ in 0 })
             }
             return try commit(changed, positions)

@@ -16,7 +16,7 @@ public enum Mutation: String, CaseIterable, Sendable {
     /// A commit does not wait for all messages to be flushed, so an event is occasionally lost.
     case commitBeforeFlush
     /// Like `commitBeforeFlush`, but a dead letter is lost.
-    case letterLost
+    case deadLetterLost
     /// A committed offset is off by one.
     case offsetTooSmall, offsetTooLarge
     /// A snapshot is renamed to its final name before its contents are synced.
@@ -40,49 +40,49 @@ public enum Mutation: String, CaseIterable, Sendable {
     /// become equal.
     case journalReadTooShort
     /// Recovery does not check for hanging transactions from an earlier session.
-    case leftOpenIgnored
+    case hangingTransactionIgnored
     /// A batch that only fires timers commits no offsets.
-    case positionsLeftOut
+    case offsetsOmitted
     /// The journal is trimmed up to the newest batch with a finished or pending snapshot, instead of up to the oldest
     /// snapshot.
     case trimmedTooFar
     /// An input's end offset is stamped with the response time instead of the request time.
-    case endTooLate
+    case endOffsetStampedLate
     /// A record is lost between the broker and the shard.
     case recordLost
     /// Committed offsets are read without waiting for them to become stable.
-    case unstablePositions
+    case unstableOffsets
     /// A worker that has lost a shard trims the shard's journal, based on stale offsets.
-    case trimmedByLoser
+    case trimmedByFormerOwner
     /// Records from open or aborted transactions are consumed.
     case uncommittedRead
     /// A record is delivered to the shard twice.
     case recordTwice
     /// A clock jump is trusted immediately.
-    case jumpBelieved
+    case clockJumpTrusted
     /// A rules version is not written together with the first batch that refers to it.
     case versionNotWritten
     /// A commit with an unknown outcome is treated as successful.
-    case doubtTakenForDone
+    case inDoubtCommitTrusted
     /// Two events of a batch are swapped, or an event is sent to the wrong partition.
     case eventsSwapped, wrongPartition
     /// The intake writes its `read-until` watermark in the same transaction as its events instead of afterwards.
-    case readUntilTooEarly
+    case watermarkTooEarly
     /// The source offsets that the intake stores lag one transaction behind its events.
-    case sourcePositionsLate
+    case sourceOffsetsLate
     /// Shards ignore the watermark, and treat the end of the intake's events topic as the end of the source topics.
-    case readUntilIgnored
+    case watermarkIgnored
     /// Shards read the watermark only after they have requested the end offset of the intake's events topic.
-    case readUntilHeardLate
+    case watermarkReadLate
     /// Shards treat the last stable offset of the intake's events topic as its end offset, so their clocks move past
     /// events that are hidden by an open transaction.
-    case hiddenEventsPassed
+    case hiddenEventsSkipped
     /// The shard receives a truncated record, while the follower receives the complete one.
     case recordCutShort
     /// A follower reads batches and records from open or aborted transactions.
-    case uncommittedFollowed
+    case followerReadsUncommitted
     /// A query advances the follower's clock.
-    case answerMovesClock
+    case queryMovesClock
     /// Recovery skips the newest fit (a published set of estimated rule parameters).
     case newestFitOverlooked
     /// A running process never detects a newly published fit.
@@ -132,7 +132,7 @@ public enum Mutation: String, CaseIterable, Sendable {
     /// Whether runs with this mutation have a follower.
     var needsFollower: Bool {
         switch self {
-        case .recordCutShort, .uncommittedFollowed, .answerMovesClock: true
+        case .recordCutShort, .followerReadsUncommitted, .queryMovesClock: true
         default: false
         }
     }
@@ -140,7 +140,7 @@ public enum Mutation: String, CaseIterable, Sendable {
     /// Whether this mutation requires an intake. A run also gets an intake if `needsIdentity` is true.
     var needsIntake: Bool {
         switch self {
-        case .readUntilTooEarly, .sourcePositionsLate, .readUntilIgnored, .readUntilHeardLate, .hiddenEventsPassed:
+        case .watermarkTooEarly, .sourceOffsetsLate, .watermarkIgnored, .watermarkReadLate, .hiddenEventsSkipped:
             true
         default: false
         }
@@ -149,20 +149,20 @@ public enum Mutation: String, CaseIterable, Sendable {
     /// The mutation must be detected within this many seeds, starting from seed 1.
     public var seedBudget: Int {
         switch self {
-        case .commitBeforeFlush, .letterLost, .offsetTooSmall, .offsetTooLarge, .committedAgain, .clockNotJournaled,
-            .trimmedTooFar, .endTooLate, .recordLost, .uncommittedRead, .recordTwice, .jumpBelieved,
-            .versionNotWritten, .doubtTakenForDone, .eventsSwapped, .wrongPartition, .readUntilTooEarly,
-            .sourcePositionsLate, .readUntilIgnored, .hiddenEventsPassed, .recordCutShort, .uncommittedFollowed,
-            .answerMovesClock:
+        case .commitBeforeFlush, .deadLetterLost, .offsetTooSmall, .offsetTooLarge, .committedAgain, .clockNotJournaled,
+            .trimmedTooFar, .endOffsetStampedLate, .recordLost, .uncommittedRead, .recordTwice, .clockJumpTrusted,
+            .versionNotWritten, .inDoubtCommitTrusted, .eventsSwapped, .wrongPartition, .watermarkTooEarly,
+            .sourceOffsetsLate, .watermarkIgnored, .hiddenEventsSkipped, .recordCutShort, .followerReadsUncommitted,
+            .queryMovesClock:
             10
-        case .fileNotSynced, .folderNotSynced, .firedAgain, .readUntilHeardLate, .newestFitOverlooked, .fitsNotWatched:
+        case .fileNotSynced, .folderNotSynced, .firedAgain, .watermarkReadLate, .newestFitOverlooked, .fitsNotWatched:
             25
-        case .abortedSnapshot, .laterGeneration, .journalReadTooShort, .leftOpenIgnored, .positionsLeftOut: 60
+        case .abortedSnapshot, .laterGeneration, .journalReadTooShort, .hangingTransactionIgnored, .offsetsOmitted: 60
         case .everyJoinLast, .eventsHeldBack, .eventsDropped, .joinDropped, .aliasNotErased, .erasedListNotStored: 15
         case .stateAfterErasure, .sendersRateIndex, .suspendDropped, .suspensionTimedOut: 30
         case .stateRelayedAgain, .stateLostInRebuild, .removalNotPreserved: 40
         case .digestNotCompared: 100
-        case .unstablePositions, .trimmedByLoser: 200
+        case .unstableOffsets, .trimmedByFormerOwner: 200
         }
     }
 
@@ -172,40 +172,40 @@ public enum Mutation: String, CaseIterable, Sendable {
         switch self {
         case .fileNotSynced, .folderNotSynced: faults = [.powerLoss, .kill]
         case .digestNotCompared:
-            faults = [.unreadLost, .kill, .restart, .restart]
+            faults = [.unreadDeleted, .kill, .restart, .restart]
             (options.rebuilds, options.snapshotEvery, options.snapshotsKept) = (true, 100, 2)
-        case .trimmedByLoser:
+        case .trimmedByFormerOwner:
             faults = [.pause, .scale, .slowDisk, .scale]
             (options.snapshotEvery, options.snapshotsKept) = (400, 3)
             (options.processes, options.shards) = (2, max(2, options.shards))
         case .uncommittedRead:
             options.isTransactionalUpstream = true
             return
-        case .jumpBelieved: faults = [.clockJump]
+        case .clockJumpTrusted: faults = [.clockJump]
         case .abortedSnapshot:
-            faults = [.doubtfulCommits, .kill]
+            faults = [.inDoubtCommits, .kill]
             options.snapshotEvery = 100
-        case .committedAgain, .doubtTakenForDone: faults = [.doubtfulCommits]
+        case .committedAgain, .inDoubtCommitTrusted: faults = [.inDoubtCommits]
         case .laterGeneration: faults = [.pause, .scale, .cutOff]
-        case .journalReadTooShort, .unstablePositions:
+        case .journalReadTooShort, .unstableOffsets:
             faults = [.slowMarkers, .slowMarkers, .killAtPoint, .scale, .scale]
             (options.processes, options.faultMilliseconds, options.sessionMilliseconds) = (2, 600, 1_500)
             options.records = 160
-        case .leftOpenIgnored:
+        case .hangingTransactionIgnored:
             faults = [.skippedMarkers, .kill, .takeOver]
             (options.processes, options.workers, options.messageBytes) = (1, 1, 1 << 20)
             (options.faultMilliseconds, options.variesInputs) = (200, false)
-        case .positionsLeftOut: faults = [.pause, .scale]
-        case .sourcePositionsLate: faults = [.kill]
-        case .hiddenEventsPassed:
+        case .offsetsOmitted: faults = [.pause, .scale]
+        case .sourceOffsetsLate: faults = [.kill]
+        case .hiddenEventsSkipped:
             faults = [.replayKilled]
             options.faultMilliseconds = 600
         // Inject no faults. A recovery could hide the mutation, or detect it in place of the follower.
         case .recordCutShort, .fitsNotWatched: faults = []
         case .newestFitOverlooked: faults = [.kill, .scale]
-        case .uncommittedFollowed:
+        case .followerReadsUncommitted:
             options.isTransactionalUpstream = true
-            faults = [.doubtfulCommits, .slowMarkers]
+            faults = [.inDoubtCommits, .slowMarkers]
         case .stateRelayedAgain, .stateLostInRebuild:
             faults = [.retention, .kill]
             (options.rebuilds, options.snapshotEvery, options.processes) = (true, 30_000, 1)
@@ -224,8 +224,8 @@ public enum Mutation: String, CaseIterable, Sendable {
 
     func source(_ source: SimulatedSource, _ world: World, _ process: SimulatedProcess) -> any RecordSource {
         switch self {
-        case .endTooLate, .recordLost, .recordTwice, .recordCutShort, .unstablePositions, .readUntilIgnored,
-            .readUntilHeardLate, .hiddenEventsPassed:
+        case .endOffsetStampedLate, .recordLost, .recordTwice, .recordCutShort, .unstableOffsets, .watermarkIgnored,
+            .watermarkReadLate, .hiddenEventsSkipped:
             MutantSource(source, self, world, process)
         default: source
         }
@@ -233,8 +233,8 @@ public enum Mutation: String, CaseIterable, Sendable {
 
     func sink(_ sink: SimulatedSink, _ world: World) -> any TransactionSink {
         switch self {
-        case .commitBeforeFlush, .letterLost, .offsetTooSmall, .offsetTooLarge, .committedAgain, .clockNotJournaled,
-            .laterGeneration, .positionsLeftOut, .versionNotWritten, .doubtTakenForDone, .eventsSwapped,
+        case .commitBeforeFlush, .deadLetterLost, .offsetTooSmall, .offsetTooLarge, .committedAgain, .clockNotJournaled,
+            .laterGeneration, .offsetsOmitted, .versionNotWritten, .inDoubtCommitTrusted, .eventsSwapped,
             .wrongPartition, .stateRelayedAgain, .stateLostInRebuild:
             MutantSink(sink, self, world)
         default: sink
@@ -243,7 +243,7 @@ public enum Mutation: String, CaseIterable, Sendable {
 
     func intakeSink(_ sink: SimulatedSink, _ world: World) -> any TransactionSink {
         switch self {
-        case .readUntilTooEarly, .sourcePositionsLate, .everyJoinLast, .stateAfterErasure, .eventsHeldBack,
+        case .watermarkTooEarly, .sourceOffsetsLate, .everyJoinLast, .stateAfterErasure, .eventsHeldBack,
             .eventsDropped, .sendersRateIndex, .suspendDropped, .joinDropped, .suspensionTimedOut, .aliasNotErased,
             .erasedListNotStored:
             MutantSink(sink, self, world)
@@ -253,7 +253,7 @@ public enum Mutation: String, CaseIterable, Sendable {
 
     func reader(_ reader: SimulatedReader, _ world: World) -> any LogReader {
         switch self {
-        case .journalReadTooShort, .leftOpenIgnored, .newestFitOverlooked: MutantReader(reader, self, world)
+        case .journalReadTooShort, .hangingTransactionIgnored, .newestFitOverlooked: MutantReader(reader, self, world)
         default: reader
         }
     }
@@ -274,7 +274,7 @@ public enum Mutation: String, CaseIterable, Sendable {
     {
         switch self {
         case .trimmedTooFar: MutantHousekeeper(housekeeper, world)
-        case .trimmedByLoser: StaleHousekeeper(housekeeper, world, process)
+        case .trimmedByFormerOwner: StaleHousekeeper(housekeeper, world, process)
         default: housekeeper
         }
     }

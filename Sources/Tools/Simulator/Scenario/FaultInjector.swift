@@ -173,8 +173,9 @@ final class FaultInjector {
         switch fault {
         case .kill, .killAtPoint, .powerLoss, .pause, .restart, .scale, .takeOver: injectProcessFault(fault)
         case .diskFull, .diskBroken, .diskUnreadable, .slowDisk, .bitRot, .misnamedFile, .wipe: injectDiskFault(fault)
-        case .retention, .unreadLost: applyRetention(includingUnread: fault == .unreadLost)
-        case .journalRenewed, .inputRenewed: if random.one(in: 6) { recreatePartition(isInput: fault == .inputRenewed) }
+        case .retention, .unreadDeleted: applyRetention(includingUnread: fault == .unreadDeleted)
+        case .journalRecreated, .inputRecreated:
+            if random.one(in: 6) { recreatePartition(isInput: fault == .inputRecreated) }
         default: injectClusterFault(fault)
         }
     }
@@ -262,21 +263,21 @@ final class FaultInjector {
             traceFault("\(victim.name) is cut off")
             victim.isCutOff = true
             afterUnlessHealed(milliseconds) { victim.isCutOff = false }
-        case .brokersAway:
+        case .brokersDown:
             traceFault("the brokers are unreachable")
             cluster.isDown = true
             afterUnlessHealed(milliseconds) {
                 cluster.isDown = false
                 for group in cluster.groups { group.renewSessions() }
             }
-        case .silentClient:
+        case .hungProducer:
             guard let victim = alive.isEmpty ? nil : random.pick(alive) else { return }
             traceFault("a producer of \(victim.name) will hang in its next commit")
             victim.hasHungProducer = true
-        case .lostAnswers:
+        case .lostResponses:
             world.lostResponsePercent = random.pick([40, 95])
             afterUnlessHealed(milliseconds) { [self] in world.lostResponsePercent = 0 }
-        case .doubtfulCommits:
+        case .inDoubtCommits:
             world.inDoubtCommitPercent = 30
             afterUnlessHealed(milliseconds) { [self] in world.inDoubtCommitPercent = 0 }
         case .slowMarkers:
@@ -304,10 +305,10 @@ final class FaultInjector {
             } else {
                 cluster.group.deliverLateJoin(worker)
             }
-        case .expiredPositions:
+        case .expiredOffsets:
             traceFault("the group's committed offsets expire")
             for group in cluster.groups { group.removeOffsets() }
-        case .registryAway:
+        case .registryDown:
             traceFault("the schema registry is unreachable")
             world.isRegistryDown = true
             afterUnlessHealed(random.int64(500...5_000)) { [self] in world.isRegistryDown = false }

@@ -13,14 +13,14 @@ enum Fault: CaseIterable {
     case powerLoss
     /// A process gets SIGSTOP, and later SIGCONT. Half of the pauses outlast the session timeout.
     case pause
-    /// The brokers are temporarily unreachable from one process (`cutOff`) or from all of them (`brokersAway`).
-    case cutOff, brokersAway
+    /// The brokers are temporarily unreachable from one process (`cutOff`) or from all of them (`brokersDown`).
+    case cutOff, brokersDown
     /// Responses are lost, so requests are retried.
-    case lostAnswers
+    case lostResponses
     /// The outcome of a commit stays unknown.
-    case doubtfulCommits
+    case inDoubtCommits
     /// A producer hangs before it commits, either forever or until its worker has stopped waiting.
-    case silentClient
+    case hungProducer
     /// The brokers write transaction markers up to 2 s late.
     case slowMarkers
     /// The broker completes aborts without writing their markers, which can happen with a single replica
@@ -38,11 +38,11 @@ enum Fault: CaseIterable {
     /// Retention deletes consumed input records.
     case retention
     /// Retention deletes unread input records as well.
-    case unreadLost
+    case unreadDeleted
     /// The group's committed offsets expire.
-    case expiredPositions
+    case expiredOffsets
     /// The journal or an input is deleted and recreated. The journal is the topic that describes each committed batch.
-    case journalRenewed, inputRenewed
+    case journalRecreated, inputRecreated
     case clockJump
     /// The operator deploys the next rule set.
     case newVersion
@@ -53,14 +53,14 @@ enum Fault: CaseIterable {
     /// A machine starts with its clock an hour or several days behind, and the clock is corrected shortly afterwards.
     case lateClock
     /// The schema registry does not respond.
-    case registryAway
+    case registryDown
     /// A dead-letter replay is killed before it commits, and leaves a transaction open in the intake's events topic.
     case replayKilled
 
     /// The faults that are drawn from separate random generators, so that they do not change the rest of a seed's
     /// scenario.
     static let drawnSeparately: [Fault] = [
-        .skippedMarkers, .silentClient, .lateRequest, .lateClock, .registryAway, .replayKilled,
+        .skippedMarkers, .hungProducer, .lateRequest, .lateClock, .registryDown, .replayKilled,
     ]
 }
 
@@ -164,7 +164,7 @@ struct Options {
         records = random.pick([20, 40, 80, 160])
         faults = Fault.allCases.filter { !Fault.drawnSeparately.contains($0) && random.chance(35) }
         if SeededRandom(seed, 11).chance(20) {
-            faults.append(.silentClient)
+            faults.append(.hungProducer)
             bounds.commitMilliseconds = 5_000
         }
         let lateRandom = SeededRandom(seed, 12)
@@ -210,7 +210,7 @@ struct SourceOptions {
         topics = (0..<random.int(1...2)).map { ("src.\($0)", Int32(random.int(1...3))) }
         if options.hasIdentity { topics.append((World.outputs.requests, 1)) }
         if random.one(in: 3) { growsAfter = random.int64(0...options.chaosMilliseconds) }
-        hasRegistry = options.faults.contains(.registryAway)
+        hasRegistry = options.faults.contains(.registryDown)
     }
 
     /// Returns true if this seed's run has an intake, which is the case for one seed in three. The random stream number

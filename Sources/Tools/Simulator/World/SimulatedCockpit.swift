@@ -119,7 +119,7 @@ final class SimulatedCockpit: @unchecked Sendable {
             world.scheduler.now,
             "\(name): shard \(shard.index) is queried at \(chain.short), \(ahead) ms after its clock")
         runQueries(shard)
-        if world.mutation == .answerMovesClock {
+        if world.mutation == .queryMovesClock {
             shard.engine.finishSlice(advancingTo: shard.engine.clock.map { $0 + 1_000 })
         }
         observations.append(
@@ -171,7 +171,7 @@ extension SimulatedProcess {
     /// Starts following the daemon, as `rfmd cockpit` does.
     func follow(_ random: SeededRandom, observe: @escaping @Sendable (FollowerEvent) -> Void) {
         let (world, process) = (world, self)
-        if world.options.hasIntake { intakeFollower = SimulatedWatermarkReader(world, self) }
+        if world.options.hasIntake { watermarkReader = SimulatedWatermarkReader(world, self) }
         let executors = SimulatedExecutorFactory(world: world, process: self)
         let disk: SimulatedDisk = world.disk
         var calls = disk.calls(self)

@@ -41,7 +41,7 @@ final class SimulatedProcess: @unchecked Sendable {
     private(set) var intake: IntakeStage?
     /// The reader of the intake's watermark, the time up to which every source has been read. It is nil in runs without
     /// source topics.
-    var intakeFollower: SimulatedWatermarkReader?
+    var watermarkReader: SimulatedWatermarkReader?
     /// The records that the intake's current producer has yet to commit. It is nil unless the run merges customer ids.
     var readOrder: ReadOrder?
     /// The number of customer removals that the workers have applied, by shard. A removal is an `erase` record, or a
@@ -87,7 +87,7 @@ final class SimulatedProcess: @unchecked Sendable {
             return world.scheduler.now + monotonicClockOffset + unwindMilliseconds
         }
         return TrustedClock(
-            settleMilliseconds: world.mutation == .jumpBelieved ? 0 : world.options.agreement,
+            settleMilliseconds: world.mutation == .clockJumpTrusted ? 0 : world.options.agreement,
             sources: { [unowned self] in (world.scheduler.now + skew, world.scheduler.now + monotonicClockOffset) },
             interval: elapsed,
             pause: { [unowned self] in world.scheduler.wait($0) })
@@ -119,7 +119,7 @@ final class SimulatedProcess: @unchecked Sendable {
         }
         watchFitsIfNeeded()
         if !world.options.topics(version).contains(World.outputs.events) { return }
-        intakeFollower = SimulatedWatermarkReader(world, self)
+        watermarkReader = SimulatedWatermarkReader(world, self)
         let stage = SimulatedIntake.makeStage(self, world, observer)
         intake = stage
         world.scheduler.start("\(name) intake", self) { [unowned self] in
@@ -232,7 +232,7 @@ final class SimulatedProcess: @unchecked Sendable {
     func dispose() {
         workers = []
         fitWatcher = nil
-        (intake, intakeFollower, followers) = (nil, nil, [])
+        (intake, watermarkReader, followers) = (nil, nil, [])
         fibers = []
         pausedFibers = []
         storedLink = nil

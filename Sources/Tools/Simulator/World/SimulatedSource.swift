@@ -42,7 +42,7 @@ final class SimulatedSource: RecordSource, @unchecked Sendable {
     private var isDown = false
     /// True if a deliberately injected bug makes this consumer also deliver records from uncommitted transactions.
     private var seesUncommitted: Bool {
-        world.mutation == (group == nil ? .uncommittedFollowed : .uncommittedRead)
+        world.mutation == (group == nil ? .followerReadsUncommitted : .uncommittedRead)
     }
 
     convenience init(_ world: World, _ process: SimulatedProcess, worker: Int, topics: [String]) {
@@ -294,7 +294,7 @@ final class SimulatedSource: RecordSource, @unchecked Sendable {
             // its sources. For the intake's output topic, read the watermark before requesting the end offset, as the
             // real consumer does.
             let isEvents = partition.topic == World.outputs.events
-            let readUntil = isEvents ? process.intakeFollower?.readUntil : nil
+            let readUntil = isEvents ? process.watermarkReader?.readUntil : nil
             scheduler.after(world.random.delay(20)) { [weak self] in
                 guard let self, !isDefunct, !process.cannotReachBrokers, assignmentEpoch == epoch else { return }
                 if isEvents && readUntil == nil { return }
