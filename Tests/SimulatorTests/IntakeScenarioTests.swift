@@ -58,4 +58,28 @@ import Worker
         let endings = Self.endings(of: [(true, Self.loseRecords), (false, { _ in })])
         #expect(endings.count == 4 && !endings.contains(where: Self.isRefused), "\(endings)")
     }
+
+    /// The watermark is the time up to which the intake has read every source. It may reach the moment at which a
+    /// partition was added, but must then wait until the intake has read that partition.
+    @Test func auditDetectsAWatermarkPastARecordInANewPartition() throws {
+        var options = Options(seed: 1)
+        options.topics = [World.outputs.events]
+        let world = World(options, mutation: nil, printTraceLine: nil)
+        defer { world.dispose() }
+        let until = world.scheduler.now + 60_000
+        while world.partitionCreationTimes.isEmpty && world.scheduler.now < until && world.scheduler.step() {}
+        let added = try #require(world.partitionCreationTimes.first, "this seed must add a partition")
+        world.cluster.log(added.key).append(LogEntry(timestamp: added.value + 1_000, key: nil, value: nil))
+        func violation(afterWriting watermark: Int64) -> String {
+            let key = world.cluster.arena.store(Array("read-until".utf8))
+            let value = world.cluster.arena.store(Array(String(watermark).utf8))
+            world.cluster.log(World.intakeStatePartition).append(LogEntry(timestamp: watermark, key: key, value: value))
+            do throws(Violation) {
+                try IntakeAudit(world, nil).run(isComplete: false, clockAdvances: [])
+                return ""
+            } catch { return error.text }
+        }
+        #expect(violation(afterWriting: added.value) == "")
+        #expect(violation(afterWriting: added.value + 1_300).hasSuffix("offset 0 had not been read"))
+    }
 }

@@ -51,7 +51,7 @@ struct Expected {
 
 struct Auditor {
     /// The largest clock error that may go undetected, in ms.
-    private static let driftToleranceMilliseconds: Int64 = 550
+    static let driftToleranceMilliseconds: Int64 = 550
     private let world: World
     /// True if the run consumed all input and then shut down gracefully.
     private let isComplete: Bool

@@ -19,15 +19,11 @@ struct IntakeAudit {
         var entry: LogEntry
         /// True if the record was deleted, possibly before the intake read it.
         var mayBeLost: Bool
-        /// The last time at which an end offset request showed that this record had not arrived yet, in ms.
+        /// The last time at which the intake may have seen that this record or its partition did not exist yet, in ms.
         var lastAbsentAt: Int64
 
         var name: String { "\(partition), offset \(offset)" }
     }
-
-    /// The time that the audit allows the intake for discovering a new partition, in ms. The watermark checks do not
-    /// count a record in such a partition as having arrived until this time has passed.
-    private static let discoveryMilliseconds: Int64 = 10_600
 
     private let world: World
     /// The reference model of a run with merges and erasures. In such a run, `IdentityAudit` checks the events, and the
@@ -43,8 +39,10 @@ struct IntakeAudit {
             let samples = world.endOffsetSamples[partition] ?? []
             for (offset, entry) in world.cluster.log(partition).committed() {
                 var latest = samples.filter { $0.offset <= offset }.map(\.requestedAt).max() ?? .min
+                // The watermark may not pass the last time at which the intake counted the partitions. It can therefore
+                // pass the creation of an undiscovered partition only by as much as the intake's clock is ahead.
                 if let createdAt = world.partitionCreationTimes[partition] {
-                    latest = max(latest, createdAt + IntakeAudit.discoveryMilliseconds + world.maxTrustedSkew)
+                    latest = max(latest, createdAt + world.maxTrustedSkew + Auditor.driftToleranceMilliseconds)
                 }
                 sourceRecords[entry.timestamp] = AuditedRecord(
                     partition: partition, offset: offset, entry: entry,

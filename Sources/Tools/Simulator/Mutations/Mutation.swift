@@ -77,6 +77,8 @@ public enum Mutation: String, CaseIterable, Sendable {
     /// Shards treat the last stable offset of the intake's events topic as its end offset, so their clocks move past
     /// events that are hidden by an open transaction.
     case hiddenEventsSkipped
+    /// The intake uses outdated partition counts, so its watermark passes the records in a new partition.
+    case partitionCountsStale
     /// The shard receives a truncated record, while the follower receives the complete one.
     case recordCutShort
     /// A follower reads batches and records from open or aborted transactions.
@@ -140,7 +142,8 @@ public enum Mutation: String, CaseIterable, Sendable {
     /// Whether this mutation requires an intake. A run also gets an intake if `needsIdentity` is true.
     var needsIntake: Bool {
         switch self {
-        case .watermarkTooEarly, .sourceOffsetsLate, .watermarkIgnored, .watermarkReadLate, .hiddenEventsSkipped:
+        case .watermarkTooEarly, .sourceOffsetsLate, .watermarkIgnored, .watermarkReadLate, .hiddenEventsSkipped,
+            .partitionCountsStale:
             true
         default: false
         }
@@ -155,7 +158,8 @@ public enum Mutation: String, CaseIterable, Sendable {
             .sourceOffsetsLate, .watermarkIgnored, .hiddenEventsSkipped, .recordCutShort, .followerReadsUncommitted,
             .queryMovesClock:
             10
-        case .fileNotSynced, .folderNotSynced, .firedAgain, .watermarkReadLate, .newestFitOverlooked, .fitsNotWatched:
+        case .fileNotSynced, .folderNotSynced, .firedAgain, .watermarkReadLate, .newestFitOverlooked, .fitsNotWatched,
+            .partitionCountsStale:
             25
         case .abortedSnapshot, .laterGeneration, .journalReadTooShort, .hangingTransactionIgnored, .offsetsOmitted: 60
         case .everyJoinLast, .eventsHeldBack, .eventsDropped, .joinDropped, .aliasNotErased, .erasedListNotStored: 15
@@ -200,6 +204,9 @@ public enum Mutation: String, CaseIterable, Sendable {
         case .hiddenEventsSkipped:
             faults = [.replayKilled]
             options.faultMilliseconds = 600
+        case .partitionCountsStale:
+            faults = []
+            (options.records, options.variesInputs) = (160, false)
         // Inject no faults. A recovery could hide the mutation, or detect it in place of the follower.
         case .recordCutShort, .fitsNotWatched: faults = []
         case .newestFitOverlooked: faults = [.kill, .scale]
@@ -249,6 +256,13 @@ public enum Mutation: String, CaseIterable, Sendable {
             MutantSink(sink, self, world)
         default: sink
         }
+    }
+
+    /// Returns the source partitions that the intake finds when it counts them.
+    func sourcePartitions(_ world: World) -> [TopicPartition] {
+        guard self == .partitionCountsStale else { return world.sourcePartitions }
+        let countedAt = world.scheduler.now - 8_000
+        return world.sourcePartitions.filter { (world.partitionCreationTimes[$0] ?? Int64.min) <= countedAt }
     }
 
     func reader(_ reader: SimulatedReader, _ world: World) -> any LogReader {

@@ -44,7 +44,8 @@ enum SimulatedIntake {
                 partitionCounts: { () throws(TransportFailure) in
                     process.crashPoint("counts")
                     let response = process.link.call(5_000) { () -> [String: Int32] in
-                        Dictionary(world.sourcePartitions.map { ($0.topic, 1) }, uniquingKeysWith: +)
+                        let partitions = world.mutation?.sourcePartitions(world) ?? world.sourcePartitions
+                        return Dictionary(partitions.map { ($0.topic, 1) }, uniquingKeysWith: +)
                     }
                     if process.isDead { throw .fatal("killed") }
                     guard let response else { throw .retriable("partition counts: no response") }
