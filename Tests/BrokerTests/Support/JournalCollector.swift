@@ -9,7 +9,7 @@ import Synchronization
 import TestSupport
 import Worker
 
-/// Reads committed records from the first offset onwards, on its own thread.
+/// Reads committed records from the first offset onwards, on its own thread, until it is stopped or released.
 final class JournalCollector: Sendable {
     struct Entry: Sendable {
         var offset: Int64
@@ -26,7 +26,13 @@ final class JournalCollector: Sendable {
         var hasStopped = false
     }
 
-    private let state = Mutex(State())
+    /// The state that the polling thread shares with the collector. The thread must not hold the collector itself,
+    /// because releasing the collector is what stops the thread.
+    private final class Shared: Sendable {
+        let state = Mutex(State())
+    }
+
+    private let shared = Shared()
     private let journal: String
     private let versionsTopic: String
     private let partitions: Int32
@@ -35,7 +41,7 @@ final class JournalCollector: Sendable {
     let mappedTopic: String?
 
     /// The records of `mappedTopic`, without their headers. Call `catchUp` first.
-    var mappedRecords: [StoredRecord] { state.withLock { $0.mapped } }
+    var mappedRecords: [StoredRecord] { shared.state.withLock { $0.mapped } }
 
     /// Starts consuming. The topics must already exist.
     init(_ fixture: DaemonFixture) throws {
@@ -55,7 +61,16 @@ final class JournalCollector: Sendable {
         rd_kafka_assign(client, list)
         rd_kafka_topic_partition_list_destroy(list)
         let address = Int(bitPattern: client)
-        Thread.detachNewThread { [self] in pollUntilStopped(OpaquePointer(bitPattern: address)) }
+        Thread.detachNewThread { [shared, versionsTopic, mappedTopic] in
+            let client = OpaquePointer(bitPattern: address)
+            while !shared.state.withLock({ $0.shouldStop }) {
+                guard let message = rd_kafka_consumer_poll(client, 100) else { continue }
+                JournalCollector.handle(message, shared, versionsTopic: versionsTopic, mappedTopic: mappedTopic)
+                rd_kafka_message_destroy(message)
+            }
+            rd_kafka_destroy_flags(client, RD_KAFKA_DESTROY_F_NO_CONSUMER_CLOSE)
+            shared.state.withLock { $0.hasStopped = true }
+        }
     }
 
     private static func consumer(_ bootstrap: String) throws -> OpaquePointer {
@@ -74,22 +89,15 @@ final class JournalCollector: Sendable {
         return client
     }
 
-    private func pollUntilStopped(_ client: OpaquePointer?) {
-        while !state.withLock({ $0.shouldStop }) {
-            guard let message = rd_kafka_consumer_poll(client, 100) else { continue }
-            handle(message)
-            rd_kafka_message_destroy(message)
-        }
-        rd_kafka_destroy_flags(client, RD_KAFKA_DESTROY_F_NO_CONSUMER_CLOSE)
-        state.withLock { $0.hasStopped = true }
-    }
-
-    private func handle(_ message: UnsafeMutablePointer<rd_kafka_message_t>) {
+    private static func handle(
+        _ message: UnsafeMutablePointer<rd_kafka_message_t>, _ shared: Shared, versionsTopic: String,
+        mappedTopic: String?
+    ) {
         guard let topic = message.pointee.rkt else { return }
         let partition = TopicPartition(
             topic: String(cString: rd_kafka_topic_name(topic)), partition: message.pointee.partition)
         let offset = message.pointee.offset
-        state.withLock { state in
+        shared.state.withLock { state in
             switch message.pointee.err {
             case RD_KAFKA_RESP_ERR_NO_ERROR:
                 state.nextOffsets[partition] = offset + 1
@@ -139,22 +147,22 @@ final class JournalCollector: Sendable {
         endOffsets[versions] = try reader.rangeAwaitingLeader(of: versions).end
         try wait(
             for: "the journal to be read", seconds: 90,
-            context: "end offsets \(endOffsets), \(state.withLock { $0.nextOffsets })"
+            context: "end offsets \(endOffsets), \(shared.state.withLock { $0.nextOffsets })"
         ) {
-            state.withLock { state in
+            shared.state.withLock { state in
                 state.problem != nil || endOffsets.allSatisfy { (state.nextOffsets[$0] ?? 0) >= $1 }
             }
         }
-        return try state.withLock { state in
+        return try shared.state.withLock { state in
             if let problem = state.problem { throw UnmetExpectation("cannot read the journal: \(problem)") }
             return (state.entries, state.versions)
         }
     }
 
     func stop() throws {
-        state.withLock { $0.shouldStop = true }
-        try wait(for: "the journal consumer to stop") { state.withLock { $0.hasStopped } }
+        shared.state.withLock { $0.shouldStop = true }
+        try wait(for: "the journal consumer to stop") { shared.state.withLock { $0.hasStopped } }
     }
 
-    deinit { state.withLock { $0.shouldStop = true } }
+    deinit { shared.state.withLock { $0.shouldStop = true } }
 }
