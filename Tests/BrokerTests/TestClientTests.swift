@@ -18,5 +18,12 @@ extension BrokerTests {
             let isReleased = remaining == nil
             #expect(isReleased)
         }
+
+        @Test func generatedRecordsAreNeverInTheFuture() throws {
+            var generator = EventGenerator(seed: 1, customers: 10, meanInterval: 365 * 86_400_000)
+            let timestamps = (0..<200).compactMap { _ in generator.next().timestamp }
+            let latest = try #require(timestamps.max())
+            #expect(latest <= wallClockMilliseconds())
+        }
     }
 }

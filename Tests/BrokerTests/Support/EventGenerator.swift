@@ -14,7 +14,8 @@ struct EventGenerator {
     private var count = 0
     private var recent: [(customer: String, order: String, json: String)] = []
 
-    /// Creates a generator whose event time starts on 1 January 2025.
+    /// Creates a generator whose event time starts on 1 January 2025. Event time never passes the current time, because
+    /// Kafka 4 rejects a record whose timestamp is more than an hour ahead.
     init(seed: UInt64, customers: Int, meanInterval: Int64?) {
         generator = SplitMix64(seed: seed)
         self.customers = customers
@@ -26,7 +27,8 @@ struct EventGenerator {
 
     mutating func next() -> NewRecord {
         count += 1
-        if let meanInterval { time += Int64(random(Int(2 * meanInterval) + 1)) } else { time = wallClockMilliseconds() }
+        let now = wallClockMilliseconds()
+        if let meanInterval { time = min(now, time + Int64(random(Int(2 * meanInterval) + 1))) } else { time = now }
         // Skew the distribution, so that a few customers cause most of the events.
         let customer = "c\(min(random(customers), random(customers)))"
         let kind = random(100)
