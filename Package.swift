@@ -219,7 +219,7 @@ let package = Package(
             "BrokerTests",
             [
                 "CRDKafka", "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "KafkaTransport", "SnapshotStore",
-                "PortContract", "TestSupport",
+                "Bench", "PortContract", "TestSupport",
             ]),
     ],
     cxxLanguageStandard: .cxx17

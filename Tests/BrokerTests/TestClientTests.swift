@@ -3,6 +3,8 @@ import TestSupport
 import Testing
 import Worker
 
+@testable import Bench
+
 extension BrokerTests {
     @Suite struct TestClients {
         /// A collector that outlived its test would keep fetching from the shared broker during all later tests.
@@ -24,6 +26,31 @@ extension BrokerTests {
             let timestamps = (0..<200).compactMap { _ in generator.next().timestamp }
             let latest = try #require(timestamps.max())
             #expect(latest <= wallClockMilliseconds())
+        }
+
+        /// Returns a fixture whose input rejects every record of 200 bytes as too large.
+        private func fixtureWithSizeLimit() throws -> DaemonFixture {
+            let fixture = try DaemonFixture("undelivered", partitions: 1, createsInputs: false)
+            try fixture.cluster.create(fixture.inputs, partitions: 1, configuration: [("max.message.bytes", "150")])
+            return fixture
+        }
+
+        @Test func testProducerReportsAFailedDelivery() throws {
+            let fixture = try fixtureWithSizeLimit()
+            let producer = try fixture.producer()
+            try producer.send(NewRecord("c1", String(repeating: "x", count: 200)), to: fixture.inputs[0])
+            let failure = #expect(throws: UnmetExpectation.self) { try producer.flush() }
+            #expect(failure?.description.contains("too large") == true)
+        }
+
+        @Test func benchmarkProducerReportsAFailedDelivery() throws {
+            let fixture = try fixtureWithSizeLimit()
+            let producer = try WorkloadProducer(
+                Workload(customers: 1, mixed: 0), to: fixture.inputs[0], partitions: 1, fixture.cluster.bootstrap,
+                compression: "none")
+            try producer.write(0)
+            let failure = #expect(throws: BenchFailure.self) { try producer.flush() }
+            #expect(failure?.message.contains("too large") == true)
         }
     }
 }

@@ -25,13 +25,29 @@ struct NewRecord {
     }
 }
 
-private func makeClient(_ kind: rd_kafka_type_t, _ settings: [(String, String)]) throws -> OpaquePointer {
+/// Collects the errors of a producer's failed deliveries. librdkafka reports them on the thread that polls or flushes.
+private final class FailedDeliveries {
+    var errors: [rd_kafka_resp_err_t] = []
+
+    func installCallback(_ conf: OpaquePointer?) {
+        rd_kafka_conf_set_opaque(conf, Unmanaged.passUnretained(self).toOpaque())
+        rd_kafka_conf_set_dr_msg_cb(conf) { _, message, opaque in
+            guard let message, let opaque, message.pointee.err != RD_KAFKA_RESP_ERR_NO_ERROR else { return }
+            Unmanaged<FailedDeliveries>.fromOpaque(opaque).takeUnretainedValue().errors.append(message.pointee.err)
+        }
+    }
+}
+
+private func makeClient(_ kind: rd_kafka_type_t, _ settings: [(String, String)], failures: FailedDeliveries? = nil)
+    throws -> OpaquePointer
+{
     let conf = rd_kafka_conf_new()
     var text = [CChar](repeating: 0, count: 512)
     for (name, value) in settings where rd_kafka_conf_set(conf, name, value, &text, text.count) != RD_KAFKA_CONF_OK {
         throw UnmetExpectation(
             "cannot set \(name)=\(value): \(text.withUnsafeBufferPointer { String(cString: $0.baseAddress!) })")
     }
+    failures?.installCallback(conf)
     guard let client = rd_kafka_new(kind, conf, &text, text.count) else {
         throw UnmetExpectation("cannot create a Kafka client")
     }
@@ -41,15 +57,16 @@ private func makeClient(_ kind: rd_kafka_type_t, _ settings: [(String, String)])
 /// An idempotent producer that partitions by key like the Java client (murmur2). Use it from one thread at a time.
 final class TestProducer: @unchecked Sendable {
     private let client: OpaquePointer
+    private let failures = FailedDeliveries()
 
     init(_ bootstrap: String, transactionalID: String? = nil, compression: String = "none") throws {
         var settings = [
             ("bootstrap.servers", bootstrap), ("enable.idempotence", "true"), ("partitioner", "murmur2_random"),
-            ("linger.ms", "2"), ("compression.codec", compression),
+            ("linger.ms", "2"), ("compression.codec", compression), ("delivery.report.only.error", "true"),
             ("message.max.bytes", "20000000"), ("log_level", "0"), ("topic.metadata.refresh.interval.ms", "5000"),
         ]
         if let transactionalID { settings.append(("transactional.id", transactionalID)) }
-        client = try makeClient(RD_KAFKA_PRODUCER, settings)
+        client = try makeClient(RD_KAFKA_PRODUCER, settings, failures: failures)
         if transactionalID != nil, let error = rd_kafka_init_transactions(client, 30_000) { throw failure(error) }
     }
 
@@ -109,9 +126,16 @@ final class TestProducer: @unchecked Sendable {
         }
     }
 
-    /// Waits until no record is queued or in flight. It does not report records whose delivery failed.
-    func flush(seconds: Int32 = 120) throws {
-        if rd_kafka_flush(client, seconds * 1_000) != RD_KAFKA_RESP_ERR_NO_ERROR {
+    /// Waits until no record is queued or in flight. Throws if a delivery has failed since the last flush, unless
+    /// `allowsLoss` is true.
+    func flush(seconds: Int32 = 120, allowsLoss: Bool = false) throws {
+        let result = rd_kafka_flush(client, seconds * 1_000)
+        defer { failures.errors = [] }
+        if !allowsLoss, let error = failures.errors.first {
+            let reason = String(cString: rd_kafka_err2str(error))
+            throw UnmetExpectation("\(failures.errors.count) of the records could not be delivered: \(reason)")
+        }
+        if result != RD_KAFKA_RESP_ERR_NO_ERROR {
             throw UnmetExpectation("the brokers did not acknowledge all records in time")
         }
     }
@@ -123,7 +147,12 @@ final class TestProducer: @unchecked Sendable {
 
     func begin() throws { if let error = rd_kafka_begin_transaction(client) { throw failure(error) } }
     func commit() throws { if let error = rd_kafka_commit_transaction(client, -1) { throw failure(error) } }
-    func abort() throws { if let error = rd_kafka_abort_transaction(client, -1) { throw failure(error) } }
+
+    func abort() throws {
+        if let error = rd_kafka_abort_transaction(client, -1) { throw failure(error) }
+        // An abort discards the queued records on purpose, but librdkafka reports them as failed.
+        failures.errors = []
+    }
 }
 
 /// Reads and sets the committed offsets of a consumer group without joining it.

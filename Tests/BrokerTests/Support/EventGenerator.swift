@@ -115,7 +115,7 @@ final class LoadGenerator: @unchecked Sendable {
     private var failure: (any Error)?
 
     /// Creates a new producer after a fatal error; `reason` describes the error. Without this closure, a fatal error
-    /// ends the load and `finish` throws.
+    /// ends the load, and `finish` throws after such an error or any failed delivery.
     private let replaceProducer: (@Sendable (_ reason: String) throws -> TestProducer)?
 
     /// Starts producing `count` records at `perSecond` records per second, spread over `topics`.
@@ -146,9 +146,10 @@ final class LoadGenerator: @unchecked Sendable {
                 let secondsAhead = Double(number) / Double(perSecond) - Date().timeIntervalSince(startedAt)
                 if secondsAhead > 0.02 { usleep(UInt32(secondsAhead * 1_000_000)) }
             }
-            // After a fatal error, the producer's queued records are lost. That is harmless, because only the records
-            // in the topic count.
-            if replaceProducer == nil || producer.fatalReason.isEmpty { try producer.flush() }
+            // A load that outlives its producers may lose records, such as those queued at a fatal error. That is
+            // harmless, because only the records in the topic count.
+            let allowsLoss = replaceProducer != nil
+            if !allowsLoss || producer.fatalReason.isEmpty { try producer.flush(allowsLoss: allowsLoss) }
         } catch { lock.withLock { failure = error } }
         lock.withLock { isDone = true }
     }

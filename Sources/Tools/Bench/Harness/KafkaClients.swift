@@ -9,10 +9,12 @@ import Worker
 final class KafkaClient {
     let pointer: OpaquePointer
     /// Retained because the delivery callback writes to it, even while the client is being destroyed.
-    private let times: AppendTimes?
+    private let reports: DeliveryReports?
 
-    init(_ kind: rd_kafka_type_t, _ properties: [(String, String)], times: AppendTimes? = nil) throws(BenchFailure) {
-        self.times = times
+    init(_ kind: rd_kafka_type_t, _ properties: [(String, String)], reports: DeliveryReports? = nil)
+        throws(BenchFailure)
+    {
+        self.reports = reports
         let configuration: OpaquePointer = rd_kafka_conf_new()
         var text = [CChar](repeating: 0, count: 512)
         // Log only errors. Automatic retries, for example against a broker that has just started, are not worth
@@ -22,7 +24,7 @@ final class KafkaClient {
                 throw BenchFailure(message: "\(name): \(KafkaClient.string(text))")
             }
         }
-        times?.installDeliveryCallback(configuration)
+        reports?.installCallback(configuration)
         guard let client = rd_kafka_new(kind, configuration, &text, text.count) else {
             throw BenchFailure(message: KafkaClient.string(text))
         }
@@ -40,6 +42,7 @@ final class KafkaClient {
 final class WorkloadProducer {
     private let workload: Workload
     private let partitions: Int
+    private let reports: DeliveryReports
     private let client: KafkaClient
     private let topic: OpaquePointer?
     private let name: String
@@ -56,12 +59,14 @@ final class WorkloadProducer {
         self.workload = workload
         self.partitions = partitions
         name = topic
+        reports = DeliveryReports(times: times)
         client = try KafkaClient(
             RD_KAFKA_PRODUCER,
             [
                 ("bootstrap.servers", bootstrap), ("compression.codec", compression), ("linger.ms", String(linger)),
                 ("acks", "1"), ("batch.size", "1000000"), ("queue.buffering.max.messages", "500000"),
-            ], times: times)
+                ("delivery.report.only.error", times == nil ? "true" : "false"),
+            ], reports: reports)
         self.topic = rd_kafka_topic_new(client.pointer, topic, nil)
     }
 
@@ -96,10 +101,43 @@ final class WorkloadProducer {
     /// Processes pending delivery reports.
     func poll() { rd_kafka_poll(client.pointer, 0) }
 
-    /// Waits until no record is queued or in flight. It does not report records whose delivery failed.
+    /// Waits until the broker has acknowledged every record. Throws if a delivery has failed.
     func flush() throws(BenchFailure) {
-        guard rd_kafka_flush(client.pointer, 120_000) == RD_KAFKA_RESP_ERR_NO_ERROR else {
+        let result = rd_kafka_flush(client.pointer, 120_000)
+        if let error = reports.firstError {
+            let reason = String(cString: rd_kafka_err2str(error))
+            throw BenchFailure(
+                message: "writing \(name): \(reports.failed) of the records could not be delivered: \(reason)")
+        }
+        guard result == RD_KAFKA_RESP_ERR_NO_ERROR else {
             throw BenchFailure(message: "writing \(name): timed out waiting for the broker to acknowledge")
+        }
+    }
+}
+
+/// Receives a producer's delivery reports, on the thread that polls or flushes the producer.
+final class DeliveryReports {
+    /// The number of records that could not be delivered.
+    private(set) var failed = 0
+    private(set) var firstError: rd_kafka_resp_err_t?
+    private let times: AppendTimes?
+
+    init(times: AppendTimes?) { self.times = times }
+
+    fileprivate func installCallback(_ configuration: OpaquePointer) {
+        rd_kafka_conf_set_opaque(configuration, Unmanaged.passUnretained(self).toOpaque())
+        rd_kafka_conf_set_dr_msg_cb(configuration) { _, message, opaque in
+            guard let message, let opaque else { return }
+            Unmanaged<DeliveryReports>.fromOpaque(opaque).takeUnretainedValue().receive(message)
+        }
+    }
+
+    private func receive(_ message: UnsafePointer<rd_kafka_message_t>) {
+        if message.pointee.err == RD_KAFKA_RESP_ERR_NO_ERROR {
+            times?.record(message)
+        } else {
+            failed += 1
+            if firstError == nil { firstError = message.pointee.err }
         }
     }
 }
@@ -125,16 +163,11 @@ final class AppendTimes: @unchecked Sendable {
         UnsafeMutableRawPointer(bitPattern: number + 1)
     }
 
-    fileprivate func installDeliveryCallback(_ configuration: OpaquePointer) {
-        rd_kafka_conf_set_opaque(configuration, Unmanaged.passUnretained(self).toOpaque())
-        rd_kafka_conf_set_dr_msg_cb(configuration) { _, message, opaque in
-            guard let message, let opaque, message.pointee.err == RD_KAFKA_RESP_ERR_NO_ERROR else { return }
-            var kind = RD_KAFKA_TIMESTAMP_NOT_AVAILABLE
-            let time = rd_kafka_message_timestamp(message, &kind)
-            precondition(kind == RD_KAFKA_TIMESTAMP_LOG_APPEND_TIME, "the topic must use LogAppendTime")
-            let times = Unmanaged<AppendTimes>.fromOpaque(opaque).takeUnretainedValue().times
-            times[Int(bitPattern: message.pointee._private) - 1] = time
-        }
+    fileprivate func record(_ message: UnsafePointer<rd_kafka_message_t>) {
+        var kind = RD_KAFKA_TIMESTAMP_NOT_AVAILABLE
+        let time = rd_kafka_message_timestamp(message, &kind)
+        precondition(kind == RD_KAFKA_TIMESTAMP_LOG_APPEND_TIME, "the topic must use LogAppendTime")
+        times[Int(bitPattern: message.pointee._private) - 1] = time
     }
 }
 
