@@ -45,7 +45,7 @@ import Testing
         }
         // Setting a new password ends the lockout.
         try users.set("mei", password: "87654321", canEdit: true)
-        #expect(users.signIn("mei", password: "87654321") != .invalidCredentials)
+        #expect(users.signIn("mei", password: "87654321") == .success(Principal(name: "mei", canEdit: true)))
     }
 
     @Test(arguments: [("", "12345678"), ("a\tb", "12345678"), (" a", "12345678"), ("a", "1234567")])
