@@ -166,7 +166,8 @@ import Testing
             change(&changed)
             #expect(throws: Engine.CorruptState.self, comment) { try restore(changed) }
         }
-        expectRefused("an unknown part flag") { $0[partsOffset] |= 16 }
+        expectRefused("an unknown part flag") { $0[partsOffset] |= 128 }
+        expectRefused("a flag for sections that are missing") { $0[partsOffset] |= 16 }
         expectRefused("an earlier epoch") {
             $0[epochOffset] -= 1
             // Add 2^34 ms to the offset from the epoch, so that the timestamp stays the same.
