@@ -164,21 +164,15 @@ import Worker
         #expect(restored.stateDigest() == engine.stateDigest())
     }
 
-    /// A rule that would only become true in thousands of years sets no timer, either before or after the snapshot.
+    /// A rule that would only become true in a thousand years or more behaves the same before and after the snapshot.
     @Test(arguments: [
-        "recency >= 10000000", "recency >= 200000000000", "idle >= 1000000000 * 30d", "since_order > 99999999999d",
+        "recency >= 10000000", "recency >= 200000000000", "idle >= 1000000000 * 30d", "since_order > 365000d",
     ])
     func stateWithAVeryDistantThresholdSurvivesASnapshot(rule: String) throws {
-        let rules: Ruleset
-        do throws(RulesetProblem) {
-            rules = try Ruleset(
-                ladders: Presets.fourTierLadders,
-                warnings: [WarningSource(name: "far", severity: .low, rule: rule)], zone: .utc, currencyExponent: 2,
-                halfLives: [7 * EventScript.day, 28 * EventScript.day])
-        } catch {
-            // Rejecting the rule at compile time is also acceptable.
-            return
-        }
+        let rules = try Ruleset(
+            ladders: Presets.fourTierLadders,
+            warnings: [WarningSource(name: "far", severity: .low, rule: rule)], zone: .utc, currencyExponent: 2,
+            halfLives: [7 * EventScript.day, 28 * EventScript.day])
         let script = EventScript(seed: 41, customers: 20, slices: 20, eventsPerSlice: 10)
         let engine = Engine(rules: rules, hashKey: 41)
         for slice in script.slices { _ = apply(slice, to: engine) }
