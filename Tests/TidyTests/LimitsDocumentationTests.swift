@@ -120,10 +120,16 @@ import Testing
 
     /// Checks that the code uses each limit, because a limit that is only declared and documented has no effect.
     @Test func everyLimitIsRead() throws {
-        let used = try Repository.files("Sources", suffixes: [".swift"]).filter {
-            $0 != "Sources/Core/Model/Limits.swift"
+        var used: Set<String> = []
+        for path in try Repository.files("Sources", suffixes: [".swift"])
+        where path != "Sources/Core/Model/Limits.swift" {
+            for line in try Repository.text(path).split(separator: "\n") where line.contains("Limits.") {
+                if line.drop(while: { $0 == " " }).hasPrefix("//") { continue }
+                // Match whole names, because one limit's name can be the start of another's.
+                for match in line.matches(of: /\w*Limits\.\w+/) { used.insert(String(match.0)) }
+            }
         }
-        .map { try Repository.text($0) }.joined(separator: "\n")
-        for (name, _) in limits { #expect(used.contains("Limits.\(name)"), "nothing in Sources reads Limits.\(name)") }
+        let unread = limits.map(\.name).filter { !used.contains("Limits.\($0)") }
+        #expect(unread.isEmpty, "nothing in Sources reads these limits: \(unread)")
     }
 }
