@@ -40,6 +40,11 @@ struct ChangedOrderTests {
         #expect(try self.importer(text, sales: ["Complete", "Partially refunded"]).pendingDecision == nil)
     }
 
+    @Test func refundOfLessThanOneEuroIsDeducted() throws {
+        let text = "Order,Date,Customer,Total,Refunded\n1,2025-09-14,ann,9.00,0.50\n2,2025-09-15,bo,4.00,0.00\n"
+        #expect(try ImportResults.orders(text) == ["ann 9.00 -0.50", "bo 4.00"])
+    }
+
     /// For an order without a refund, Etsy writes 0.00 as the adjusted total. Other systems repeat the full amount.
     @Test(arguments: ["0.00", "40.00"]) func refundIsDerivedFromTheAdjustedTotal(totalWithoutRefund: String) throws {
         let text = """

@@ -83,7 +83,8 @@ enum ImportResults {
     /// refunded amount.
     static func orders(_ events: [[String: String]]) -> [String] {
         events.filter { $0["type"] == "order" && $0["status"] == "counts" }.map { event in
-            let returned = event["returned"].flatMap { $0.hasPrefix("0") ? nil : " -\($0)" } ?? ""
+            let returned =
+                event["returned"].flatMap { $0.allSatisfy { $0 == "0" || $0 == "." } ? nil : " -\($0)" } ?? ""
             return "\(event["customer_id"] ?? "") \(event["amount"] ?? "")\(returned)"
         }
     }
