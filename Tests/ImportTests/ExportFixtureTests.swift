@@ -86,9 +86,11 @@ private struct ExportFixture {
     var choices = ImportChoices()
 
     static var names: [String] {
-        (try? Repository.files("Tests/ImportTests/Histories", suffixes: ["expect.json"]).map {
-            String($0.split(separator: "/").dropLast().last ?? "")
-        }) ?? []
+        get throws {
+            try Repository.files("Tests/ImportTests/Histories", suffixes: ["expect.json"]).map {
+                String($0.split(separator: "/").dropLast().last ?? "")
+            }
+        }
     }
 
     init(_ name: String) throws {
@@ -112,7 +114,7 @@ private struct ExportFixture {
 
 @Suite("Realistic exports produce the expected orders")
 struct ExportFixtureTests {
-    @Test(arguments: ExportFixture.names)
+    @Test(arguments: try ExportFixture.names)
     func ambiguousOrUnusableExportIsRefused(name: String) throws {
         let fixture = try ExportFixture(name)
         guard fixture.expected.refuse != nil else { return }
@@ -126,7 +128,7 @@ struct ExportFixtureTests {
         }
     }
 
-    @Test(arguments: ExportFixture.names)
+    @Test(arguments: try ExportFixture.names)
     func ordersAndCustomersMatchTheFixture(name: String) throws {
         let fixture = try ExportFixture(name)
         guard let expected = fixture.expected.events, let customers = fixture.expected.customers else { return }
