@@ -24,6 +24,16 @@ struct ChangedOrderTests {
         #expect(events.first?["updated_at"] == "2025-10-15T10:00:00.000Z" && events.first?["amount"] == "50.00")
     }
 
+    @Test func newerExportWinsOverAnOlderOneOfTheSameName() throws {
+        let header = "Order,Date,Customer,Total,Status\n"
+        let january = header + "1,2025-01-14,ann,50.00,paid\n2,2025-01-15,ann,20.00,paid\n"
+        let june = header + "1,2025-01-14,ann,50.00,cancelled\n3,2025-06-15,ann,30.00,paid\n"
+        let files = [MemoryFile("jan/orders.csv", Array(january.utf8)), MemoryFile("jun/orders.csv", Array(june.utf8))]
+        let importer = try Importer.read(files, currency: "EUR")
+        #expect(ImportResults.orders(importer.events) == ["ann 20.00", "ann 30.00"])
+        #expect(importer.report.contains("also in another table: jan/orders.csv, row 2\n"), "\(importer.report)")
+    }
+
     @Test func partialRefundWithoutAnAmountIsReported() throws {
         let text = """
             Order #,Email,Date,Total,Status

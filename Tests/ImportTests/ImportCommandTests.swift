@@ -82,6 +82,20 @@ import Testing
             result.outputText.contains("2 orders of 1 customer, from 2025-04-03 to 2025-04-14"), "\(result.errorText)")
     }
 
+    @Test func zipEntriesOfTheSameNameAreSeparateExports() throws {
+        let folder = try TemporaryFolder()
+        let path = folder.url("all.zip").path
+        let script = """
+            import sys, zipfile
+            with zipfile.ZipFile(sys.argv[1], "w") as archive:
+                archive.writestr("1/orders.csv", sys.argv[2])
+                archive.writestr("2/orders.csv", sys.argv[2].replace("30.00", "20.00") + "3,2025-10-14,cy,1.00\\n")
+            """
+        try #require(try Command.run("python3", ["-c", script, path, orders]).status == 0)
+        let report = try run([path, "--currency", "EUR"]).outputText
+        #expect(report.contains("'1' counts as 20.00 in \(path): 2/orders.csv rather than 30.00"), "\(report)")
+    }
+
     @Test(arguments: ["2024.xls", "2024.ODS", "2024.csv.gz"])
     func unreadFilesInAFolderAreListed(name: String) throws {
         let folder = try TemporaryFolder()

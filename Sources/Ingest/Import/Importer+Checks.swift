@@ -51,9 +51,7 @@ extension Importer {
         // If a sheet was split into several tables, their excluded rows are all recorded under the first table's index.
         // The count is therefore compared with the row count of the whole sheet.
         let table = tables[index].table
-        let rows = tables.filter { $0.table.file == table.file && $0.table.sheet == table.sheet }.reduce(0) {
-            $0 + $1.rows
-        }
+        let rows = tables.filter { $0.table.isInSameSheet(as: table) }.reduce(0) { $0 + $1.rows }
         guard count >= minimum, count * 2 > rows, let first = exclusions.first(where: { $0.exclusion.tally.rows > 0 }),
             let row = first.exclusion.rowNumbers.min()
         else { return nil }

@@ -124,7 +124,7 @@ package final class Importer {
         // All sheets of a file belong to one export, so they share the latest export time.
         for index in tables.indices {
             tables[index].exportTime =
-                tables.filter { $0.table.file == tables[index].table.file }.map(\.exportTime).max()
+                tables.filter { $0.table.file === tables[index].table.file }.map(\.exportTime).max()
                 ?? tables[index].exportTime
         }
         resolveAliases()
@@ -247,6 +247,10 @@ package final class Importer {
             byFile.append(found.tables)
             unreadParts += found.unread
         }
+        let sources: [TableFile] = byFile.joined().map(\.file)
+        for source in sources {
+            source.hasNamesake = sources.contains { $0 !== source && $0.name == source.name }
+        }
         byFile = try choices.sheets(of: byFile)
         for role in ImportChoices.Role.allCases {
             refusals.attempt { () throws(Refusal) in try choices.check(role, against: byFile.flatMap(\.self)) }
@@ -338,7 +342,7 @@ package final class Importer {
     /// their rows are not treated as duplicates of each other when the columns change partway down.
     private func ledgerTableIndex(of table: Table) -> Int {
         guard table.isContinuation else { return tables.count }
-        return tables.firstIndex { $0.table.file == table.file && $0.table.sheet == table.sheet } ?? tables.count
+        return tables.firstIndex { $0.table.isInSameSheet(as: table) } ?? tables.count
     }
 
     /// Returns the time at which the file was exported. The time comes from `--exported`, or else from the file's name
@@ -347,7 +351,7 @@ package final class Importer {
         of table: Table, _ latestRowTime: Int64, _ zone: ZoneTable, _ order: DateOrder?
     ) -> (time: Int64, isKnown: Bool) {
         if let exported = choices.exportTime { return (exported, true) }
-        let candidates = ([table.file] + table.titles).flatMap { ExportTime.times(in: $0, zone, order) }
+        let candidates = ([table.file.name] + table.titles).flatMap { ExportTime.times(in: $0, zone, order) }
         let statedTime = candidates.filter { $0 >= latestRowTime }.map { min($0, environment.now) }.max()
         return (max(latestRowTime, statedTime ?? latestRowTime), statedTime != nil)
     }

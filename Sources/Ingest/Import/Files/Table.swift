@@ -1,7 +1,25 @@
 // A table in a file or a sheet: its header, and a sample of the rows below it.
 
+/// A file or a zip entry that holds tables. Shops reuse the names of their exports, so files are compared by identity.
+final class TableFile {
+    /// The name without folders, such as `orders.csv` or `all.zip: orders.csv`.
+    let name: String
+    /// The name with its folders, such as `jan/orders.csv` or `all.zip: jan/orders.csv`.
+    let path: String
+    /// Whether another file of the import has the same name. Messages then show the path.
+    var hasNamesake = false
+
+    init(name: String, path: String) { (self.name, self.path) = (name, path) }
+
+    /// Returns the name that messages use for this file, or for one of its sheets.
+    func label(sheet: String?) -> String {
+        let label = hasNamesake ? path : name
+        return sheet.map { "\(label), sheet '\($0)'" } ?? label
+    }
+}
+
 final class Table {
-    let file: String
+    let file: TableFile
     /// The name of the sheet, or nil if the file has only one sheet.
     let sheet: String?
     let rows: any RowSource
@@ -28,7 +46,7 @@ final class Table {
 
     /// Returns nil if no row looks like the header of an export. Pass `header` if its row and names are already known.
     init?(
-        file: String, sheet: String?, rows: any RowSource, format: String,
+        file: TableFile, sheet: String?, rows: any RowSource, format: String,
         header known: (row: Int, names: [String])? = nil,
         isContinuation: Bool = false
     ) throws(Refusal) {
@@ -74,9 +92,10 @@ final class Table {
     }
 
     /// The table's name in messages: the file name, such as `orders.csv`, and the sheet if there is one.
-    var name: String { Table.name(file: file, sheet: sheet) + (isContinuation ? ", from row \(headerRow)" : "") }
+    var name: String { file.label(sheet: sheet) + (isContinuation ? ", from row \(headerRow)" : "") }
 
-    static func name(file: String, sheet: String?) -> String { sheet.map { "\(file), sheet '\($0)'" } ?? file }
+    /// Returns whether both tables are parts of one sheet.
+    func isInSameSheet(as other: Table) -> Bool { file === other.file && sheet == other.sheet }
 
     /// Whether the file or sheet has a name such as `Returns.csv`, optionally with a month. If so, every row is a
     /// return.
@@ -89,7 +108,9 @@ final class Table {
     }
 
     /// The normalised name of the sheet or file. For a file in a zip archive, the archive's name is omitted.
-    private var baseName: String { ColumnName.normalised(sheet ?? String(file.split { "/:".contains($0) }.last ?? "")) }
+    private var baseName: String {
+        ColumnName.normalised(sheet ?? String(file.name.split { "/:".contains($0) }.last ?? ""))
+    }
 
     private func isNamed(_ names: Set<String>) -> Bool {
         let words = baseName.replacing("credit ", with: "credit").split(separator: " ").map(String.init).filter {

@@ -17,7 +17,7 @@ enum TableFinder {
     /// recognised. In that case, `mayListCustomers` makes the first row the header.
     static func contents(of file: any ImportFile, mayListCustomers: Bool = false) throws(Refusal) -> Contents {
         if try isArchive(file) { return try zipContents(file, mayListCustomers) }
-        return try delimitedContents(file, name: file.shortName, mayListCustomers)
+        return try delimitedContents(file, as: TableFile(name: file.shortName, path: file.name), mayListCustomers)
     }
 
     /// Returns true for a workbook or another zip archive, and false for text. Throws for any other file.
@@ -55,23 +55,24 @@ enum TableFinder {
         ("word/document.xml", "a Word document: save its table as XLSX or CSV"),
     ]
 
-    private static func delimitedContents(_ file: any ImportFile, name: String, _ mayListCustomers: Bool)
+    private static func delimitedContents(_ file: any ImportFile, as source: TableFile, _ mayListCustomers: Bool)
         throws(Refusal) -> Contents
     {
         let encoding = try TextEncoding.detect(file)
         let text = try TextStream(file, encoding)
         guard let dialect = try Dialect.detect(text) else {
             throw Refusal(
-                "\(name): no columns were found: the file must have commas, semicolons or tabs between its cells, or be an XLSX workbook"
-            )
+                "\(source.name): no columns were found: the file must have commas, semicolons or tabs between its "
+                    + "cells, or be an XLSX workbook")
         }
         let format = "\(encoding.name), \(dialect.name) between columns"
         return try contents(
-            file: name, sheet: nil, rows: DelimitedRows(text, dialect, name: name), format: format, mayListCustomers)
+            file: source, sheet: nil, rows: DelimitedRows(text, dialect, name: source.name), format: format,
+            mayListCustomers)
     }
 
     private static func contents(
-        file: String, sheet: String?, rows: any RowSource, format: String, _ mayListCustomers: Bool
+        file: TableFile, sheet: String?, rows: any RowSource, format: String, _ mayListCustomers: Bool
     ) throws(Refusal) -> Contents {
         guard let best = try Table(file: file, sheet: sheet, rows: rows, format: format) else {
             try rows.rewind()
@@ -84,7 +85,7 @@ enum TableFinder {
             try rows.rewind()
             let count = try rows.countRemaining()
             if count == 0 { return Contents() }
-            let name = Table.name(file: file, sheet: sheet)
+            let name = file.label(sheet: sheet)
             return Contents(unread: ["\(name): \(count.counted("row")), no header row with order columns"])
         }
         let parts = try TableRows.parts(of: rows, best)
@@ -104,11 +105,11 @@ enum TableFinder {
         let archive = try ZipArchive(file)
         var all = Contents()
         if let workbook = try Workbook(archive) {
+            let source = TableFile(name: file.shortName, path: file.name)
             for (name, part) in workbook.sheets {
                 let sheet = workbook.sheets.count > 1 ? name : nil
                 let rows = SheetRows(workbook, part)
-                all.append(
-                    try contents(file: file.shortName, sheet: sheet, rows: rows, format: "XLSX", mayListCustomers))
+                all.append(try contents(file: source, sheet: sheet, rows: rows, format: "XLSX", mayListCustomers))
             }
             return all
         }
@@ -125,7 +126,8 @@ enum TableFinder {
         }
         for name in names.sorted() {
             guard let entry = try archive.entry(name) else { continue }
-            all.append(try delimitedContents(entry, name: "\(file.shortName): \(entry.shortName)", mayListCustomers))
+            let source = TableFile(name: "\(file.shortName): \(entry.shortName)", path: "\(file.name): \(name)")
+            all.append(try delimitedContents(entry, as: source, mayListCustomers))
         }
         for name in archive.names.sorted() where !name.hasPrefix("__MACOSX") && FileNames.isWorkbookOrArchive(name) {
             all.unread.append("\(file.shortName): \(name): cannot be read inside a zip archive, so unpack it first")

@@ -69,7 +69,8 @@ extension Importer {
             let times = TimeParser(table, choices.dateOrder, zone: zone, environment, Refusals())
             let latest = try reader.read(columns, into: portraits, times, now: environment.now)
             latestInRows += latest.map { [$0] } ?? []
-            statedTimes += ([table.file] + table.titles).flatMap { ExportTime.times(in: $0, zone, choices.dateOrder) }
+            let labels = [table.file.name] + table.titles
+            statedTimes += labels.flatMap { ExportTime.times(in: $0, zone, choices.dateOrder) }
                 .filter { $0 > Limits.earliestTime }
         }
         // A date without a time was parsed as the end of that day. The export may be from the morning, so use the start
