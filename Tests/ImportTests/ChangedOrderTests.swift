@@ -55,6 +55,35 @@ struct ChangedOrderTests {
         #expect(try ImportResults.orders(text) == ["ann 9.00 -0.50", "bo 4.00"])
     }
 
+    /// In every case, the customer has paid 50.00 for what they kept.
+    @Test(arguments: [
+        ("Refunded amount", ["tea,50.00,1,paid,", "cup,30.00,1,refunded,30.00"], "ann 80.00 -30.00"),
+        ("Refunded amount", ["tea,50.00,1,paid,", "cup,30.00,1,cancelled,30.00"], "ann 80.00 -30.00"),
+        (
+            "Refunded amount", ["pot,20.00,1,cancelled,", "cup,30.00,1,refunded,30.00", "tea,50.00,1,paid,"],
+            "ann 80.00 -30.00"
+        ),
+        (
+            "Returned quantity,Refund status", ["tea,50.00,1,paid,0,", "cup,15.00,2,returned,2,Approved"],
+            "ann 80.00 -30.00"
+        ),
+        ("Returned", ["tea,50.00,1,paid,no", "cup,30.00,1,returned,yes"], "ann 50.00"),
+    ])
+    func refundedLineIsDeductedOnce(columns: String, lines: [String], order: String) throws {
+        let header = "Order,Date,Customer,Item,Unit price,Quantity,Item status,\(columns)\n"
+        let rows = lines.map { "1,2025-09-14,ann,\($0)\n" }.joined()
+        #expect(try ImportResults.orders(header + rows) == [order])
+    }
+
+    @Test func refundedLineIsDeductedFromARepeatedTotal() throws {
+        let text = """
+            Order,Date,Customer,Item,Order total,Item status,Refunded amount
+            1,2025-09-14,ann,tea,80.00,paid,
+            1,2025-09-14,ann,cup,80.00,refunded,30.00
+            """
+        #expect(try ImportResults.orders(text) == ["ann 80.00 -30.00"])
+    }
+
     /// For an order without a refund, Etsy writes 0.00 as the adjusted total. Other systems repeat the full amount.
     @Test(arguments: ["0.00", "40.00"]) func refundIsDerivedFromTheAdjustedTotal(totalWithoutRefund: String) throws {
         let text = """

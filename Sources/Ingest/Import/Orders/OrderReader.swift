@@ -20,6 +20,8 @@ final class OrderReader {
     var unknownStatuses: [Int: Set<String>] = [:]
     /// The names of guests by order index. A name applies only if no row of the order has a customer id.
     private var guests: [Int: String] = [:]
+    /// The amounts of the lines that state a refund, by order index, for orders that have no sold line so far.
+    private var refundedLines: [Int: RowSum] = [:]
     private(set) var rowCount = 0
     /// The count and sum of the amounts since the last subtotal that was recognised by its sum.
     private var rowsAbove: (count: Int, sum: Int64) = (0, 0)
@@ -178,8 +180,9 @@ final class OrderReader {
         if !isReturn && amount != nil && ledger.orders[index].isReturn { beginSale(index, row) }
         let exclusion = isReturn ? nil : excludeLine(status, index)
         merge(row, into: index, values, status)
-        defer { readOtherAmounts(row, into: index, amount, isReturn: isReturn, currency) }
-        if let exclusion { return exclusion }
+        defer { readOtherAmounts(row, into: index, amount, isReturn: isReturn, isSold: exclusion == nil, currency) }
+        // A line that states a refund stays in the order, because that refund is deducted from the order.
+        if let exclusion, !statesRefund(row) { return exclusion }
         // An order with other rows still counts, but its total will be too low.
         if hasUnreadableAmount(row, values) { return unpaid ?? .noAmount }
         ledger.reconciliation.adjust(.discounts, by: discount, in: currency)
@@ -188,7 +191,10 @@ final class OrderReader {
         } else {
             ledger.orders[index].rows += 1
             if let amount { add(row, amount, to: index) }
-            if let portraits, !isReturn { portraits.store.read(row, portraits.columns, into: index) }
+            if let amount, ledger.orders[index].status?.lineExclusion != nil, statesRefund(row) {
+                refundedLines[index, default: RowSum()].add(amount)
+            }
+            if let portraits, !isReturn, exclusion == nil { portraits.store.read(row, portraits.columns, into: index) }
         }
         return nil
     }
@@ -216,8 +222,19 @@ final class OrderReader {
         return true
     }
 
-    /// Reads the row's shipping costs and refunds.
-    private func readOtherAmounts(_ row: Row, into index: Int, _ amount: Int64?, isReturn: Bool, _ currency: Int16) {
+    /// Returns whether the row has a refunded amount or a returned quantity.
+    private func statesRefund(_ row: Row) -> Bool {
+        if let column = columns.refunded ?? columns.returnedQuantity, CellAmount.shape(row[column])?.isNonzero == true {
+            return true
+        }
+        return columns.refundList.map { row.text($0).contains("amount:") } ?? false
+    }
+
+    /// Reads the row's shipping costs and refunds. `isSold` is false for a cancelled, unpaid or returned line of an
+    /// order that counts. A "returned" flag on such a line does not apply to the whole order.
+    private func readOtherAmounts(
+        _ row: Row, into index: Int, _ amount: Int64?, isReturn: Bool, isSold: Bool, _ currency: Int16
+    ) {
         var currency = currency
         if let column = columns.shipping, !isReturn,
             let minorUnits = moneyParser.minorUnits(row, column, decimalSeparators[column], &currency)
@@ -231,7 +248,7 @@ final class OrderReader {
             let returnedShare = Int64(clamping: Int128(abs(amount)) * Int128(returnedCount) / Int128(max(1, soldCount)))
             ledger.orders[index].returned.add(soldCount <= returnedCount ? abs(amount) : returnedShare)
         }
-        if let column = columns.isReturned, ColumnProfile.isTicked(row.text(column)),
+        if isSold, let column = columns.isReturned, ColumnProfile.isTicked(row.text(column)),
             columns.refunded.map({ CellAmount.shape(row[$0])?.isNonzero == true }) != true
         {
             ledger.orders[index].status = .returned
@@ -319,18 +336,19 @@ final class OrderReader {
 
     /// Returns the reason to exclude this line from an order that otherwise counts, or nil to keep the line. Some shops
     /// cancel individual items, and the order then consists of the remaining ones. If an order starts with cancelled,
-    /// unpaid or returned lines, they are excluded retroactively when the first sold line is read.
+    /// unpaid or returned lines, they are excluded retroactively when the first sold line is read, except for those
+    /// that state a refund.
     private func excludeLine(_ status: OrderStatus?, _ index: Int) -> ExclusionReason? {
-        func reason(_ status: OrderStatus?) -> ExclusionReason? {
-            status == .gone ? .gone : status == .open ? .open : status == .returned ? .returnedItem : nil
-        }
         let order = ledger.orders[index]
-        if status == .sale, let reason = reason(order.status) {
-            ledger.reconciliation.leaveOut(rows: order.rows, order.amount.sum, of: order, as: reason)
-            (ledger.orders[index].status, ledger.orders[index].amount, ledger.orders[index].rows) = (.sale, RowSum(), 0)
+        if status == .sale, let reason = order.status?.lineExclusion {
+            let kept = refundedLines.removeValue(forKey: index) ?? RowSum()
+            ledger.reconciliation.leaveOut(
+                rows: order.rows - kept.rows, order.amount.sum &- kept.sum, of: order, as: reason)
+            ledger.orders[index].status = .sale
+            (ledger.orders[index].amount, ledger.orders[index].rows) = (kept, kept.rows)
             portraits?.store.discardLines(of: index)
         }
-        return order.status == .sale ? reason(status) : nil
+        return order.status == .sale ? status?.lineExclusion : nil
     }
 
     private func add(_ row: Row, _ amount: Int64, to index: Int) {
@@ -371,5 +389,17 @@ final class OrderReader {
                 minorUnits: abs(amount), product: product ?? -1,
                 itemCount: Int32(clamping: abs(Int64(itemCount(row) ?? 0))),
                 row: Int32(row.number)))
+    }
+}
+
+extension OrderStatus {
+    /// The reason to exclude a line with this status from an order that otherwise counts.
+    fileprivate var lineExclusion: ExclusionReason? {
+        switch self {
+        case .gone: .gone
+        case .open: .open
+        case .returned: .returnedItem
+        case .sale, .partlyReturned, .refund, .closed, .refundReversed: nil
+        }
     }
 }
