@@ -103,6 +103,8 @@ struct ChangedOrderTests {
         ("order discount", ["5.00", "5.00", "1.00"], ["u1 36.00", "u2 6.00"]),
         ("discount", ["10%", "", "50%"], ["u1 38.00", "u2 3.50"]),
         ("discount %", ["0.1", "0", "0.5"], ["u1 38.00", "u2 3.50"]),
+        ("discount %", ["0.1", "0.2", "1"], ["u1 35.80", "u2 0.00"]),
+        ("discount %", ["1", "0", "1"], ["u1 40.70", "u2 6.93"]),
         ("discount amount", ["0.10", "0", "0.50"], ["u1 40.90", "u2 6.50"]),
     ])
     func discountIsDeductedFromPriceTimesQuantity(name: String, cells: [String], orders: [String]) throws {
@@ -115,9 +117,21 @@ struct ChangedOrderTests {
         #expect(try ImportResults.orders(text) == orders)
     }
 
-    @Test func discountThatMayBeAFractionIsRefused() {
-        let text = "order_id,user_id,price,qty,discount,date\n1,u1,10.00,3,0.15,2025-09-14\n2,u2,7.00,1,0,2025-09-15\n"
-        #expect(ImportResults.refusal(text).contains("'discount' may be an amount or a percentage, such as '0.15'"))
+    private func discounts(_ name: String, _ first: String, _ second: String) -> String {
+        "order_id,user_id,price,qty,\(name),date\n1,u1,10.00,3,\(first),2025-09-14\n2,u2,7.00,1,\(second),2025-09-15\n"
+    }
+
+    @Test(arguments: [("0", "0.15"), ("1", "1")]) func discountThatMayBeAFractionIsRefused(
+        other: String, example: String
+    ) {
+        let refusal = ImportResults.refusal(discounts("discount", "0.15", other))
+        #expect(refusal.contains("'discount' may be an amount or a percentage, such as '\(example)'"))
+    }
+
+    @Test(arguments: [("0.5", "100%"), ("0", "1%"), ("5", "1%")])
+    func reportSaysHowARateIsRead(other: String, meaning: String) throws {
+        let report = try importer(discounts("discount %", "1", other)).report
+        #expect(report.contains("a rate, where 1 means \(meaning)\n"), "\(report)")
     }
 
     @Test(arguments: [("is_test", "0", "1"), ("Livemode", "true", "false"), ("Test", "no", "yes")])

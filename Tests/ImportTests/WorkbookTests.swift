@@ -14,17 +14,23 @@ import Testing
         var totalFormat = "0.00"
         var customers = ["ann", "bob", "ann"].map { TestWorkbook.inline("\($0)@example.com") }
         var sharedStrings = ""
+        /// If set, the orders have a unit price of 100, a quantity of 1 and these discounts instead of a total. The
+        /// discounts have the format `totalFormat`.
+        var discounts: [String]?
         /// The rows of a second sheet, if there is one.
         var otherRows: String?
 
         static func inline(_ text: String) -> String { "<c t='inlineStr'><is><t>\(text)</t></is></c>" }
 
         private var parts: [String: String] {
-            let header = ["Order", "Email", "Date", "Total"].map(TestWorkbook.inline).joined()
+            let amounts = discounts == nil ? ["Total"] : ["Unit price", "Quantity", "Discount"]
+            let header = (["Order", "Email", "Date"] + amounts).map(TestWorkbook.inline).joined()
+            let price = discounts == nil ? "" : "<c><v>100</v></c><c><v>1</v></c>"
+            let numbers: [String] = discounts ?? ["129.9", "45.5", "80"]
             // In the 1900 date system, day 44,000 is 2020-06-18.
-            let rows = zip(customers, ["129.9", "45.5", "80"]).enumerated().map { index, order in
+            let rows = zip(customers, numbers).enumerated().map { index, order in
                 "<row><c><v>\(1_001 + index)</v></c>\(order.0)<c s='1'><v>\(44_000 + 20 * index)</v></c>"
-                    + "<c s='2'><v>\(order.1)</v></c></row>"
+                    + "\(price)<c s='2'><v>\(order.1)</v></c></row>"
             }
             let other = otherRows == nil ? "" : "<sheet name='Other' r:id='r2'/>"
             return [
@@ -44,7 +50,7 @@ import Testing
         }
 
         /// Imports the workbook with Swiss francs as the default currency.
-        func importer(sheet: String? = nil) throws -> Importer {
+        func importer(sheet: String? = nil, decimalSeparator: UInt8? = nil) throws -> Importer {
             let folder = try TemporaryFolder()
             let path = folder.url("orders.xlsx")
             let script = """
@@ -56,7 +62,7 @@ import Testing
             let json = String(decoding: try JSONSerialization.data(withJSONObject: parts), as: UTF8.self)
             try #require(try Command.run("python3", ["-c", script, path.path, json]).status == 0)
             var choices = ImportChoices()
-            (choices.currency, choices.sheet) = ("CHF", sheet)
+            (choices.currency, choices.sheet, choices.decimalSeparator) = ("CHF", sheet, decimalSeparator)
             let file = MemoryFile("orders.xlsx", Array(try Data(contentsOf: path)))
             return try Importer.read([file], choices)
         }
@@ -92,6 +98,19 @@ import Testing
         workbook.totalFormat = format
         #expect(try workbook.imported("currency") == [currency, currency, currency])
         #expect(try workbook.imported("amount") == ["129.90", "45.50", "80.00"])
+    }
+
+    /// A workbook stores its numbers with a point, whichever decimal separator its text cells have.
+    @Test(arguments: [
+        (["0.1", "0.2", "1"], ["90.00", "80.00", "0.00"]), (["0", "1", "0"], ["100.00", "0.00", "100.00"]),
+        (["7.0000000000000007E-2", "0.14000000000000001", "0.33333333333333331"], ["93.00", "86.00", "66.67"]),
+    ])
+    func discountsFormattedAsPercentagesAreFractions(stored: [String], amounts: [String]) throws {
+        var workbook = TestWorkbook()
+        (workbook.totalFormat, workbook.discounts) = ("0.0%", stored)
+        #expect(try workbook.imported("amount") == amounts)
+        let events = try workbook.importer(decimalSeparator: 0x2C).events
+        #expect(events.compactMap { $0["amount"] } == amounts)
     }
 
     @Test(arguments: [

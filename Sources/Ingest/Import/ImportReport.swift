@@ -85,10 +85,7 @@ extension Importer {
             for column in minus { add("  minus", column) }
         }
         add("  plus", columns.shipping, "once for each order")
-        for discount in columns.discounts {
-            let isShare = discount.form != .money && discount.form != .moneyPerOrder
-            add("  minus", discount.column, isShare ? "a rate" : discount.form == .money ? "" : "once for each order")
-        }
+        for discount in columns.discounts { add("  minus", discount.column, discount.note) }
         addWithReason("refunded", columns.refunded ?? columns.refundList)
         add("  remaining", columns.remaining)
         addWithReason("currency", columns.currency)

@@ -40,6 +40,8 @@ struct ColumnProfile {
     private(set) var masked = 0
     /// The number of values that equal the previous value.
     private(set) var repeated = 0
+    /// Whether a workbook displays any of the numbers as a percentage.
+    private(set) var hasPercentFormat = false
     /// The first non-empty value.
     private(set) var example = ""
     /// The number of rows for each distinct value, for up to `maxDistinctValues` values.
@@ -55,6 +57,7 @@ struct ColumnProfile {
         filledRows += 1
         let text = String(decoding: bytes, as: UTF8.self)
         if example.isEmpty { example = text }
+        if row.isPercent(column) { hasPercentFormat = true }
         if text == previous { repeated += 1 }
         previous = text
         if valueCounts.count < ColumnProfile.maxDistinctValues || valueCounts[text] != nil {

@@ -1,8 +1,10 @@
-// Classifies the number format of an XLSX cell by what it displays: a plain number, a time or money.
+// Classifies the number format of an XLSX cell by what it displays: a plain number, a percentage, a time or money.
 import Intake
 
 enum NumberFormat: Equatable {
     case number
+    /// A percentage. The cell stores the fraction, such as 0.1 for 10%.
+    case percent
     case time
     /// An amount, with the currency symbol that the cell displays.
     case money(String)
@@ -10,6 +12,7 @@ enum NumberFormat: Equatable {
     /// Classifies a built-in format, which a workbook refers to by id without defining it.
     init(builtIn id: Int) {
         switch id {
+        case 9, 10: self = .percent
         // The date and time formats include the East Asian and Thai ones.
         case 14...22, 27...36, 45...47, 50...58, 71...81: self = .time
         default: self = .number
@@ -21,6 +24,8 @@ enum NumberFormat: Equatable {
         let section = Section(code)
         if section.isTime {
             self = .time
+        } else if section.isPercent {
+            self = .percent
         } else if CurrencySymbols.currencies(section.displayed) != nil {
             self = .money(section.displayed)
         } else {
@@ -71,6 +76,9 @@ enum NumberFormat: Equatable {
             displayed.append(character)
             if isLabel || character.isCurrencySymbol { label.append(character) }
         }
+
+        /// Whether the number is displayed multiplied by 100. A quoted or escaped percent sign does not do that.
+        var isPercent: Bool { pattern.contains("%") }
 
         /// Whether the pattern has date or time fields. Next to digit placeholders, as in `0.00 USD`, the same letters
         /// are literal. The only digits in a time are fractions of a second, as in `ss.000`.

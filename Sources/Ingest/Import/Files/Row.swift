@@ -13,6 +13,8 @@ final class Row {
         /// Whether this number is copied from a merged cell above. It is valid as an id, but must not be added again as
         /// an amount.
         var isMergedCopy = false
+        /// Whether the spreadsheet displays this number as a percentage, such as 10% for 0.1.
+        var isPercent = false
     }
 
     /// The line number in the file or the row number in the sheet, starting at 1.
@@ -43,7 +45,7 @@ final class Row {
 
     func append(_ more: [UInt8]) { bytes.append(contentsOf: more) }
 
-    func endCell(isNumber: Bool = false, isMergedCopy: Bool = false) {
+    func endCell(isNumber: Bool = false, isMergedCopy: Bool = false, isPercent: Bool = false) {
         let all = bytes.bytes
         var (first, end) = (start, bytes.count)
         func trim() {
@@ -73,7 +75,10 @@ final class Row {
                 end = bytes.count
             }
         }
-        cells.append(Cell(start: Int32(first), end: Int32(end), isNumber: isNumber, isMergedCopy: isMergedCopy))
+        cells.append(
+            Cell(
+                start: Int32(first), end: Int32(end), isNumber: isNumber, isMergedCopy: isMergedCopy,
+                isPercent: isPercent))
         start = bytes.count
     }
 
@@ -107,6 +112,7 @@ final class Row {
 
     func isNumber(_ column: Int) -> Bool { column < cells.count && cells[column].isNumber }
     func isMergedCopy(_ column: Int) -> Bool { column < cells.count && cells[column].isMergedCopy }
+    func isPercent(_ column: Int) -> Bool { column < cells.count && cells[column].isPercent }
 
     /// Returns whether the cell is negative: `-5`, `5-`, `(5)`, or a leading U+2212. The dash in `59,-` only means that
     /// there are no cents.

@@ -176,6 +176,7 @@ final class SheetRows: RowSource, XMLHandler {
         if value.isEmpty { return endEmptyCell() }
         let column = row.count
         defer { rememberMergedValue(column) }
+        let format = workbook.styles.format(ofStyle: style)
         var isNumber = false
         value.withUnsafeBytes { bytes in
             switch kind {
@@ -184,16 +185,15 @@ final class SheetRows: RowSource, XMLHandler {
             case .text: row.append(bytes)
             case .boolean: row.append(Array((bytes.first == 0x31 ? "TRUE" : "FALSE").utf8))
             case .formulaError: break
-            case .number: isNumber = append(number: bytes)
+            case .number: isNumber = append(number: bytes, format)
             }
         }
-        row.endCell(isNumber: isNumber)
+        row.endCell(isNumber: isNumber, isPercent: isNumber && format == .percent)
     }
 
     /// Appends a numeric cell. Returns false if the cell is empty or is formatted as a date or time.
-    private func append(number bytes: UnsafeRawBufferPointer) -> Bool {
+    private func append(number bytes: UnsafeRawBufferPointer, _ format: NumberFormat) -> Bool {
         if bytes.isEmpty { return false }
-        let format = workbook.styles.format(ofStyle: style)
         if format == .time, let number = Double(String(decoding: bytes, as: UTF8.self)), number >= 0,
             number < 2_958_466
         {

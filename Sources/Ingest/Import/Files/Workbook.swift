@@ -99,7 +99,7 @@ final class SharedStrings: XMLHandler {
     }
 }
 
-/// The workbook's cell styles, which determine whether a number is a plain number, a time or money.
+/// The workbook's cell styles, which determine whether a number is a plain number, a percentage, a time or money.
 final class CellStyles: XMLHandler {
     private var formatCodes: [Int: String] = [:]
     private var formats: [NumberFormat] = []

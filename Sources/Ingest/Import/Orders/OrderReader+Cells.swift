@@ -281,7 +281,7 @@ extension OrderReader {
     ) -> Int64 {
         var rest = abs(amount)
         for discount in columns.discounts where !row[discount.column].isEmpty {
-            let separator = decimalSeparators[discount.column]
+            let separator: UInt8? = row.isNumber(discount.column) ? 0x2E : decimalSeparators[discount.column]
             switch discount.form {
             case .share(let denominator):
                 rest = Discount.remainder(of: rest, less: row.text(discount.column), of: denominator, separator) ?? rest

@@ -16,18 +16,28 @@ struct Discount: Equatable {
     var column: Int
     var form: Form
 
+    /// Tells the user how the column's numbers are read.
+    var note: String {
+        switch form {
+        case .money: ""
+        case .moneyPerOrder: "once for each order"
+        case .share(let denominator): "a rate, where 1 means \(100 / denominator)%"
+        }
+    }
+
     /// Returns the amount after the discount, in minor units, or nil if the text is not a valid share.
     static func remainder(of amount: Int64, less text: String, of denominator: Int64, _ decimalSeparator: UInt8?)
         -> Int64?
     {
-        // The share is computed with four decimal places.
-        let precision: Int64 = 10_000
-        guard let share = try? number(text, decimalSeparator)?.minorUnits(exponent: 4),
+        // The share is rounded to eight decimal places, because a workbook stores 14% as 0.14000000000000001.
+        let precision: Int64 = 100_000_000
+        let one = Decimal(coefficient: 1, scale: 0)
+        guard let share = try? number(text, decimalSeparator)?.converted(rate: one, exponent: 8),
             share.magnitude <= denominator * precision
         else {
             return nil
         }
-        let factor = Decimal(coefficient: denominator * precision - abs(share), scale: denominator == 100 ? 6 : 4)
+        let factor = Decimal(coefficient: denominator * precision - abs(share), scale: denominator == 100 ? 10 : 8)
         return try? Decimal(coefficient: amount, scale: 0).converted(rate: factor, exponent: 0)
     }
 
@@ -64,9 +74,12 @@ extension ColumnFinder {
         guard numbers.count * 10 >= texts.count * 9 else { return nil }
         let nonzero = numbers.filter { $0.coefficient != 0 }
         guard !nonzero.isEmpty else { return nil }
-        let areFractions = nonzero.allSatisfy(\.isBelowOne)
+        // Among fractions, 1 is a discount of 100%. If it is the only discount, it is more likely to be 1%.
+        let areFractions =
+            nonzero.allSatisfy { $0.excessOverOne <= 0 } && nonzero.contains { $0.excessOverOne < 0 }
         let name = names[column]
         if choices.discounts == .money { return isPerOrder(column, key) ? .moneyPerOrder : .money }
+        if profiles[column].hasPercentFormat && !texts.contains(where: { $0.contains("%") }) { return .share(of: 1) }
         let isShare =
             choices.discounts == .percent || name.text.contains("%") || texts.contains { $0.contains("%") }
             || Vocabulary.stems(ColumnFinder.percentWords.joined(separator: ",")).contains {
@@ -101,7 +114,9 @@ extension ColumnFinder {
 }
 
 extension Decimal {
-    fileprivate var isBelowOne: Bool {
-        abs(coefficient) < (0..<min(18, max(0, scale))).reduce(1) { one, _ in one * 10 }
+    /// A number that is negative if the magnitude is below 1, zero if it is 1, and positive if it is above 1.
+    fileprivate var excessOverOne: Int64 {
+        let one = (0..<min(18, max(0, scale))).reduce(Int64(1)) { power, _ in power * 10 }
+        return abs(coefficient) - one
     }
 }
