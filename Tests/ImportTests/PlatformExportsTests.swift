@@ -261,12 +261,32 @@ import Testing
         #expect(events.map { $0["occurred_at"]?.prefix(10) } == ["2025-01-14"])
     }
 
-    @Test(arguments: ["Returned,Order ID\nYes,2\nNo,1\n", "Order ID,Status\n1,Return rejected\n2,Returned\n"])
+    @Test(arguments: [
+        "Returned,Order ID\nYes,2\nNo,1\n", "Order ID,Status\n1,Return rejected\n2,Returned\n",
+        "Order ID,Status\n1,Return requested\n2,Return request approved\n",
+        "Order ID,Status\n1,Remboursement demandé\n2,Remboursé\n",
+    ])
     func returnsTableMayListOnlyOrderNumbers(returns: String) throws {
         let files = [MemoryFile("Returns.csv", Array(returns.utf8)), MemoryFile(Self.table("Status", "paid", "paid"))]
         let importer = try Importer.read(files, currency: "EUR")
         #expect(ImportResults.orders(importer.events) == ["c0 5.00", "c1 5.00 -5.00"])
         #expect(importer.report.contains("1 listed order was returned in full"))
+    }
+
+    @Test(arguments: ["Return requested", "Refund pending", "Return rejected", "Rejected"])
+    func returnThatDidNotTakePlaceLeavesItsOrderUnchanged(status: String) throws {
+        let returns =
+            "Order,Date,Customer,Amount,Status\n1,2025-01-20,c0,2.00,\(status)\n2,2025-01-21,c1,3.00,Refunded\n"
+        let files = [MemoryFile(Self.table("Status", "paid", "paid")), MemoryFile("Returns.csv", Array(returns.utf8))]
+        let events = try Importer.read(files, currency: "EUR").events
+        #expect(ImportResults.orders(events) == ["c0 5.00", "c1 5.00 -3.00"])
+        #expect(events.count { $0["order_id"] == "1" } == 1)
+    }
+
+    @Test(arguments: ["Refund requested", "RETURN_REQUESTED", "Partial refund pending", "Retoure beantragt"])
+    func orderWithARequestedRefundStillCounts(status: String) throws {
+        let importer = try Importer.read([MemoryFile(Self.table("Status", "paid", status))], currency: "EUR")
+        #expect(ImportResults.orders(importer.events) == ["c0 5.00", "c1 5.00"] && importer.pendingDecision == nil)
     }
 
     @Test func twoPriceColumnsRequireTheAmountOption() throws {

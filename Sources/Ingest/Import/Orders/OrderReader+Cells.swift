@@ -36,13 +36,16 @@ extension OrderReader {
         let amount = minorUnits(row, &currency)
         // A footer may have arbitrary text in the status column. Do not refuse that text as an unknown status.
         var status = status(row, isFooter: time == nil && amount == nil)
-        // A returns table may also list returns that were only requested. Those do not count.
+        // A returns table may also list returns that were only requested or were rejected. Those do not count.
+        if isReturnsTable && status == .sale {
+            status = columns.statuses.compactMap { StatusWords.statusOfUnfulfilledReturn(row.text($0)) }.first
+        }
         if isReturnsTable && status != .open && status != .gone { status = .refund }
         return RowValues(
             customer: customer, guest: customer == nil ? guest(row) : nil, time: time, amount: amount,
             currency: currency, statesCurrency: currency >= 0 && !moneyParser.usesFallback,
             status: status == .partlyReturned ? .sale : status, isPartlyRefunded: status == .partlyReturned,
-            isReturn: isReturn(row, status, amount))
+            isReturn: isReturnsTable || isReturn(row, status, amount))
     }
 
     private func isReturn(_ row: Row, _ status: OrderStatus?, _ amount: Int64?) -> Bool {

@@ -25,8 +25,9 @@ extension OrderLedger {
     /// rejected.
     private static func isApproved(_ word: String) -> Bool {
         if let flag = ColumnProfile.yesOrNo(word) { return flag }
+        if StatusWords.statusOfUnfulfilledReturn(word) != nil { return false }
         let meaning = StatusWords.meaning(word)
-        // `Completed` refers to the return, whereas `Return rejected` means that the order still counts.
+        // `Completed` refers to the return, whereas `Not returned` means that the order still counts.
         return meaning == .sale ? !StatusWords.mentionsReturn(word) : meaning == .returned || meaning == .refund
     }
 }

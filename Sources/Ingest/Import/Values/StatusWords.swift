@@ -87,6 +87,8 @@ package enum StatusWords {
         let bytes = Array(phrase.utf8)
         let hasReturnWord = StatusWords.returnWords.contains { $0.occurs(in: bytes) }
         if hasReturnWord, reversedRefundWords.contains(where: { $0.occurs(in: bytes) }) { return .refundReversed }
+        // The order still counts if its return or refund was only requested.
+        if isRequestedReturn(phrase) { return .sale }
         if hasReturnWord, partialWords.contains(where: { $0.occurs(in: bytes) }) { return .partlyReturned }
         // The order still counts if its refund was refused or the shop won the chargeback.
         if hasReturnWord, refusalWords.contains(where: { $0.occurs(in: bytes) }) { return .sale }
@@ -97,6 +99,37 @@ package enum StatusWords {
             && !paymentWords.contains { $0.occurs(in: bytes) }
         return awaitsShipment ? .sale : meaning
     }
+
+    /// Returns the status of a return that has not taken place: `open` for `Return requested`, and `gone` for `Refund
+    /// rejected`. Returns nil for any other text.
+    static func statusOfUnfulfilledReturn(_ text: String) -> OrderStatus? {
+        let phrase = ColumnName.normalised(text)
+        let bytes = Array(phrase.utf8)
+        if mentionsReturn(text), refusalWords.contains(where: { $0.occurs(in: bytes) }) { return .gone }
+        return isRequestedReturn(phrase) ? .open : nil
+    }
+
+    /// Returns whether a normalised status describes a return or a refund that is requested or pending.
+    private static func isRequestedReturn(_ phrase: String) -> Bool {
+        let bytes = Array(phrase.utf8)
+        guard requestWords.contains(where: { $0.occurs(in: bytes) }),
+            !grantedWords.contains(where: { $0.occurs(in: bytes) }), let status = meaning(phrase: phrase)
+        else { return false }
+        return status == .refund || status == .returned || status == .partlyReturned
+    }
+
+    private static let requestWords = stems(
+        """
+        request, pending, await, anfrage, angefragt, angefordert, antrag, angemeldet, ausstehend, demand, en attente, \
+        solicit, pendiente, pendente, richiest, in attesa, aangevraagd, 申请, 申請, 신청, 요청
+        """)
+    /// Words which show that a request was granted, as in `Refund request approved` and `Returned, refund pending`.
+    private static let grantedWords = stems(
+        """
+        approved, accept, granted, complet, processed, success, =done, refunded, returned, genehmigt, akzeptiert, \
+        abgeschlossen, erstattet, approuve, =rembourse, =remboursee, aprobad, aprovad, aceptad, reembolsad, approvat, \
+        accettat, rimborsat, goedgekeurd, 成功, 完成, 同意, 通过, 完了, 완료
+        """)
 
     static func mentionsReturn(_ text: String) -> Bool {
         let bytes = Array(ColumnName.normalised(text).utf8)
