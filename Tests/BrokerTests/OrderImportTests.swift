@@ -138,6 +138,22 @@ extension BrokerTests {
             }
         }
 
+        /// A refund that rfmd rejects is never deducted, so it cannot be deducted twice.
+        @Test(arguments: [("5.00", true), ("five", false)])
+        func onlyAValidLaterRefundRequiresTheExportTime(amount: String, isRefused: Bool) throws {
+            let fixture = try DaemonFixture("later-refund", partitions: 1)
+            let producer = try fixture.producer()
+            let now = ISO8601DateFormatter().string(from: Date())
+            let refund = purchase("K17", "r1", amount, now, extraFields: ",\"order_id\":\"o1\"")
+                .replacing("purchase", with: "refund")
+            try producer.send([NewRecord("K17", refund)], to: fixture.inputs[0])
+            let folder = try TemporaryFolder()
+            let config = try folder.write(fixture.yaml { $0.extraYAML = "money: { currency: EUR }" }, to: "rfmd.yaml")
+            let sent = try send("order no,date,customer,total,refunded\no1,2025-03-14,K17,50.00,10.00\n", config)
+            #expect(sent.status == (isRefused ? 1 : 0), "\(sent.errorText)")
+            #expect(sent.errorText.contains("order 'o1' has a live refund") == isRefused)
+        }
+
         /// Live records identify customers by id and guests by email address. The order export has only addresses, and
         /// the customer export has ids for everyone.
         @Test(arguments: [false, true]) func importedAndLiveShopCustomersAreMerged(hasCustomers: Bool) throws {

@@ -68,7 +68,12 @@ final class LiveTopicScan {
         _ value: UnsafeRawBufferPointer?, _ customer: String, _ headers: [RecordHeader], _ decoder: RecordDecoder
     ) {
         let isImported = headers.contains { $0.name == "rfm-backfill" }
-        guard case .event = decoder.decode(value), let (purchase, id) = self.purchase(decoder) else {
+        // After any other result, the decoder's event is incomplete or belongs to an earlier record.
+        guard case .event = decoder.decode(value) else {
+            records.add(customer: customer, order: nil, isImported: isImported)
+            return
+        }
+        guard let (purchase, id) = self.purchase(decoder) else {
             records.add(customer: customer, order: nil, isImported: isImported)
             let event = decoder.event.pointee
             if !isImported, event.kind == .refund {
