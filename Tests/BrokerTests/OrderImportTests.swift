@@ -342,7 +342,7 @@ extension BrokerTests {
             try producer.send([NewRecord("21", purchase("21", "live-21", "10.00", now))], to: fixture.inputs[0])
             let early = try send(orders, config)
             #expect(
-                early.status == 1 && early.errorText.contains("the intake has not yet read 1 record in"),
+                early.status == 1 && early.errorText.contains("the intake has 1 unread record in"),
                 "\(early.errorText)")
         }
     }

@@ -44,7 +44,7 @@ struct ChangedOrderTests {
         #expect(ImportResults.orders(importer.events) == ["ann@x.de 50.00", "bo@x.de 20.00"])
         #expect(
             importer.report.contains(
-                "Uncertain\n  1 partly refunded by an unknown amount, and counted in full: row 3\n"))
+                "Uncertain\n  1 order was partly refunded by an unknown amount and counts in full: row 3\n"))
         let pendingDecision = try #require(importer.pendingDecision)
         #expect(pendingDecision.contains("row 3") && pendingDecision.hasSuffix("--sales 'Complete,Partially refunded'"))
         #expect(try self.importer(text, sales: ["Complete", "Partially refunded"]).pendingDecision == nil)

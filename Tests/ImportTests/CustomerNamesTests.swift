@@ -20,6 +20,13 @@ import Testing
         #expect(message.contains("--customers FILE") && message.contains("--buyer COLUMN"))
     }
 
+    @Test func aSingleCustomerIsDescribedInTheSingular() throws {
+        let alone = try #require(CustomerNames.mismatch(["17", "18"], ["a@x.de"]))
+        #expect(alone.contains("The only customer in the files is not in the live records, and would become two"))
+        let shared = try #require(CustomerNames.mismatch(["Ann_W", "zoe"], ["ann_w", "zoe"]))
+        #expect(shared.contains("Of the 2 customers in the files, 1 is in the live records, and the other one would"))
+    }
+
     /// A single guest who appears in both the files and the live topic proves nothing about customers who have a
     /// customer number.
     @Test func oneSharedGuestDoesNotHideAMismatch() {

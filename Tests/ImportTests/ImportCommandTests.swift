@@ -165,6 +165,12 @@ import Testing
         #expect(result.status == 1 && result.errorText.contains(advice), "\(result.errorText)")
     }
 
+    @Test func unknownColumnIsRefusedWithTheListOfColumns() throws {
+        let folder = try TemporaryFolder()
+        let result = try run([try folder.write(orders, to: "orders.csv"), "--buyer", "Xyzzy"])
+        #expect(result.errorText.contains("'Xyzzy' for --buyer. The columns are order no, date"), "\(result.errorText)")
+    }
+
     @Test func everyColumnCanBeNamed() throws {
         let folder = try TemporaryFolder()
         let table = try folder.write("Aa;Bb;Cc;Dd;Ee;Ff\n7;14.01.2025;ann;2;5,00;1,00\n", to: "orders.csv")

@@ -38,7 +38,7 @@ struct OnlineRetailTests {
                 taken = max(amount, -balances[customer])
                 balances[customer] += taken
                 book("imported as refunds", taken, taken == amount)
-                book("left out, refund exceeds the amount purchased", amount - taken, taken != amount)
+                book("left out, a refund that exceeds the amount purchased", amount - taken, taken != amount)
         for line, (rows, amount) in lines.items():
             print(rows, amount, line)
         print()

@@ -51,8 +51,8 @@ struct ReconciliationTests {
         #expect(
             importer.reconciliation == [
                 "rows EUR", "6 100.00 in the files", "4.00 plus shipping", "-1.50 less discounts", "6 102.50 in all",
-                "2 32.50 imported as orders", "2 35.00 left out, canceled, failed or lost: rows 3, 4",
-                "2 35.00 left out, no customer: rows 6 and 1 more",
+                "2 32.50 imported as orders", "2 35.00 left out, cancelled, failed or lost: rows 3, 4",
+                "2 35.00 left out, no customer: row 6 and 1 more",
             ])
     }
 
@@ -83,7 +83,7 @@ struct ReconciliationTests {
             importer.reconciliation == [
                 "rows EUR JPY", "4 -10.00 2700 in the files", "2 30.00 2000 imported as orders",
                 "-30.00 imported as refunds", "1 700 left out, not in the same currency as its order: row 3",
-                "1 -10.00 left out, refund exceeds the amount purchased: row 5",
+                "1 -10.00 left out, a refund that exceeds the amount purchased: row 5",
             ])
     }
 
@@ -111,7 +111,7 @@ struct ReconciliationTests {
             ])
         let importer = try read(orders + "3,2025-09-16,ann,-58.00\n")
         #expect(ImportResults.orders(importer.events) == ["ann 30.00 -30.00", "ann 20.00 -20.00", "ann 90.00"])
-        #expect(importer.reconciliation.last == "1 -8.00 left out, refund exceeds the amount purchased: row 5")
+        #expect(importer.reconciliation.last == "1 -8.00 left out, a refund that exceeds the amount purchased: row 5")
     }
 
     @Test func returnThatNamesItsOrderIsDeductedOnlyFromThatOrder() throws {

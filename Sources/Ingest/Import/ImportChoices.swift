@@ -78,7 +78,7 @@ package struct ImportChoices: Sendable {
         else { return }
         var seen: Set = [""]
         let all = tables.flatMap { $0.columns.map(\.text) }.filter { seen.insert($0).inserted }
-        let hint = Spelling.nearest(requested, among: all).map { "; did you mean '\($0)'?" } ?? ":"
+        let hint = Spelling.nearest(requested, among: all).map { "; did you mean '\($0)'?" } ?? "."
         let subject = tables.count == 1 ? "\(first.name) has no" : "no table has a"
         throw Refusal(
             "\(subject) column '\(requested)' for --\(role.rawValue)\(hint) The columns are \(all.joined(separator: ", "))",

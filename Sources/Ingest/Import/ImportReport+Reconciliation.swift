@@ -56,7 +56,8 @@ extension Importer {
         let count = max(count, rows.count)
         let suffix = count > listed.count ? " and \(count - listed.count) more" : ""
         let numbers = listed.map { "\($0)" }.joined(separator: ", ")
-        return "\(tables.count > 1 ? "\(parsed.table.name), " : "")row\(count > 1 ? "s" : "") \(numbers)\(suffix)"
+        return
+            "\(tables.count > 1 ? "\(parsed.table.name), " : "")row\(listed.count > 1 ? "s" : "") \(numbers)\(suffix)"
     }
 
     /// A hint about `--named-once`, or an empty string. The hint is given only if a table seems to name the customer on

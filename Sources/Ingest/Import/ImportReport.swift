@@ -98,7 +98,7 @@ extension Importer {
         addWithReason("paid", columns.paid, "unpaid if 0")
         addWithReason("owed", columns.owed, "unpaid if it is the full amount")
         addWithReason("paid", columns.balanceImpact, "unpaid if it says Memo")
-        addWithReason("canceled", columns.isCancelled ?? columns.cancelledAt)
+        addWithReason("cancelled", columns.isCancelled ?? columns.cancelledAt)
         for (column, reason) in alternatives(table, columns) {
             add(columns.guestName.contains(column) ? "  or" : "not read", column, reason)
         }
@@ -287,8 +287,9 @@ extension Importer {
         for (number, parsed) in tables.enumerated() {
             let rows = orders.filter { Int($0.table) == number }.map { Int($0.row) }.sorted()
             if rows.isEmpty { continue }
-            text +=
-                "  \(rows.count) partly refunded by an unknown amount, and counted in full: \(rowList(of: rows, count: rows.count, parsed))\n"
+            let (subject, verb) = (rows.count.counted("order was", "orders were"), rows.count == 1 ? "counts" : "count")
+            let list = rowList(of: rows, count: rows.count, parsed)
+            text += "  \(subject) partly refunded by an unknown amount and \(verb) in full: \(list)\n"
         }
         return text.isEmpty ? "" : "Uncertain\n\(text)"
     }

@@ -1,5 +1,6 @@
 // Checks that the imported files and the live records identify customers in the same way. Otherwise one person would
 // become two customers. Live records are the ones that are already in Kafka.
+import Model
 
 package enum CustomerNames {
     /// Returns a message that explains why one person would become two customers, or nil if there is no sign of that.
@@ -11,11 +12,7 @@ package enum CustomerNames {
     ) -> String? {
         let unknown = imported.filter { !live.contains($0) && matched[$0] == nil }
         if unknown.count * 100 < imported.count || unknown.isEmpty { return nil }
-        let sharedCount = imported.count - unknown.count
-        let overlap =
-            sharedCount == 0
-            ? "None of the \(imported.count) customers in the files appear in the live records, so each would become two customers"
-            : "Of the \(imported.count) customers in the files, \(sharedCount) are in the live records, and each of the others would become two customers"
+        let overlap = describeOverlap(total: imported.count, unknown: unknown.count)
         if let (inFiles, inLive) = spellingMismatch(live, imported, unknown) {
             return
                 "the same customer appears as '\(inFiles)' in the files and '\(inLive)' in the live records. \(overlap). Change the ids "
@@ -25,6 +22,18 @@ package enum CustomerNames {
         return
             "customers are identified by \(inFiles.kind) in the files, such as '\(inFiles.example)', and by \(inLive.kind) in the live records, such as '\(inLive.example)'. "
             + "\(overlap). Pass a customer export that contains both ids (--customers FILE), choose another column (--buyer COLUMN), \(mappingAdvice)"
+    }
+
+    /// Says how many of the imported customers are in the live records. `unknown` is at least 1.
+    private static func describeOverlap(total: Int, unknown: Int) -> String {
+        let result = "would become two customers"
+        if total == 1 { return "The only customer in the files is not in the live records, and \(result)" }
+        if unknown == total {
+            return "None of the \(total) customers in the files appear in the live records, so each \(result)"
+        }
+        let shared = (total - unknown).counted("is", "are")
+        let others = unknown == 1 ? "the other one" : "each of the others"
+        return "Of the \(total) customers in the files, \(shared) in the live records, and \(others) \(result)"
     }
 
     private static let mappingAdvice =

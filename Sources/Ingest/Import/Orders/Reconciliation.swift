@@ -3,7 +3,7 @@
 /// The reason that a row or an amount is not imported. The raw value appears in the report.
 package enum ExclusionReason: String, CaseIterable, Error {
     case open = "not paid yet"
-    case gone = "canceled, failed or lost"
+    case gone = "cancelled, failed or lost"
     case returnedItem = "an item that was returned"
     case refundedWithoutSale = "refunded, with no matching sale in another row"
     case noCustomer = "no customer"
@@ -16,7 +16,7 @@ package enum ExclusionReason: String, CaseIterable, Error {
     case noAmount = "no readable amount"
     case otherCurrency = "not in the same currency as its order"
     case orphanRefund = "refund of an order that is not in the files"
-    case excessRefund = "refund exceeds the amount purchased"
+    case excessRefund = "a refund that exceeds the amount purchased"
     case reversed = "a refund that was reversed, or the reversal itself"
     case future = "dated in the future"
     case test = "a test order"

@@ -40,10 +40,11 @@ struct ImportSender {
                 message: "nothing was sent: there is no topic '\(topic)' yet. \(advice(onMissing: topic, live))")
         }
         if let (source, count) = try IntakeLag(configuration).unreadRecords(in: live) {
+            let unread = count.counted("unread record", "unread records, for example")
             throw CommandFailure(
                 message:
-                    "nothing was sent: the intake has not yet read \(count.counted("record", "records, including some")) in '\(source)', so the live customer ids are not known. "
-                    + "Start rfmd, and send again when `rfmd status` shows no lag")
+                    "nothing was sent: the intake has \(unread) in '\(source)', so the live customer ids are not "
+                    + "known. Start rfmd, and send again when `rfmd status` shows no lag")
         }
         if configuration.settings.routesCustomers {
             importer.use(try live.aliases(configuration), try live.erasedList(configuration))
