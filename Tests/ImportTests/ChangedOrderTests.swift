@@ -134,6 +134,39 @@ struct ChangedOrderTests {
         #expect(report.contains("a rate, where 1 means \(meaning)\n"), "\(report)")
     }
 
+    /// Returns a table with the given amount columns and two orders. Only the first order has a discount.
+    private func twoOrders(_ columns: String, _ first: String, _ second: String) -> String {
+        "Order,Date,Customer,\(columns)\n1,2025-01-14,ann,\(first)\n2,2025-01-15,bo,\(second)\n"
+    }
+
+    @Test(arguments: [
+        ("Item Total,Discount %", "200.00,10", "50.00,0"),
+        ("Item Total,Discount %", "200.00,0.1", "50.00,0"),
+        ("Item Total,Discount", "200.00,10%", "50.00,0%"),
+        ("Item Total,Discount percent", "200.00,10", "50.00,0"),
+        ("Item Total,Discount %,Shipping", "190.00,10,9.00", "50.00,0,0.00"),
+        ("Item Total,Discount %,Discount amount", "200.00,10,20.00", "50.00,0,0.00"),
+        ("Item Total,Discount %,Tax %", "200.00,10,19", "50.00,0,7"),
+        ("Item Total,Discount %,VAT 20%", "200.00,25,30.00", "50.00,0,0.00"),
+        ("Unit price,Quantity,Discount %,Item Total", "100.00,2,10,200.00", "50.00,1,0,50.00"),
+        ("Unit price,Quantity,Discount %,Item Total", "100.00,2,10,180.00", "50.00,1,0,50.00"),
+        ("Unit price,Quantity,Discount amount,Item Total", "100.00,2,20.00,180.00", "50.00,1,0.00,50.00"),
+        ("Unit price,Quantity,Discount rate", "100.00,2,10", "50.00,1,0"),
+        ("Unit price,Quantity,Discount %,Discount amount", "100.00,2,10,20.00", "50.00,1,0,0.00"),
+    ])
+    func discountIsDeductedOnceAndARateIsNotMoney(columns: String, first: String, second: String) throws {
+        #expect(try ImportResults.orders(twoOrders(columns, first, second)) == ["ann 180.00", "bo 50.00"])
+    }
+
+    @Test func reportSaysWhetherAnItemTotalIsDiscounted() throws {
+        let net = twoOrders("Unit price,Quantity,Discount %,Item Total", "100.00,2,10,180.00", "50.00,1,0,50.00")
+        #expect(try importer(net).report.contains("it is already deducted from 'Item Total'\n"))
+        let unknown = twoOrders("Item Total,Discount %", "200.00,10", "50.00,0")
+        #expect(try importer(unknown).report.contains("is already discounted, pass --amount 'Item Total'\n"))
+        let events = try ImportResults.events(unknown) { $0.columns = [.amount: "Item Total"] }
+        #expect(ImportResults.orders(events) == ["ann 200.00", "bo 50.00"])
+    }
+
     @Test(arguments: [("is_test", "0", "1"), ("Livemode", "true", "false"), ("Test", "no", "yes")])
     func testOrdersAreSkipped(name: String, real: String, test: String) throws {
         let text = """

@@ -85,7 +85,9 @@ extension Importer {
             for column in minus { add("  minus", column) }
         }
         add("  plus", columns.shipping, "once for each order")
-        for discount in columns.discounts { add("  minus", discount.column, discount.note) }
+        for discount in columns.discounts {
+            add("  minus", discount.column, discount.note, reasons[discount.column] ?? "")
+        }
         addWithReason("refunded", columns.refunded ?? columns.refundList)
         add("  remaining", columns.remaining)
         addWithReason("currency", columns.currency)
@@ -99,6 +101,7 @@ extension Importer {
         addWithReason("owed", columns.owed, "unpaid if it is the full amount")
         addWithReason("paid", columns.balanceImpact, "unpaid if it says Memo")
         addWithReason("cancelled", columns.isCancelled ?? columns.cancelledAt)
+        for column in columns.skippedDiscounts { addWithReason("not read", column) }
         for (column, reason) in alternatives(table, columns) {
             add(columns.guestName.contains(column) ? "  or" : "not read", column, reason)
         }

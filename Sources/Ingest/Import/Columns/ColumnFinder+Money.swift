@@ -199,7 +199,9 @@ extension ColumnFinder {
             return ParsedSample.areEqual(abs(grossAmount) - abs(deductions), abs(netAmounts))
         }
         guard rowMatches.count(where: \.self) * 10 > rowMatches.count * 9 else { return nil }
-        let taxes = amounts.filter { names[$0].has(.tax) && !names[$0].hasAny([.otherAmount, .shipping, .returned]) }
+        let taxes = amounts.filter {
+            names[$0].has(.tax) && !names[$0].hasAny([.otherAmount, .shipping, .returned]) && !isRate($0)
+        }
         return .parts(plus: [net] + taxes, minus: [])
     }
 
@@ -230,7 +232,7 @@ extension ColumnFinder {
         }
     }
 
-    private var itemTotals: [Int] {
+    var itemTotals: [Int] {
         names.indices.filter { column in
             profiles[column].isAmount && profiles[column].nonzeroRows > 0 && names[column].has(.item)
                 && names[column].has(.total)
@@ -239,7 +241,7 @@ extension ColumnFinder {
     }
 
     /// The columns that are most likely to hold the unit price.
-    private var priceCandidates: [Int] {
+    var priceCandidates: [Int] {
         func score(_ column: Int) -> Int {
             guard profiles[column].isAmount, names[column].has(.price) || names[column].hasAll([.unit, .amount]) else {
                 return 0
@@ -252,27 +254,39 @@ extension ColumnFinder {
         return names.indices.filter { $0 == first || score($0) == score(first) && profiles[$0].nonzeroRows > 0 }
     }
 
+    /// Returns true if the item total already includes tax and discounts, because there is also an item subtotal.
+    func isFinalItemTotal(_ column: Int) -> Bool {
+        !names[column].has(.otherAmount) && itemTotals.contains { names[$0].has(.otherAmount) }
+    }
+
+    /// Returns true if the column holds rates rather than money, as `Tax %` does. A name such as `VAT 19%` states the
+    /// rate itself, so its column holds money.
+    func isRate(_ column: Int) -> Bool {
+        let beforePercentSign = names[column].text.prefix(while: { $0 != "%" })
+        let statesRate = beforePercentSign.last(where: { $0 != " " })?.isNumber == true
+        return profiles[column].hasPercentFormat || names[column].mentionsRate && !statesRate
+    }
+
+    /// Returns the numeric columns for one component of an amount, such as tax or discounts.
+    func components(_ concept: ColumnName.Concepts) -> [Int] {
+        names.indices.filter {
+            // Exclude columns such as `Shipping zip`, which are numeric too.
+            profiles[$0].isAmount && names[$0].has(concept)
+                && !names[$0].hasAny([.otherAmount, .incidental, .phone, .number, .status])
+        }
+    }
+
     /// Calculates the amount when no column holds the total, either as price times quantity or from the components that
     /// a marketplace lists for each item.
     private func sumOfParts(price: Int?) -> Columns.Amount? {
         let totals = itemTotals
         let itemTotal = totals.first { !names[$0].has(.otherAmount) } ?? totals.first
-        // If there is also an item subtotal, the item total already includes tax.
-        if let itemTotal, !names[itemTotal].has(.otherAmount), totals.contains(where: { names[$0].has(.otherAmount) }) {
-            return .column(itemTotal)
-        }
+        if let itemTotal, isFinalItemTotal(itemTotal) { return .column(itemTotal) }
         guard let price = itemTotal ?? price else { return nil }
-        func amounts(_ concept: ColumnName.Concepts) -> [Int] {
-            names.indices.filter {
-                // Exclude columns such as `Shipping zip`, which are numeric too.
-                profiles[$0].isAmount && $0 != price && names[$0].has(concept)
-                    && !names[$0].hasAny([.otherAmount, .incidental, .phone, .number, .status])
-            }
-        }
-        let discounts = amounts(.discount)
+        let discounts = components(.discount)
         let wrapping = names.indices.filter { profiles[$0].isAmount && names[$0].normalised.hasPrefix("gift wrap") }
-        let costs = Set(amounts(.shipping) + amounts(.tax) + wrapping).subtracting(discounts)
-        let extras = costs.filter { !pricesIncludeTax || !names[$0].has(.tax) }.sorted()
+        let costs = Set(components(.shipping) + components(.tax) + wrapping).subtracting(discounts + [price])
+        let extras = costs.filter { !isRate($0) && (!pricesIncludeTax || !names[$0].has(.tax)) }.sorted()
         // An invoice lists unit prices, even if it also has tax and shipping columns.
         let isInvoiceTable = names.contains { $0.has(.invoice) } && !names.contains { $0.has(.order) }
         if let quantity, itemTotal == nil, !isLineTotal(price, quantity, hasExtras: !extras.isEmpty && !isInvoiceTable)
@@ -280,7 +294,9 @@ extension ColumnFinder {
             return .product(price: price, quantity: quantity)
         }
         if extras.isEmpty && discounts.isEmpty && itemTotal != nil { return .column(price) }
-        return .parts(plus: [price] + extras, minus: discounts)
+        // The rates are left to `findDiscounts`.
+        let deductions = discounts.filter { !isDiscountRate($0) && !isDiscount($0, includedIn: price) }
+        return .parts(plus: [price] + extras, minus: deductions)
     }
 
     /// Returns true if the price already covers the whole quantity. If the data is inconclusive, the price is assumed
@@ -298,7 +314,7 @@ extension ColumnFinder {
         if case .column(let amount) = columns.amount { columns.creditNoteTotal = creditNoteTotal(beside: amount) }
         if case .product = columns.amount {
             columns.shipping = names.indices.first {
-                names[$0].has(.shipping) && profiles[$0].isAmount && profiles[$0].nonzeroRows > 0
+                names[$0].has(.shipping) && profiles[$0].isAmount && profiles[$0].nonzeroRows > 0 && !isRate($0)
                     && !names[$0].hasAny([
                         .discount, .tax, .otherAmount, .returned, .status, .incidental, .phone, .number,
                     ])

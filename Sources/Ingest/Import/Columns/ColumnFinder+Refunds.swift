@@ -17,7 +17,7 @@ extension ColumnFinder {
             isSpecified(.refunded)
             ? userColumn(for: .refunded)
             : returned.first {
-                profiles[$0].isAmount && !profiles[$0].isYesOrNo && !isTravelTable
+                profiles[$0].isAmount && !profiles[$0].isYesOrNo && !isRate($0) && !isTravelTable
                     && !isAlreadyDeducted($0, columns.amount)
             }
         if columns.refunded == nil { findRemainingAmount(&columns) }

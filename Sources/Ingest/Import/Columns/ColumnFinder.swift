@@ -120,9 +120,7 @@ struct ColumnFinder {
     /// Finds the columns other than customer, time, amount and order number.
     private func findSecondaryColumns(_ columns: inout Columns) {
         findMoney(&columns)
-        refusals.attempt { () throws(Refusal) in
-            columns.discounts = try discounts(applyingTo: columns.amount, columns.orderKey)
-        }
+        refusals.attempt { () throws(Refusal) in try findDiscounts(&columns) }
         columns.test = testMarker()
         refusals.attempt { () throws(Refusal) in try findStatus(&columns) }
         columns.product = names.indices.first { column in

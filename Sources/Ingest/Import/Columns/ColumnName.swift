@@ -90,6 +90,14 @@ struct ColumnName {
         "versicherung", "remboursable", "reembolsable", "rimborsabile",
     ]
 
+    /// True if the name has a percent sign, or a word such as "percent" or "rate".
+    var mentionsRate: Bool {
+        let bytes = Array(normalised.utf8)
+        return text.contains("%") || ColumnName.rateWords.contains { $0.occurs(in: bytes) }
+    }
+
+    private static let rateWords = Vocabulary.stems("percent, prozent, pourcent, porcent, pct, =rate, 比例, 折扣率")
+
     var refersToDelivery: Bool { has(.shipping) || normalised.contains("fulfil") }
 
     /// True if the name has a word that is not in the vocabulary, as in `Purchase month` or `Customer age`.

@@ -87,8 +87,10 @@ struct Columns {
     var isCancelled: Int?
     var product: Int?
     var quantity: Int?
-    /// The discounts that apply when the amount is price times quantity.
+    /// The discounts that remain to be deducted from `amount`.
     var discounts: [Discount] = []
+    /// The discount columns that are not read, because their discount would be deducted twice.
+    var skippedDiscounts: [Int] = []
     var shipping: Int?
     /// The column that marks test orders, and the value that indicates a test order.
     var test: (column: Int, valueForTests: Bool)?

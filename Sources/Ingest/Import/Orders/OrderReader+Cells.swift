@@ -277,12 +277,17 @@ extension OrderReader {
         }
     }
 
-    /// Applies the row's discounts to `amount`. The amount is price times quantity, and is negative for a return.
-    /// `isFirst` is true for the order's first row.
+    /// Applies the row's discounts to `amount`, which is negative for a return. In a sum of parts, they apply only to
+    /// the price, and not to shipping or tax. `isFirst` is true for the order's first row.
     func discounted(
         _ amount: Int64, _ row: Row, isFirst: Bool, _ currency: inout Int16
     ) -> Int64 {
-        var rest = abs(amount)
+        if columns.discounts.isEmpty { return amount }
+        var price = amount
+        if case .parts(let plus, _) = columns.amount {
+            price = moneyParser.minorUnits(row, plus[0], decimalSeparators[plus[0]], &currency) ?? 0
+        }
+        var rest = abs(price)
         for discount in columns.discounts where !row[discount.column].isEmpty {
             let separator: UInt8? = row.isNumber(discount.column) ? 0x2E : decimalSeparators[discount.column]
             switch discount.form {
@@ -293,7 +298,7 @@ extension OrderReader {
                 rest -= abs(moneyParser.minorUnits(row, discount.column, separator, &currency) ?? 0)
             }
         }
-        return amount < 0 ? -rest : rest
+        return amount - price + (price < 0 ? -rest : rest)
     }
 
     /// Reads a list of refunds in one cell, such as `amount:10.00|reason:dented|date:2025-09-16 11:00:00;amount:…`.

@@ -1,4 +1,4 @@
-// Finds and applies the discount columns of an imported table whose amounts are price times quantity. A discount is an
+// Finds and applies the discount columns of an imported table whose amounts are prices or item totals. A discount is an
 // amount per row, an amount per order, or a percentage.
 import Codec
 import Intake
@@ -50,41 +50,119 @@ struct Discount: Equatable {
 }
 
 extension ColumnFinder {
-    /// Finds the discount columns. Discounts apply only if the amount is computed as price times quantity. A column
-    /// with the amount paid already includes them.
-    func discounts(applyingTo amount: Columns.Amount, _ key: Int?) throws(Refusal) -> [Discount] {
-        guard case .product = amount else { return [] }
-        var found: [Discount] = []
-        for column in names.indices
-        where names[column].has(.discount) && !names[column].hasAny([.otherAmount, .number]) {
-            if let form = try form(of: column, key) { found.append(Discount(column: column, form: form)) }
+    /// Finds the discounts to deduct from a price or an item total. The amount paid already includes them.
+    func findDiscounts(_ columns: inout Columns) throws(Refusal) {
+        guard let price = priceBeforeDiscounts(in: columns.amount) else { return }
+        for column in discountColumns {
+            if let reason = reasonToSkip(column, deductedFrom: price) {
+                columns.skippedDiscounts.append(column)
+                columns.reasons[column] = reason
+                continue
+            }
+            if case .product = columns.amount {
+                columns.discounts.append(Discount(column: column, form: try form(of: column, columns.orderKey)))
+            } else if isDiscountRate(column) && !names[column].hasAny([.shipping, .tax]) {
+                // Only rates remain, because a sum of parts already has the discounts that are money.
+                columns.discounts.append(Discount(column: column, form: try form(of: column, columns.orderKey)))
+                columns.reasons[column] =
+                    "if '\(names[price].text)' is already discounted, pass --amount \(quoted(price))"
+            }
         }
-        return found
     }
 
-    private static let percentWords = ["percent", "prozent", "pourcent", "porcent", "pct", "=rate", "比例", "折扣率"]
+    /// Returns the column that discounts apply to, or nil if the amount is what the customer paid.
+    private func priceBeforeDiscounts(in amount: Columns.Amount) -> Int? {
+        switch amount {
+        case .product(let price, _):
+            return price
+        case .parts(let plus, _):
+            return itemTotals.contains(plus[0]) || priceCandidates.contains(plus[0]) ? plus[0] : nil
+        case .column(let column):
+            return userColumn(for: .amount) == nil && itemTotals.contains(column) && !isFinalItemTotal(column)
+                ? column : nil
+        }
+    }
 
-    /// Returns the form of a discount column, or nil if the column is not numeric or contains only zeros.
-    private func form(of column: Int, _ key: Int?) throws(Refusal) -> Discount.Form? {
+    /// The columns that hold at least one discount.
+    private var discountColumns: [Int] {
+        names.indices.filter { column in
+            var name = names[column]
+            guard name.has(.discount) else { return false }
+            // "Percent" and "rate" usually mark some other amount, but not in `Discount percent` or `Discount rate`.
+            if isDiscountRate(column) {
+                name = ColumnName(
+                    name.normalised.replacing("percent", with: " ").replacing("discount rate", with: "discount"))
+            }
+            return !name.hasAny([.otherAmount, .number]) && !nonzeroNumbers(in: column).isEmpty
+        }
+    }
+
+    /// Returns true if the option, the name or the cells say that a discount column holds rates.
+    func isDiscountRate(_ column: Int) -> Bool {
+        if let form = choices.discounts { return form == .percent }
+        return isRate(column) || profiles[column].valueCounts.keys.contains { $0.contains("%") }
+    }
+
+    /// Returns why a discount would be deducted twice if its column were read, or nil if it would not.
+    private func reasonToSkip(_ column: Int, deductedFrom price: Int) -> String? {
+        if isDiscount(column, includedIn: price) { return "it is already deducted from '\(names[price].text)'" }
+        guard isDiscountRate(column) else { return nil }
+        let rows = table.sample.filter { $0[column].hasNonzeroDigit }
+        let sameDiscount = components(.discount).first { other in
+            if isDiscountRate(other) || profiles[other].isYesOrNo { return false }
+            let rowsWithBoth = rows.count { $0[other].hasNonzeroDigit }
+            return names[other].has(.order) == names[column].has(.order) && rowsWithBoth * 10 > rows.count * 9
+        }
+        return sameDiscount.map { "'\(names[$0].text)' has the same discount as an amount" }
+    }
+
+    /// Returns true if `total` is an item total from which the discount is already deducted. Such a total is less than
+    /// price times quantity in the discounted rows, but not in the others.
+    func isDiscount(_ discount: Int, includedIn total: Int) -> Bool {
+        guard itemTotals.contains(total), !names[discount].hasAny([.order, .shipping]),
+            let price = priceCandidates.first(where: { $0 != total })
+        else { return false }
+        let (totals, prices) = (table.parsed.numbers(total), table.parsed.numbers(price))
+        let counts: [Double?]? = quantity.map { table.parsed.numbers($0) }
+        let allDiscounts = discountColumns
+        var discounted: [Bool] = []
+        var others: [Bool] = []
+        for (index, row) in table.sample.enumerated() {
+            guard let itemTotal = totals[index], let unitPrice = prices[index] else { continue }
+            let count: Double = counts?[index] ?? 1
+            let (actual, full) = (abs(itemTotal), abs(unitPrice * count))
+            let isLess = actual < full && !ParsedSample.areEqual(actual, full)
+            if row[discount].hasNonzeroDigit {
+                discounted.append(isLess)
+            } else if !allDiscounts.contains(where: { row[$0].hasNonzeroDigit }) {
+                others.append(isLess)
+            }
+        }
+        func isMostlyTrue(_ values: [Bool]) -> Bool { values.count(where: { $0 }) * 2 > values.count }
+        return isMostlyTrue(discounted) && !isMostlyTrue(others)
+    }
+
+    /// Returns the distinct nonzero numbers in a discount column. A column of voucher codes has none.
+    private func nonzeroNumbers(in column: Int) -> [Decimal] {
         let texts = profiles[column].valueCounts.keys
         let numbers = texts.compactMap { text in
             Discount.number(text, text.contains(",") && !text.contains(".") ? 0x2C : 0x2E)
         }
-        // A column of voucher codes is not a discount.
-        guard numbers.count * 10 >= texts.count * 9 else { return nil }
-        let nonzero = numbers.filter { $0.coefficient != 0 }
-        guard !nonzero.isEmpty else { return nil }
+        guard numbers.count * 10 >= texts.count * 9 else { return [] }
+        return numbers.filter { $0.coefficient != 0 }
+    }
+
+    /// Returns the form of one of the `discountColumns`.
+    private func form(of column: Int, _ key: Int?) throws(Refusal) -> Discount.Form {
+        let texts = profiles[column].valueCounts.keys
+        let nonzero = nonzeroNumbers(in: column)
         // Among fractions, 1 is a discount of 100%. If it is the only discount, it is more likely to be 1%.
         let areFractions =
             nonzero.allSatisfy { $0.excessOverOne <= 0 } && nonzero.contains { $0.excessOverOne < 0 }
         let name = names[column]
         if choices.discounts == .money { return isPerOrder(column, key) ? .moneyPerOrder : .money }
         if profiles[column].hasPercentFormat && !texts.contains(where: { $0.contains("%") }) { return .share(of: 1) }
-        let isShare =
-            choices.discounts == .percent || name.text.contains("%") || texts.contains { $0.contains("%") }
-            || Vocabulary.stems(ColumnFinder.percentWords.joined(separator: ",")).contains {
-                $0.occurs(in: Array(name.normalised.utf8))
-            }
+        let isShare = isDiscountRate(column) || name.mentionsRate
         if isShare { return .share(of: areFractions && !texts.contains { $0.contains("%") } ? 1 : 100) }
         // Values such as 5, 10 and 15 may be percentages. Money would have cents or a currency symbol somewhere.
         let areIntegersUpTo100 = texts.allSatisfy {
@@ -107,10 +185,14 @@ extension ColumnFinder {
     private func isPerOrder(_ column: Int, _ key: Int?) -> Bool {
         guard let key else { return false }
         let orders = Dictionary(grouping: table.sample, by: { $0[key] }).values.filter { rows in
-            rows.count > 1 && rows.contains { $0[column].contains { $0 >= "1" && $0 <= "9" } }
+            rows.count > 1 && rows.contains { $0[column].hasNonzeroDigit }
         }
         return !orders.isEmpty && orders.allSatisfy { rows in rows.allSatisfy { $0[column] == rows[0][column] } }
     }
+}
+
+extension String {
+    fileprivate var hasNonzeroDigit: Bool { contains { $0 >= "1" && $0 <= "9" } }
 }
 
 extension Decimal {
