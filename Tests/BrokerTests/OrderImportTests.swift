@@ -138,6 +138,29 @@ extension BrokerTests {
             }
         }
 
+        /// In binary mode, only the headers give the kind, the customer and the time of a CloudEvent.
+        @Test func binaryCloudEventsAreMatchedWithTheFiles() throws {
+            let fixture = try DaemonFixture(
+                "binary", inputs: ["cloud", "history"].map { "\($0)-\(UUID().uuidString.prefix(6))" }, partitions: 1)
+            let attributes = [
+                ("ce_type", "purchase"), ("ce_id", "e1"), ("ce_subject", "K17"), ("ce_time", "2025-03-14T10:00:00Z"),
+            ]
+            let headers = attributes.map { RecordHeader(name: $0.0, value: Array($0.1.utf8)) }
+            let data = "{\"order_id\":\"o1\",\"amount\":\"50.00\"}"
+            try fixture.producer().send([NewRecord("K17", data, headers: headers)], to: fixture.inputs[0])
+            let yaml = fixture.yaml {
+                $0.inputYAML =
+                    "  - { topic: \(fixture.inputs[0]), format: cloudevents }\n  - { topic: \(fixture.inputs[1]) }"
+                $0.extraYAML = "money: { currency: EUR }"
+            }
+            let folder = try TemporaryFolder()
+            let config = try folder.write(yaml, to: "rfmd.yaml")
+            let sent = try send("order no,date,customer,total\nX-1,2025-03-14,K17,50.00\n", config)
+            #expect(
+                sent.status == 1 && sent.errorText.contains("the order 'X-1' in the files has the id 'o1'"),
+                "\(sent.outputText)\(sent.errorText)")
+        }
+
         /// A refund that rfmd rejects is never deducted, so it cannot be deducted twice.
         @Test(arguments: [("5.00", true), ("five", false)])
         func onlyAValidLaterRefundRequiresTheExportTime(amount: String, isRefused: Bool) throws {

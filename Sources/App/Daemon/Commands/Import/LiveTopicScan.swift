@@ -2,7 +2,6 @@
 // order ids as the imported files, and detects which partitioner their producers use.
 import Codec
 import Import
-import Intake
 import KafkaTransport
 import Model
 import Worker
@@ -67,9 +66,11 @@ final class LiveTopicScan {
     private func process(
         _ value: UnsafeRawBufferPointer?, _ customer: String, _ headers: [RecordHeader], _ decoder: RecordDecoder
     ) {
-        let isImported = headers.contains { $0.name == "rfm-backfill" }
+        var context = RecordContext(input: 0, key: nil, timestamp: nil, wallTime: 0)
+        context.readHeaders(headers, decoder.mapping)
+        let isImported = context.isBackfill
         // After any other result, the decoder's event is incomplete or belongs to an earlier record.
-        guard case .event = decoder.decode(value) else {
+        guard case .event = decoder.decode(value, headers: context.attributes) else {
             records.add(customer: customer, order: nil, isImported: isImported)
             return
         }
@@ -88,8 +89,7 @@ final class LiveTopicScan {
             return records.addRemoval(of: id, from: customer)
         }
         let order = (id, decoder.event.pointee.occurredAt)
-        let isUndated = headers.contains { $0.name == SourceRecord.undatedHeader }
-        if !isImported, !isUndated, decoder.event.pointee.kind == .order,
+        if !isImported, !context.isUndated, decoder.event.pointee.kind == .order,
             let updatedAt = decoder.orderState.pointee.updatedAt
         {
             records.addOrderUpdate(of: id, at: updatedAt)
