@@ -84,6 +84,33 @@ struct ChangedOrderTests {
         #expect(try ImportResults.orders(text) == ["ann 80.00 -30.00"])
     }
 
+    /// Each line is a price and a refund. The last four cases are refunds of single lines, which add up.
+    @Test(arguments: [
+        ("Order refund amount", ["20.00,10.00", "30.00,10.00"], "ann 50.00 -10.00"),
+        ("Refunded", ["20.00,30.00", "30.00,30.00"], "ann 50.00 -30.00"),
+        ("Refunded", ["20.00,10.00", "30.00,10.00"], "ann 50.00 -20.00"),
+        ("Refunded", ["20.00,24.00", "20.00,24.00"], "ann 40.00 -40.00"),
+        ("Order line refund", ["20.00,10.00", "30.00,10.00"], "ann 50.00 -20.00"),
+        ("Order refund amount", ["20.00,10.00", "30.00,10.00", "5.00,"], "ann 55.00 -20.00"),
+    ])
+    func refundOfTheWholeOrderCountsOnce(column: String, lines: [String], order: String) throws {
+        let rows = lines.enumerated().map { "1,2025-09-14,ann,item \($0.offset),1,\($0.element)\n" }.joined()
+        #expect(try ImportResults.orders("Order,Date,Customer,Item,Quantity,Unit price,\(column)\n" + rows) == [order])
+    }
+
+    @Test func refundThatManyOrdersRepeatIsOneEventEach() throws {
+        var text = "Order,Date,Customer,Item,Quantity,Unit price,Refunded,Refund date\n"
+        for number in 1...5 {
+            text += "\(number),2025-09-1\(number),ann,tea,1,20.00,10.00,2025-09-20\n"
+            text += "\(number),2025-09-1\(number),ann,cup,1,30.00,10.00,2025-09-20\n"
+        }
+        let importer = try importer(text)
+        let refunds = importer.events.filter { $0["type"] == "refund" }
+        #expect(ImportResults.orders(importer.events) == Array(repeating: "ann 50.00 -10.00", count: 5))
+        #expect(refunds.count == 5)
+        #expect(importer.report.contains("such as 10.00; detected from its name; once for each order\n"))
+    }
+
     /// For an order without a refund, Etsy writes 0.00 as the adjusted total. Other systems repeat the full amount.
     @Test(arguments: ["0.00", "40.00"]) func refundIsDerivedFromTheAdjustedTotal(totalWithoutRefund: String) throws {
         let text = """

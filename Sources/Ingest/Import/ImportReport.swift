@@ -88,7 +88,8 @@ extension Importer {
         for discount in columns.discounts {
             add("  minus", discount.column, discount.note, reasons[discount.column] ?? "")
         }
-        addWithReason("refunded", columns.refunded ?? columns.refundList)
+        addWithReason(
+            "refunded", columns.refunded ?? columns.refundList, parsed.repeatsRefunds ? "once for each order" : "")
         add("  remaining", columns.remaining)
         addWithReason("currency", columns.currency)
         for column in columns.statuses {

@@ -66,6 +66,8 @@ struct ParsedTable {
     var isSummed = true
     /// Whether the first row of an order holds its total, and the following rows hold the parts.
     var startsWithTotal = false
+    /// Whether each row of an order repeats the order's refund, although the amounts of the rows are added up.
+    var repeatsRefunds = false
 }
 
 package final class Importer {
@@ -138,6 +140,8 @@ package final class Importer {
         let startsWithTotal = FinalOrders.startsWithTotal(ledger, tables)
         for index in tables.indices {
             (tables[index].isSummed, tables[index].startsWithTotal) = (sums[index], startsWithTotal[index])
+            let repeatsRefunds = sums[index] && FinalOrders.repeatsRefunds(ledger, tables[index], tableIndex: index)
+            tables[index].repeatsRefunds = repeatsRefunds
         }
         finalOrders = FinalOrders(ledger, tables, now: environment.now)
         // Emit a cancellation only if the customer has another order. Otherwise the event would create a customer who

@@ -67,7 +67,10 @@ struct FinalOrders {
         for (index, order) in orders.enumerated() { finalIndexes[Int(order.ledgerIndex)] = Int32(index) }
         if ledger.orders.contains(where: { $0.isReturn || $0.returnRows > 0 }) { applyReturns(tables) }
         cancellations.sort { ($0.time, $0.ledgerIndex) < ($1.time, $1.ledgerIndex) }
+        var seen = Set<DatedRefund>()
         for (index, refund) in ledger.datedRefunds.enumerated() where finalIndexes[Int(refund.order)] >= 0 {
+            let order = ledger.orders[Int(refund.order)]
+            if !FinalOrders.sumsRefunds(of: order, tables[Int(order.table)]), !seen.insert(refund).inserted { continue }
             add(
                 refund.minorUnits, at: refund.time, to: Int(finalIndexes[Int(refund.order)]),
                 source: Int32(index) - .max,
@@ -140,6 +143,29 @@ struct FinalOrders {
         return tables.indices.map { matching[$0] > 0 && matching[$0] > 10 * others[$0] }
     }
 
+    /// Returns whether the refund column of a table of lines belongs to the order. Every refunded order must then have
+    /// the same refund on all its lines. Two lines may also have equal refunds of their own, so the column's name or
+    /// the amounts must confirm it.
+    static func repeatsRefunds(_ ledger: OrderLedger, _ parsed: ParsedTable, tableIndex: Int) -> Bool {
+        guard let column = parsed.columns.refunded ?? parsed.columns.refundList else { return false }
+        let orders = ledger.orders.filter { Int($0.table) == tableIndex && $0.amount.rows > 1 && $0.returned.sum > 0 }
+        guard !orders.isEmpty, orders.allSatisfy({ $0.returned.isUniform && $0.returned.rows >= $0.amount.rows }) else {
+            return false
+        }
+        let name = parsed.table.columns[column]
+        if name.has(.order) && !name.has(.item) { return true }
+        // A line's refund may include tax and so exceed the line. Equal lines therefore prove nothing, unless one
+        // refund covers them all.
+        let (equalLines, unequalLines) = (orders.filter { $0.amount.isUniform }, orders.filter { !$0.amount.isUniform })
+        if equalLines.contains(where: { $0.returned.first >= $0.amount.sum }) { return true }
+        return unequalLines.count >= 5 || unequalLines.contains { $0.returned.sum > $0.amount.sum &+ $0.shipping.sum }
+    }
+
+    /// Returns whether each of the order's rows has its own refund, rather than a copy of the order's refund.
+    private static func sumsRefunds(of order: Order, _ parsed: ParsedTable) -> Bool {
+        parsed.isSummed && !parsed.repeatsRefunds || !order.returned.isUniform
+    }
+
     /// Adds a dated refund to a final order. Rows with the same `source` are combined into one refund.
     private mutating func add(_ minorUnits: Int64, at time: Int64?, to order: Int, source: Int32, id: String) {
         guard let time, time >= orders[order].time, time <= now, minorUnits > 0 else { return }
@@ -167,8 +193,7 @@ struct FinalOrders {
         if !order.hasSalesFilterValue && columns.salesOptionColumn != nil {
             return .failure(.gone)
         }
-        var returned =
-            isSummed && order.returned.rows > 1 || !order.returned.isUniform ? order.returned.sum : order.returned.first
+        var returned = FinalOrders.sumsRefunds(of: order, parsed) ? order.returned.sum : order.returned.first
         if order.status == .gone || order.isCancelled, returned + order.deducted == 0 {
             return .failure(.gone)
         }

@@ -111,7 +111,7 @@ struct RefundReversal: Hashable {
 }
 
 /// A refund whose amount and time come from columns of the order's own row.
-struct DatedRefund {
+struct DatedRefund: Hashable {
     var order: Int32
     var time: Int64
     var minorUnits: Int64
