@@ -276,7 +276,7 @@ import Testing
         #expect(run.status == 0, "\(run.errorText)")
         let expectedPrefix = "<--bootstrap-server><k1:9092, k2:9092><--add><--allow-principal><User:rfmd>"
         let commands = run.outputText.split(separator: "\n")
-        #expect(commands.count == 7 && commands.allSatisfy { $0.hasPrefix(expectedPrefix) }, "\(run.outputText)")
+        #expect(commands.count == 8 && commands.allSatisfy { $0.hasPrefix(expectedPrefix) }, "\(run.outputText)")
         #expect(
             commands.contains {
                 $0.hasSuffix("<--operation><Read><--operation><DescribeConfigs><--topic><orders><--topic><webhooks>")
@@ -285,6 +285,38 @@ import Testing
             commands.contains {
                 $0.hasSuffix("<--transactional-id><shop's/><--resource-pattern-type><prefixed>")
             })
+    }
+
+    /// Returns the topics in the ACL command that follows the comment with this beginning.
+    private func topicsToRead(after comment: String, _ settings: String) throws -> [String] {
+        let path = try folder.write(
+            "kafka: { bootstrap: b }\ninputs: [{ topic: t }]\npreset: four-tier\n" + settings, to: "rfmd.yaml")
+        let result = try Command.run(try Repository.binary(), ["validate", "--acls", "--config", path])
+        try #require(result.status == 0, "\(result.errorText)")
+        let lines = result.outputText.replacing("\\\n", with: "").components(separatedBy: "\n")
+        guard let index = lines.firstIndex(where: { $0.hasPrefix("  # \(comment)") }) else { return [] }
+        #expect(lines[index + 1].hasPrefix("  acls --operation Read --topic "))
+        return lines[index + 1].components(separatedBy: " ").filter { $0.hasPrefix("rfm.") }
+    }
+
+    private static let playbook = """
+        attributes: { marketing: consent }
+        playbooks: [{ name: win_back, trigger: { warning: overdue }, holdout: 20%, to: hook }]
+        destinations:
+          - { name: hook, kind: webhook, url: "https://crm.example/", secrets: [whsec_AAAAAAAAAAAAAAAAAAAAAAAA] }
+
+        """
+
+    @Test func theSendersACLsIncludeTheActionsTopic() throws {
+        #expect(
+            try topicsToRead(after: "rfmd deliver reads", Self.playbook)
+                == ["rfm.actions", "rfm.lifecycle-changes", "rfm.tier-changes"])
+    }
+
+    @Test func theCockpitsACLsIncludeEveryTopicThatItRecords() throws {
+        let always = ["rfm.churn-warnings", "rfm.dead-letters", "rfm.lifecycle-changes", "rfm.tier-changes"]
+        #expect(try topicsToRead(after: "rfmd cockpit reads", "") == always)
+        #expect(try topicsToRead(after: "rfmd cockpit reads", Self.playbook) == always + ["rfm.trials"])
     }
 
     @Test func conflictingArgumentsAreUsageErrors() throws {

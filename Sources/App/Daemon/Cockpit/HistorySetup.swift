@@ -12,6 +12,13 @@ struct HistorySetup {
     let configuration: Configuration
     let logger: Logger
 
+    /// Returns the topics of the events that the history records: the warnings, and the changes on each ladder
+    /// (customer segmentation). Pending downgrades and tags are left out, because they do not change a segment.
+    static func eventTopics(_ configuration: Configuration) -> [String] {
+        let outputs = configuration.outputs
+        return configuration.version.ladders.map { outputs.topic(ofLadder: $0.name) } + [outputs.warnings]
+    }
+
     /// Starts the history feed. `partitions` maps every topic in the cluster to its partition count.
     func start(_ store: HistoryStore, _ partitions: [String: Int32], _ erased: ErasedIDs?) -> (
         feed: HistoryFeed, queries: HistoryQueries
@@ -20,10 +27,7 @@ struct HistorySetup {
         func allPartitions(_ topic: String) -> [TopicPartition] {
             (0..<partitions[topic, default: 0]).map { TopicPartition(topic: topic, partition: $0) }
         }
-        // Read the warnings and the topic of each ladder (customer segmentation). Skip the downgrades and tags topics,
-        // because pending downgrades and tags do not change a customer's segment.
-        let topics = configuration.version.ladders.map { outputs.topic(ofLadder: $0.name) } + [outputs.warnings]
-        var events = topics.flatMap(allPartitions)
+        var events = HistorySetup.eventTopics(configuration).flatMap(allPartitions)
         if configuration.identity != nil || configuration.erasure != nil {
             // The identity topic has as many partitions as the daemon's journal topic. If the daemon has not created it
             // yet, the feed waits for it.

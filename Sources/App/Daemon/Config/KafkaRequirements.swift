@@ -26,7 +26,7 @@ struct KafkaRequirements {
         Topics that rfmd creates at startup if they are missing:
 
         \(topicLines.map { "  \($0)\n" }.joined())
-        ACLs that rfmd's Kafka user needs, if ACLs are enabled (for rfmd dlq, see docs/tasks/secure.md):
+        ACLs that rfmd's Kafka user needs, if ACLs are enabled (see also docs/tasks/secure.md):
 
         \(commands.map { "  \($0)\n" }.joined())
         """
@@ -77,6 +77,10 @@ struct KafkaRequirements {
         add(["Read"], "group", [kafka.group] + (topics.hasIntake ? [Service.intakeGroup(kafka.group)] : []))
         add(["Write"], "transactional-id", ["\(kafka.group)/"], "--resource-pattern-type prefixed")
         commands += KafkaRequirements.wrapped(["acls", "--operation DescribeConfigs", "--cluster", "  # optional"])
+        var recorded = HistorySetup.eventTopics(configuration) + [outputs.deadLetters]
+        if topics.optionalOutputs.contains(.trials) { recorded.append(outputs.trials) }
+        commands.append("# rfmd cockpit reads the events and dead letters that it records")
+        add(["Read"], "topic", Set(recorded).sorted())
         if configuration.settings.routesCustomers {
             commands.append("# rfmd cockpit and rfmd deliver read the merged and erased customer ids")
             add(["Read"], "topic", [outputs.identity] + erased)
@@ -87,9 +91,11 @@ struct KafkaRequirements {
         }
         // After `rfmd deliver sync`, a destination may read the topic of every ladder (customer segmentation). Chats
         // cannot be synced.
-        let delivered = configuration.settings.destinations.flatMap { destination in
+        let delivered = configuration.settings.destinations.flatMap { destination -> [String] in
             let topics = configuration.topics(of: destination)
-            return topics.events + (destination.kind.isChat ? [] : topics.ladders)
+            var names = topics.events + (destination.kind.isChat ? [] : topics.ladders)
+            if let actions = topics.actions { names.append(actions) }
+            return names
         }
         if !delivered.isEmpty {
             commands.append("# rfmd deliver reads the destinations' events")
