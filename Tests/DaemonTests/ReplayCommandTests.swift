@@ -195,6 +195,13 @@ import Testing
         #expect(empty.status == 1 && empty.errorText.hasSuffix("rfmd replay: there are no records\n"))
     }
 
+    @Test(arguments: ["state.ndjson", "state.snapshot"])
+    func replayWithoutUsableRecordsKeepsTheStateFile(name: String) throws {
+        let state = try folder.write("as it was\n", to: name)
+        #expect(try replay("-", "--state", state, input: "{\"x\":1}\n").status == 1)
+        #expect(try Data(contentsOf: folder.url(name)) == Data("as it was\n".utf8))
+    }
+
     /// /dev/zero is a single endless line.
     @Test func endlessLineIsAFailure() throws {
         let zeros = try replay("/dev/zero")

@@ -73,7 +73,8 @@ final class ReplayCommand {
         replayer.isCancelled = { [output] in output.failure != nil }
     }
 
-    /// Runs the replay. An unwritable state file is reported before the first event is applied.
+    /// Runs the replay. An unwritable state file is reported before the first event is applied. A replay that fails
+    /// leaves the state file as it was.
     private func run(until: Int64?, state path: String?, inputs: [String]) throws(CommandFailure) {
         defer {
             output.flush()
@@ -87,12 +88,12 @@ final class ReplayCommand {
         writeWarnings()
         writeCounts()
         if let failure = output.failure ?? errors.failure { throw CommandFailure(message: failure) }
+        try replayer.requireUsableRecords()
         if let path, path.hasSuffix(SavedState.suffix) {
             try SavedState.write(replayer.engine, replayer.version, to: path)
         } else {
             try state?.write(writeState)
         }
-        try replayer.requireUsableRecords()
     }
 
     private func emit(_ effect: Effect) {
