@@ -5,9 +5,15 @@ import Model
 
 struct AtomicFile {
     private let path: String
-    /// A temporary file in the same folder, which is renamed to `path` when complete. It is nil if `path` is
-    /// /dev/stdout, a pipe or anything else that is not a regular file.
-    private let temporary: String?
+    private let target: Target
+
+    private enum Target {
+        /// A temporary file in the same folder, which is renamed to `path` when complete.
+        case temporary(String)
+        /// Anything that is not a regular file. It stays open until it is written, because the reader of a named pipe
+        /// would take a close for the end of the output.
+        case inPlace(Int32)
+    }
 
     /// Checks up front that the file is writable, so that a long run does not fail at the very end.
     init(_ path: String) throws(CommandFailure) {
@@ -16,10 +22,16 @@ struct AtomicFile {
         // Only a regular file is replaced by renaming. For a symbolic link, renaming would replace the link instead of
         // its target.
         let isReplaceable = lstat(path, &status) == 0 ? status.st_mode & S_IFMT == S_IFREG : errno == ENOENT
-        temporary = isReplaceable && !path.hasSuffix("/") ? "\(path).\(getpid()).tmp" : nil
-        let output = try opened()
-        close(output.descriptor)
-        if let temporary { unlink(temporary) }
+        if isReplaceable && !path.hasSuffix("/") {
+            let temporary = "\(path).\(getpid()).tmp"
+            close(try AtomicFile.create(temporary, for: path))
+            unlink(temporary)
+            target = .temporary(temporary)
+        } else {
+            let descriptor = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0o644)
+            guard descriptor >= 0 else { throw AtomicFile.failure(path) }
+            target = .inPlace(descriptor)
+        }
     }
 
     /// Works like `init(_:)`, but refuses to replace one of the command's input files. `option` names the command-line
@@ -39,36 +51,39 @@ struct AtomicFile {
         return first.st_dev == second.st_dev && first.st_ino == second.st_ino
     }
 
-    private func opened() throws(CommandFailure) -> (descriptor: Int32, output: Output) {
-        let flags = temporary == nil ? O_WRONLY | O_CREAT | O_CLOEXEC : O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC
-        let descriptor = open(temporary ?? path, flags, 0o644)
-        guard descriptor >= 0 else { throw failure() }
-        return (descriptor, Output(descriptor: descriptor, name: "'\(path)'"))
+    private static func create(_ temporary: String, for path: String) throws(CommandFailure) -> Int32 {
+        let descriptor = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o644)
+        guard descriptor >= 0 else { throw failure(path) }
+        return descriptor
     }
 
-    private func failure() -> CommandFailure {
+    private static func failure(_ path: String) -> CommandFailure {
         CommandFailure(message: "cannot write '\(path)': \(String(cString: strerror(errno)))")
     }
 
+    /// Writes the whole file and closes it. Call this method only once.
     func write(_ body: (Output) -> Void) throws(CommandFailure) {
-        let (descriptor, output) = try opened()
-        var status = stat()
-        // A regular file that is written in place, such as through a symbolic link, must be truncated first. Pipes and
-        // devices cannot be truncated.
-        if temporary == nil && fstat(descriptor, &status) == 0 && status.st_mode & S_IFMT == S_IFREG {
-            _ = ftruncate(descriptor, 0)
+        switch target {
+        case .temporary(let temporary):
+            let descriptor = try AtomicFile.create(temporary, for: path)
+            // The file is left over only if it could not be written or renamed.
+            defer { unlink(temporary) }
+            try fill(descriptor, body)
+            if rename(temporary, path) != 0 { throw AtomicFile.failure(path) }
+        case .inPlace(let descriptor):
+            var status = stat()
+            // A regular file that is written through a symbolic link must be truncated first. Pipes and devices cannot
+            // be truncated.
+            if fstat(descriptor, &status) == 0 && status.st_mode & S_IFMT == S_IFREG { _ = ftruncate(descriptor, 0) }
+            try fill(descriptor, body)
         }
+    }
+
+    private func fill(_ descriptor: Int32, _ body: (Output) -> Void) throws(CommandFailure) {
+        let output = Output(descriptor: descriptor, name: "'\(path)'")
         body(output)
         output.flush()
-        let problem = close(descriptor) == 0 ? output.failure.map { CommandFailure(message: $0) } : failure()
-        if let problem {
-            if let temporary { unlink(temporary) }
-            throw problem
-        }
-        if let temporary, rename(temporary, path) != 0 {
-            let problem = failure()
-            unlink(temporary)
-            throw problem
-        }
+        if close(descriptor) != 0 { throw AtomicFile.failure(path) }
+        if let message = output.failure { throw CommandFailure(message: message) }
     }
 }

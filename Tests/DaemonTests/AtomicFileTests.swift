@@ -1,0 +1,30 @@
+// Tests how commands write an output file that is not a regular file, and so cannot be replaced by renaming.
+import Foundation
+import Model
+import TestSupport
+import Testing
+
+@testable import Daemon
+
+@Suite struct AtomicFileTests {
+    private let folder: TemporaryFolder
+
+    init() throws { folder = try TemporaryFolder() }
+
+    /// A reader such as `cat` exits at the end of the file, and the command would then wait for another one forever.
+    @Test func theReaderOfANamedPipeSeesNoEndBeforeTheOutput() throws {
+        let path = folder.url("pipe").path
+        try #require(mkfifo(path, 0o600) == 0)
+        let reader = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC)
+        try #require(reader >= 0)
+        defer { close(reader) }
+        var bytes = [UInt8](repeating: 0, count: 16)
+        let file = try AtomicFile(path)
+        // An empty pipe gives -1 while it has a writer, and 0 at the end of the file.
+        let countBefore = read(reader, &bytes, 16)
+        #expect(countBefore == -1)
+        try file.write { $0.buffer.append(text: "state\n") }
+        let count = read(reader, &bytes, 16)
+        #expect(String(decoding: bytes.prefix(max(0, count)), as: UTF8.self) == "state\n")
+    }
+}
