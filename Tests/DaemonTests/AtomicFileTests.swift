@@ -27,4 +27,18 @@ import Testing
         let count = read(reader, &bytes, 16)
         #expect(String(decoding: bytes.prefix(max(0, count)), as: UTF8.self) == "state\n")
     }
+
+    @Test(arguments: [("/dev/stdout", ">>"), ("/dev/stderr", "2>>"), ("/dev/fd/7", "7>>")])
+    func aFileThatTheShellAppendsToKeepsItsContents(path: String, redirection: String) throws {
+        let examples = Repository.root.appending(path: "docs/examples").path()
+        let log = try folder.write("earlier\n", to: "log")
+        let replay = [
+            try Repository.binary(), "replay", "--config", "\(examples)/first-run.yaml", "\(examples)/events.ndjson",
+            "--state", path,
+        ]
+        let run = try Command.run("bash", ["-c", "\"$@\" \(redirection) '\(log)'", "bash"] + replay)
+        #expect(run.status == 0, "\(run.errorText)")
+        let text = try String(contentsOfFile: log, encoding: .utf8)
+        #expect(text.hasPrefix("earlier\n") && text.contains("\n{\"customer_id\":\"ann\""), "\(text)")
+    }
 }

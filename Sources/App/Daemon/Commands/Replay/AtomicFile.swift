@@ -10,9 +10,12 @@ struct AtomicFile {
     private enum Target {
         /// A temporary file in the same folder, which is renamed to `path` when complete.
         case temporary(String)
-        /// Anything that is not a regular file. It stays open until it is written, because the reader of a named pipe
+        /// A pipe, a device or a symbolic link. It stays open until it is written, because the reader of a named pipe
         /// would take a close for the end of the output.
         case inPlace(Int32)
+        /// A copy of a descriptor that the shell has opened, such as /dev/stdout. The output continues at that
+        /// descriptor's offset. Opening the path again would start at the beginning of a redirected file.
+        case inherited(Int32)
     }
 
     /// Checks up front that the file is writable, so that a long run does not fail at the very end.
@@ -22,7 +25,11 @@ struct AtomicFile {
         // Only a regular file is replaced by renaming. For a symbolic link, renaming would replace the link instead of
         // its target.
         let isReplaceable = lstat(path, &status) == 0 ? status.st_mode & S_IFMT == S_IFREG : errno == ENOENT
-        if isReplaceable && !path.hasSuffix("/") {
+        if let number = AtomicFile.descriptor(named: path) {
+            let descriptor = dup(number)
+            guard descriptor >= 0 else { throw AtomicFile.failure(path) }
+            target = .inherited(descriptor)
+        } else if isReplaceable && !path.hasSuffix("/") {
             let temporary = "\(path).\(getpid()).tmp"
             close(try AtomicFile.create(temporary, for: path))
             unlink(temporary)
@@ -51,6 +58,14 @@ struct AtomicFile {
         return first.st_dev == second.st_dev && first.st_ino == second.st_ino
     }
 
+    /// Returns the descriptor that a path such as /dev/stdout or /dev/fd/3 stands for, or nil for any other path.
+    private static func descriptor(named path: String) -> Int32? {
+        if path == "/dev/stdout" { return STDOUT_FILENO }
+        if path == "/dev/stderr" { return STDERR_FILENO }
+        guard let folder = ["/dev/fd/", "/proc/self/fd/"].first(where: { path.hasPrefix($0) }) else { return nil }
+        return Int32(path.dropFirst(folder.count))
+    }
+
     private static func create(_ temporary: String, for path: String) throws(CommandFailure) -> Int32 {
         let descriptor = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o644)
         guard descriptor >= 0 else { throw failure(path) }
@@ -76,6 +91,7 @@ struct AtomicFile {
             // be truncated.
             if fstat(descriptor, &status) == 0 && status.st_mode & S_IFMT == S_IFREG { _ = ftruncate(descriptor, 0) }
             try fill(descriptor, body)
+        case .inherited(let descriptor): try fill(descriptor, body)
         }
     }
 
