@@ -1,5 +1,6 @@
 // Tests who can sign in to `rfmd cockpit` (the web dashboard), and from where, while no broker is reachable.
 import Foundation
+import HTTPServer
 import TestSupport
 import Testing
 
@@ -95,6 +96,20 @@ import Testing
         }
         let withoutCockpit = try Command.run(Repository.binary(), ["query", "--config", withCredential])
         #expect(withoutCockpit.status == 78 && withoutCockpit.errorText.contains("there is no credential 'absent'"))
+    }
+
+    /// A stand-in for the cockpit lists customers, and fails every other request.
+    @Test(arguments: ["cockpit link", "cockpit user", "query"])
+    func anErrorResponseIsNotPrintedAsAResult(command: String) throws {
+        let server = try HTTPServer(socket: folder.url("socket").path) { request in
+            if request.path == "/v1/customers.txt" { return HTTPResponse(200, "customer_id\nann\n") }
+            return HTTPResponse(503, "try again later\n")
+        }
+        defer { withExtendedLifetime(server) {} }
+        let path = try configuration(listen: "127.0.0.1:0")
+        let run = try Command.run(Repository.binary(), command.components(separatedBy: " ") + ["--config", path])
+        #expect(run.status == 1 && run.output.isEmpty, "\(run.outputText)")
+        #expect(run.errorText.hasSuffix("try again later\n"), "\(run.errorText)")
     }
 
     /// If there are no users, the cockpit refuses to listen on a non-loopback address.

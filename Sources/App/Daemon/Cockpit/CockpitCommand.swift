@@ -28,7 +28,7 @@ struct CockpitCommand {
     private static func link(_ invocation: Invocation, _ configuration: Configuration) -> Int32 {
         do throws(CockpitFailure) {
             let response = try CockpitClient(configuration).send(HTTPRequest("/link"))
-            printOut(response.text)
+            printOut(try response.successText())
             NextStep(
                 "open the link in a browser. To let a colleague sign in with a password, create a user",
                 invocation.suggestedCommand(["cockpit", "user", "NAME"])

@@ -11,7 +11,7 @@ enum UserCommand {
         let client = CockpitClient(configuration)
         do throws(CockpitFailure) {
             guard invocation.operands.count > 1 else {
-                let list = try client.send(HTTPRequest("/people")).text
+                let list = try client.send(HTTPRequest("/people")).successText()
                 let rows = list.split(separator: "\n").map { $0.split(separator: "\t").map { String($0) } }
                 for line in TextTable.lines([["name", "may"]] + rows) { printOut(line + "\n") }
                 let command = invocation.suggestedCommand(["cockpit", "user", "NAME"])
@@ -29,13 +29,9 @@ enum UserCommand {
             }
             body.append(contentsOf: "}")
             let role = invocation.flags.contains("look") ? ["may": "look"] : [:]
-            let response = try client.send(HTTPRequest("/people", role, post: body.array))
-            if response.status == 200 {
-                NextStep("list the users who can sign in", invocation.suggestedCommand(["cockpit", "user"])).show()
-                return ExitCode.success
-            }
-            printError("rfmd cockpit user: \(response.text)")
-            return ExitCode.failure
+            _ = try client.send(HTTPRequest("/people", role, post: body.array)).successText()
+            NextStep("list the users who can sign in", invocation.suggestedCommand(["cockpit", "user"])).show()
+            return ExitCode.success
         } catch {
             printError("rfmd cockpit user: \(error.text)\n")
             return ExitCode.failure

@@ -19,6 +19,12 @@ struct CockpitClient {
         var caveats: [String]
 
         var text: String { String(decoding: body, as: UTF8.self) }
+
+        /// Returns the text of a successful response. Any other response is thrown as an error message.
+        func successText() throws(CockpitFailure) -> String {
+            if status == 200 { return text }
+            throw CockpitFailure(text: text.hasSuffix("\n") ? String(text.dropLast()) : text)
+        }
     }
 
     private let configuration: Configuration

@@ -80,11 +80,12 @@ enum QueryCommand {
                 parameters["limit"] = parameters["limit"] ?? "20"
                 let table = try runner.send(HTTPRequest("/v1/customers.txt", parameters))
                 guard table.status == 200 else { return show(table) }
+                let count = try runner.send(HTTPRequest("/v1/count.txt", parameters))
+                guard count.status == 200 else { return show(count) }
                 let rows = table.text.split(separator: "\n").map {
                     $0.split(separator: "\t", omittingEmptySubsequences: false).map { String($0) }
                 }
                 for line in TextTable.lines(rows) { printOut(line + "\n") }
-                let count = try runner.send(HTTPRequest("/v1/count.txt", parameters))
                 let totals = count.text.split(separator: "\n").joined().split(separator: "\t")
                 let sum = totals.count > 1 ? "; the sum of \(parameters["sum"] ?? "") is \(totals[1])" : ""
                 let customers = Int(totals.first ?? "0") ?? 0
