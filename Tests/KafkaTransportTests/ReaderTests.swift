@@ -1,4 +1,4 @@
-// Uses librdkafka's mock cluster to test that an idle partition reader drains its clients' event queues.
+// Uses librdkafka's mock cluster to test a partition reader while its broker is down or keeps failing.
 import CRDKafka
 import KafkaTransport
 import Synchronization
@@ -34,5 +34,36 @@ import Worker
             reader.serveCallbacks()
             return failures.count.load(ordering: .relaxed) >= 2
         }
+    }
+
+    /// librdkafka retries a corrupt record batch forever, and reports every attempt.
+    @Test func aRepeatingFetchErrorEndsTheRead() throws {
+        let host = try #require(rd_kafka_new(RD_KAFKA_PRODUCER, rd_kafka_conf_new(), nil, 0))
+        let cluster = try #require(rd_kafka_mock_cluster_new(host, 1))
+        defer {
+            rd_kafka_mock_cluster_destroy(cluster)
+            rd_kafka_destroy(host)
+        }
+        let bootstrap = String(cString: try #require(rd_kafka_mock_cluster_bootstraps(cluster)))
+        rd_kafka_mock_topic_create(cluster, "journal", 1, 1)
+        let fetchRequest: Int16 = 1
+        var errors = [rd_kafka_resp_err_t](repeating: RD_KAFKA_RESP_ERR_INVALID_MSG, count: 2_000)
+        rd_kafka_mock_push_request_errors_array(cluster, fetchRequest, errors.count, &errors)
+        let reader = try PartitionReader(
+            ClientOptions(
+                bootstrap: bootstrap, group: "shop", instance: "a", properties: [("fetch.error.backoff.ms", "1")]),
+            name: "a-reader")
+        defer { reader.close() }
+        var polls = 0
+        var failure: TransportFailure?
+        do throws(TransportFailure) {
+            try reader.read(
+                TopicPartition(topic: "journal", partition: 0), from: 0, end: 1,
+                progress: { () throws(TransportFailure) in
+                    polls += 1
+                    if polls > 400 { throw .abort("the reader does not give up") }
+                }, body: { (_: RawRecord) throws(TransportFailure) in })
+        } catch { failure = error }
+        #expect(failure == .retriable("timed out reading journal[0] at offset 0: Broker: Invalid message"))
     }
 }

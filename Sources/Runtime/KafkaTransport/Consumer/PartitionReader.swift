@@ -10,8 +10,8 @@ package final class PartitionReader: LogReader {
     /// The timeout of one request, in ms. `range` makes two requests, and both must finish within the service manager's
     /// 20 s watchdog timeout.
     private static let requestTimeout: Int32 = 4_000
-    /// The maximum number of consecutive one-second polls without a record. This bounds the wait for an open
-    /// transaction. It is checked only after a poll that returned nothing.
+    /// The maximum number of consecutive polls without a record, each of up to a second. This bounds the wait for an
+    /// open transaction, and the retries of a fetch that keeps failing.
     private static let maxIdlePolls = 180
 
     /// With `endsAtLastStableOffset`, a range ends before any open transaction, so that reading it never waits for one.
@@ -102,19 +102,22 @@ package final class PartitionReader: LogReader {
         let error = rd_kafka_assign(client.pointer, list.pointer)
         if error != RD_KAFKA_RESP_ERR_NO_ERROR { throw TransportFailure(error, "read \(partition)") }
         defer { rd_kafka_assign(client.pointer, nil) }
-        var idlePolls = 0
+        var (idlePolls, lastError) = (0, "")
         while position < end {
+            if idlePolls > PartitionReader.maxIdlePolls {
+                throw .retriable("timed out reading \(partition) at offset \(position)\(lastError)")
+            }
             try progress()
             guard let message = rd_kafka_consumer_poll(client.pointer, 1_000) else {
                 idlePolls += 1
-                if idlePolls > PartitionReader.maxIdlePolls {
-                    throw .retriable("timed out reading \(partition) at offset \(position)")
-                }
                 continue
             }
             defer { rd_kafka_message_destroy(message) }
             // Errors count as idle polls and do not reset the count, because librdkafka may repeat an error forever.
-            idlePolls = message.pointee.err == RD_KAFKA_RESP_ERR_NO_ERROR ? 0 : idlePolls + 1
+            let code = message.pointee.err
+            idlePolls = code == RD_KAFKA_RESP_ERR_NO_ERROR ? 0 : idlePolls + 1
+            let isFailure = code != RD_KAFKA_RESP_ERR_NO_ERROR && code != RD_KAFKA_RESP_ERR__PARTITION_EOF
+            lastError = isFailure ? ": \(String(cString: rd_kafka_err2str(code)))" : ""
             position = try handle(message, partition, position, end, body)
         }
     }
