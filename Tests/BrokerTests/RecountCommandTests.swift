@@ -134,6 +134,16 @@ extension BrokerTests {
             #expect(try dlq("replay", "--all", "--force", "--dry-run").hasPrefix("1 dead letter would be replayed"))
         }
 
+        @Test func aTopicThatTheBrokersRefuseToDeleteIsReported() throws {
+            let cluster = try TestCluster(brokers: 1, settings: [("delete.topic.enable", "false")])
+            try cluster.start()
+            try cluster.create(["journal"], partitions: 1)
+            let admin = try KafkaAdmin(cluster.options)
+            defer { admin.close() }
+            let message = "delete topic journal: the brokers refused. Check that they have delete.topic.enable=true"
+            #expect(throws: TransportFailure.fatal(message)) { try admin.delete(["journal"]) }
+        }
+
         /// If a recount would lose customers, the command says so before it deletes anything.
         @Test func recountRefusesWhenInputRecordsWereDeleted() throws {
             let fixture = try DaemonFixture("truncated-input", partitions: 2)

@@ -44,6 +44,8 @@ final class TestCluster: @unchecked Sendable {
     /// connection expires after 3 s, so the client must reconnect.
     private let saslPort: Int
     private var password: String?
+    /// Further broker properties.
+    private let settings: [(String, String)]
 
     var count: Int { ports.count }
     var bootstrap: String { ports.indices.map { "\(address($0)):\(ports[$0].client)" }.joined(separator: ",") }
@@ -51,8 +53,11 @@ final class TestCluster: @unchecked Sendable {
 
     var saslBootstrap: String { "127.0.0.1:\(saslPort)" }
 
-    init(brokers count: Int, network: TestNetwork? = nil, password: String? = nil) throws {
+    init(brokers count: Int, network: TestNetwork? = nil, password: String? = nil, settings: [(String, String)] = [])
+        throws
+    {
         self.network = network
+        self.settings = settings
         folder = try TemporaryFolder()
         let free = try TestCluster.freePorts(2 * count + 1)
         (saslPort, self.password) = (free[2 * count], password)
@@ -92,7 +97,8 @@ final class TestCluster: @unchecked Sendable {
             ("transaction.abort.timed.out.transaction.cleanup.interval.ms", "1000"),
             ("controlled.shutdown.enable", "true"),
         ]
-        return (password.map { withPassword($0, lines) } ?? lines).map { "\($0.0)=\($0.1)\n" }.joined()
+        let all = (password.map { withPassword($0, lines) } ?? lines) + settings
+        return all.map { "\($0.0)=\($0.1)\n" }.joined()
     }
 
     private func withPassword(_ password: String, _ lines: [(String, String)]) -> [(String, String)] {

@@ -143,15 +143,27 @@ package final class KafkaAdmin: @unchecked Sendable {
         }
     }
 
-    /// Asks the brokers to delete topics. It does not check the result for each topic, so a topic may still exist
-    /// afterwards.
+    /// Deletes topics. A topic that does not exist is not an error. A deleted topic may briefly stay in the metadata.
     package func delete(_ topics: [String]) throws(TransportFailure) {
         if topics.isEmpty { return }
         var list = topics.map { rd_kafka_DeleteTopic_new($0) }
         defer { for topic in list { rd_kafka_DeleteTopic_destroy(topic) } }
         try request("delete topics", RD_KAFKA_ADMIN_OP_DELETETOPICS) { options, queue in
             rd_kafka_DeleteTopics(client.pointer, &list, list.count, options, queue)
-        } read: { (_) throws(TransportFailure) -> Void in
+        } read: { (event) throws(TransportFailure) -> Void in
+            var count = 0
+            guard let results = rd_kafka_DeleteTopics_result_topics(rd_kafka_event_DeleteTopics_result(event), &count)
+            else { return }
+            for index in 0..<count {
+                let error = rd_kafka_topic_result_error(results[index])
+                if error == RD_KAFKA_RESP_ERR_NO_ERROR || error == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART { continue }
+                let text = "delete topic \(String(cString: rd_kafka_topic_result_name(results[index])))"
+                // Brokers report disabled deletion as an invalid request to older clients, such as librdkafka 2.0.2.
+                if error == RD_KAFKA_RESP_ERR_TOPIC_DELETION_DISABLED || error == RD_KAFKA_RESP_ERR_INVALID_REQUEST {
+                    throw .fatal("\(text): the brokers refused. Check that they have delete.topic.enable=true")
+                }
+                throw TransportFailure(error, text)
+            }
         }
     }
 
