@@ -54,4 +54,15 @@ import Testing
         #expect(owner(index, "1001", "north") == nil)
         #expect(index.takePendingRecords().isEmpty)
     }
+
+    /// Until the state topic is compacted, it can hold an expired record and a recent one for the same order.
+    @Test func aRecentRecordCancelsTheTombstoneOfAnExpiredOne() {
+        let index = OrderOwnerIndex()
+        let now = 500 * OrderOwnerIndexTests.day
+        let (renewed, expired) = (Array("1001".utf8), Array("1002".utf8))
+        for order in [renewed, expired] { index.load(Array("ann".utf8), of: order, source: "north", at: 0, now: now) }
+        index.load(Array("ann".utf8), of: renewed, source: "north", at: now, now: now)
+        #expect(owner(index, "1001", "north") == "ann")
+        #expect(index.takePendingRecords() == [.owner(source: "north", order: expired, customer: nil)])
+    }
 }

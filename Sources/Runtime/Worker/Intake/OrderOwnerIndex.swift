@@ -30,7 +30,15 @@ final class OrderOwnerIndex: OrderOwners {
     func takePendingRecords(limit: Int = 50_000) -> [IntakeStateRecord] {
         let taken = pendingRecords.prefix(limit)
         pendingRecords.removeFirst(taken.count)
-        return Array(taken)
+        return taken.filter { !isOutdatedTombstone($0) }
+    }
+
+    /// Returns true for the tombstone of an order that has an owner again. Until the state topic is compacted, an
+    /// order's expired record can be followed by a newer one, which the tombstone would delete.
+    private func isOutdatedTombstone(_ record: IntakeStateRecord) -> Bool {
+        guard case .owner(let source, let order, let customer, _) = record, customer == nil else { return false }
+        let hash = order.withUnsafeBytes { OrderOwnerIndex.hash($0, source) }
+        return owners[hash] != nil
     }
 
     func owner(of order: UnsafeRawBufferPointer, source: String) -> [UInt8]? {
