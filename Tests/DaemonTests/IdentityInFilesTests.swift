@@ -64,6 +64,52 @@ import Testing
         #expect(run.outputText.contains("rfm.customer.merged.v1") && run.outputText.contains("rfm.customer.erased.v1"))
     }
 
+    /// Replays the updates of one order, and returns the customers who have the order afterwards.
+    private func ownersAfterReplay(_ lines: [String]) throws -> [String] {
+        _ = try folder.write(
+            """
+            identity: {}
+            erasure: { within: 30d }
+            inputs:
+              - topic: t
+                format: mapped
+                events:
+                  - { type: erase, when: { /status: erased }, fields: { customer_id: /who, occurred_at: /changed } }
+                  - type: order
+                    when: { /status: [counts, gone, pending] }
+                    fields:
+                      order_id: /no
+                      customer_id: [/who, { of: order }]
+                      amount: /total
+                      status: /status
+                      occurred_at: /at
+                      updated_at: /changed
+            """, to: "owners.yaml")
+        _ = try folder.write(lines.joined(separator: "\n"), to: "updates.ndjson")
+        let run = try rfmd("replay --config owners.yaml updates.ndjson --state state.ndjson")
+        try #require(run.status == 0, "\(run.errorText)")
+        let state = try String(contentsOf: folder.url("state.ndjson"), encoding: .utf8)
+        return try orderCounts(state).filter { $0.value > 0 }.keys.sorted()
+    }
+
+    private func update(_ customer: String, _ status: String, day: Int) -> String {
+        #"{"no":"1","who":"\#(customer)","total":"10.00","status":"\#(status)","#
+            + #""at":"2025-03-10T10:00:00Z","changed":"2025-03-\#(day)T10:00:00Z"}"#
+    }
+
+    /// As in the daemon, an older update follows a cancellation only until another customer is named for the order.
+    @Test func replayForgetsACancellationOnceTheOrderHasAnotherOwner() throws {
+        let lines = [update("ann", "gone", day: 12), update("bo", "pending", day: 13), update("cy", "counts", day: 11)]
+        #expect(try ownersAfterReplay(lines) == ["cy"])
+    }
+
+    @Test func replayForgetsThatAnErasedCustomerOwnedAnOrder() throws {
+        let lines = [
+            update("ann", "counts", day: 12), update("ann", "erased", day: 20), update("bo", "counts", day: 11),
+        ]
+        #expect(try ownersAfterReplay(lines) == ["bo"])
+    }
+
     @Test func exploreShowsTheSameCustomersAsReplay() throws {
         #expect(try explore("--config shop.yaml events.ndjson").counts == expected)
     }

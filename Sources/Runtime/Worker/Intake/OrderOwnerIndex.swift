@@ -1,12 +1,13 @@
 // Maps each order to its owner, the customer who placed it. The intake, which repartitions records by customer, needs
 // this index for refunds that contain only an order id. It stores the index in its compacted state topic.
+// Commands such as `rfmd replay` use the same index, so that they choose the same owners.
 import Codec
 import Intake
 import Model
 
 /// Keys each order by a hash of its source and id, and stores each customer id only once. This takes 30 to 40 bytes per
 /// order.
-final class OrderOwnerIndex: OrderOwners {
+package final class OrderOwnerIndex: OrderOwners {
     /// How long an owner is kept, in ms. It matches the order retention period (docs/development/decisions/0027).
     private static let retentionMilliseconds = Int64(Limits.orderRetentionDays) * CivilTime.millisecondsPerDay
 
@@ -19,9 +20,13 @@ final class OrderOwnerIndex: OrderOwners {
     private var customers: [[UInt8]] = []
     /// The new owners and tombstones that have not been written to the state topic yet.
     private var pendingRecords: [IntakeStateRecord] = []
+    private let isStored: Bool
 
     /// The owner of an anonymous order.
     private static let nobody = Array("-".utf8)
+
+    /// If `isStored` is false, the index lives only in memory and queues no records for the state topic.
+    package init(isStored: Bool = true) { self.isStored = isStored }
 
     var count: Int { owners.count }
 
@@ -41,11 +46,11 @@ final class OrderOwnerIndex: OrderOwners {
         return owners[hash] != nil
     }
 
-    func owner(of order: UnsafeRawBufferPointer, source: String) -> [UInt8]? {
+    package func owner(of order: UnsafeRawBufferPointer, source: String) -> [UInt8]? {
         owners[OrderOwnerIndex.hash(order, source)].map { customers[Int($0)] }
     }
 
-    func remember(owner: UnsafeRawBufferPointer, of order: UnsafeRawBufferPointer, source: String) {
+    package func remember(owner: UnsafeRawBufferPointer, of order: UnsafeRawBufferPointer, source: String) {
         // The first owner wins. Otherwise a guest who registers later would have the order twice. The exception is a
         // placeholder id such as `0` or `-`, which a real id replaces.
         let known = self.owner(of: order, source: source)
@@ -53,30 +58,31 @@ final class OrderOwnerIndex: OrderOwners {
         replace(owner: owner, of: order, source: source)
     }
 
-    func replace(owner: UnsafeRawBufferPointer?, of order: UnsafeRawBufferPointer, source: String) {
+    package func replace(owner: UnsafeRawBufferPointer?, of order: UnsafeRawBufferPointer, source: String) {
         let customer = owner.map { Array($0) }
         if customer == self.owner(of: order, source: source) { return }
         // Clear the update time. The record written here has none, so the index would not have one after a restart
         // either.
         let hash = OrderOwnerIndex.hash(order, source)
         (owners[hash], updateTimes[hash]) = (customer.map(intern), nil)
-        pendingRecords.append(.owner(source: source, order: Array(order), customer: customer))
+        enqueue(.owner(source: source, order: Array(order), customer: customer))
     }
 
-    func update(owner: UnsafeRawBufferPointer, of order: UnsafeRawBufferPointer, source: String, at time: Int64) {
+    package func update(owner: UnsafeRawBufferPointer, of order: UnsafeRawBufferPointer, source: String, at time: Int64)
+    {
         let (hash, customer) = (OrderOwnerIndex.hash(order, source), Array(owner))
         if updateTimes[hash] == time && self.owner(of: order, source: source) == customer { return }
         (owners[hash], updateTimes[hash]) = (intern(customer), time)
-        pendingRecords.append(.owner(source: source, order: Array(order), customer: customer, updatedAt: time))
+        enqueue(.owner(source: source, order: Array(order), customer: customer, updatedAt: time))
     }
 
-    func updateTime(of order: UnsafeRawBufferPointer, source: String) -> Int64? {
+    package func updateTime(of order: UnsafeRawBufferPointer, source: String) -> Int64? {
         updateTimes[OrderOwnerIndex.hash(order, source)]
     }
 
     /// Makes all orders of an erased customer anonymous, in memory and in the pending records. `rewriteIfForgotten`
     /// handles the records that are already in the state topic. Returns false if the customer had no orders.
-    func forget(_ customer: [UInt8]) -> Bool {
+    package func forget(_ customer: [UInt8]) -> Bool {
         guard let index = customerIndexes.removeValue(forKey: customer) else { return false }
         customers[Int(index)] = OrderOwnerIndex.nobody
         for case (let position, .owner(let source, let order, customer, _)) in pendingRecords.enumerated() {
@@ -93,7 +99,7 @@ final class OrderOwnerIndex: OrderOwners {
 
     func anonymise(_ order: [UInt8], source: String) {
         owners[order.withUnsafeBytes { OrderOwnerIndex.hash($0, source) }] = intern(OrderOwnerIndex.nobody)
-        pendingRecords.append(.owner(source: source, order: order, customer: OrderOwnerIndex.nobody))
+        enqueue(.owner(source: source, order: order, customer: OrderOwnerIndex.nobody))
     }
 
     /// Loads an owner record. `at` is the time when it was written. If the order has expired, queues a tombstone
@@ -106,11 +112,13 @@ final class OrderOwnerIndex: OrderOwners {
         }
         if at < now - OrderOwnerIndex.retentionMilliseconds {
             (owners[hash], updateTimes[hash]) = (nil, nil)
-            pendingRecords.append(.owner(source: source, order: order, customer: nil))
+            enqueue(.owner(source: source, order: order, customer: nil))
         } else {
             (owners[hash], updateTimes[hash]) = (intern(customer), updatedAt)
         }
     }
+
+    private func enqueue(_ record: IntakeStateRecord) { if isStored { pendingRecords.append(record) } }
 
     private func intern(_ customer: [UInt8]) -> UInt32 {
         if let known = customerIndexes[customer] { return known }

@@ -66,7 +66,7 @@ struct FormatTrial {
     init(_ input: Input, _ sample: TopicSample, currency: String) throws(CommandFailure) {
         self.input = input
         let configuration = try input.configuration(currency: currency)
-        let mapper = OfflineMapper(configuration.sources[0], owners: InMemoryOrderOwners(), nil)
+        let mapper = OfflineMapper(configuration.sources[0], owners: OrderOwnerIndex(isStored: false), nil)
         let decoder = RecordDecoder(.native(topic: "sample"), money: configuration.version.money)
         let (finder, now) = (PointerFinder(), TrustedClock().now())
         try sample.forEachRecord { record throws(CommandFailure) in
@@ -118,7 +118,7 @@ struct FormatTrial {
         let configuration = try input.configuration(currency: currency)
         var source = configuration.sources[0]
         source.schema = wellKnownSchema
-        let mapper = OfflineMapper(source, owners: InMemoryOrderOwners(), nil)
+        let mapper = OfflineMapper(source, owners: OrderOwnerIndex(isStored: false), nil)
         let decoder = RecordDecoder(
             Mapping.native(topic: "sample").readingNativePortraits(wellKnownSchema), money: configuration.version.money,
             schema: wellKnownSchema)

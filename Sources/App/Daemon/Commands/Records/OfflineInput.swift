@@ -87,35 +87,3 @@ final class OfflineMapper {
         return source
     }
 }
-
-/// Remembers which customer placed each order, for the duration of one command.
-final class InMemoryOrderOwners: OrderOwners {
-    private struct Order: Hashable {
-        var source: String
-        var id: [UInt8]
-    }
-
-    private var owners: [Order: [UInt8]] = [:]
-    private var updateTimes: [Order: Int64] = [:]
-
-    func update(owner: UnsafeRawBufferPointer, of order: UnsafeRawBufferPointer, source: String, at time: Int64) {
-        replace(owner: owner, of: order, source: source)
-        updateTimes[Order(source: source, id: Array(order))] = time
-    }
-
-    func updateTime(of order: UnsafeRawBufferPointer, source: String) -> Int64? {
-        updateTimes[Order(source: source, id: Array(order))]
-    }
-
-    func owner(of order: UnsafeRawBufferPointer, source: String) -> [UInt8]? {
-        owners[Order(source: source, id: Array(order))]
-    }
-
-    func remember(owner: UnsafeRawBufferPointer, of order: UnsafeRawBufferPointer, source: String) {
-        owners[Order(source: source, id: Array(order))] = Array(owner)
-    }
-
-    func replace(owner: UnsafeRawBufferPointer?, of order: UnsafeRawBufferPointer, source: String) {
-        owners[Order(source: source, id: Array(order))] = owner.map { Array($0) }
-    }
-}

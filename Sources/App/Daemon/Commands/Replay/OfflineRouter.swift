@@ -13,19 +13,23 @@ import Worker
 final class OfflineRouter {
     let router: CustomerRouter
     private let applier: RecordApplier
+    private let owners: OrderOwnerIndex
     private let json = ByteBuffer()
     /// The latest event time so far, in ms. It is used as the timestamp for file records that have none.
     private var latestTime = Int64.min
 
     /// Returns nil if neither `identity` nor `erasure` is configured.
-    init?(_ configuration: Configuration, _ applier: RecordApplier, aliases: AliasTable, erased: ErasedList) {
+    init?(
+        _ configuration: Configuration, _ applier: RecordApplier, owners: OrderOwnerIndex, aliases: AliasTable,
+        erased: ErasedList
+    ) {
         var erasure = configuration.erasure
         if !configuration.settings.routesCustomers { return nil }
         // Lift the hourly limit on erasures. The limit guards against a runaway producer, but a replay reads years of
         // requests in seconds.
         erasure?.maxPerHour = .max
         router = CustomerRouter(identity: configuration.identity, erasure: erasure, aliases: aliases, erased: erased)
-        self.applier = applier
+        (self.applier, self.owners) = (applier, owners)
     }
 
     /// Routes the events of one record, and passes each remaining event to `apply` together with its JSON. If the
@@ -64,7 +68,8 @@ final class OfflineRouter {
         // Complete the merges last. As in the daemon, the rules are then evaluated once for the surviving customer,
         // after the event that caused the link.
         for state in states { router.receive(state.record, of: state.customer, handle) }
-        _ = router.takeChanges()
+        // As in the daemon, the orders of an erased customer become anonymous.
+        for id in router.takeChanges().erasedIDs { _ = owners.forget(id) }
         return rejection.map { .rejected($0) } ?? disposition
     }
 

@@ -30,6 +30,7 @@ final class Replayer {
     private let configuration: Configuration
     private let plan: ReplayPlan
     private let applier: RecordApplier
+    private let owners = OrderOwnerIndex(isStored: false)
     private var router: OfflineRouter?
     private let cutoff: Int64?
     /// The schema registry options, or nil if the replay reads only files. Replaying files never contacts a registry.
@@ -50,7 +51,6 @@ final class Replayer {
         var version = configuration.version
         version.clockMode = .event
         applier = RecordApplier(engine: engine, version: version, controlTopic: configuration.outputs.events)
-        let owners = InMemoryOrderOwners()
         for input in plan.inputs {
             guard let source = input.source else { continue }
             input.mapper = OfflineMapper(source, owners: owners, registry)
@@ -67,7 +67,7 @@ final class Replayer {
         defer { live?.close() }
         // Load the list of erased ids, because the input topics still hold the records of erased customers.
         let erased = try live?.erasedList(configuration) ?? ErasedList()
-        router = OfflineRouter(configuration, applier, aliases: aliases, erased: erased)
+        router = OfflineRouter(configuration, applier, owners: owners, aliases: aliases, erased: erased)
         for input in plan.inputs { input.mapper?.mapper.router = router?.router }
         let records = MergedRecords(try plan.sources(live), configuration, registry)
         while !isCancelled(), let (record, input) = try records.next() { try process(record, input) }

@@ -90,11 +90,13 @@ final class RecordInspector {
         decoder = RecordDecoder(
             configuration.version.mappings[input.mappingIndex], money: money, schema: schema,
             contact: configuration.version.contact)
-        mapper = input.source.map { OfflineMapper($0, owners: InMemoryOrderOwners(), configuration.registry) }
+        mapper = input.source.map {
+            OfflineMapper($0, owners: OrderOwnerIndex(isStored: false), configuration.registry)
+        }
         mapper?.mapper.recordsExplanations = true
         var unmapped = SourceMapping(topic: input.topic, events: [], money: money)
         unmapped.eventPaths = ["/after", "/payload/after", "record"].compactMap { try? RecordPath($0) }
-        envelopeReader = OfflineMapper(unmapped, owners: InMemoryOrderOwners(), nil)
+        envelopeReader = OfflineMapper(unmapped, owners: OrderOwnerIndex(isStored: false), nil)
         patterns.hasLocalNumericTimes = input.source?.hasLocalNumericTimes ?? false
         patterns.hidesAddresses = !schema.fields(of: .contact).isEmpty
     }
