@@ -72,6 +72,23 @@ import Testing
         #expect(text.contains("action 1 - 1 1 100% 30.0000"), "\(text)")
     }
 
+    @Test(arguments: [("", "every recipient"), ("99\n", "1 of the 2 recipients")])
+    func aPersonWhoIsListedUnderTwoIDsCountsAsOneRecipient(moreRows: String, found: String) throws {
+        let export = """
+            order id,customer id,email,order date,total
+            1001,,ann@x.de,2020-02-01,99.00
+            1002,71,ann@x.de,2020-06-01,30.00
+
+            """
+        let files = [
+            try runs.folder.write("customer id\nann@x.de\n71\n" + moreRows, to: "list.csv"),
+            try runs.folder.write(export, to: "orders.csv"),
+        ]
+        let report = try runs.rfmd(["campaigns", "measure"] + files + ["--currency", "USD"] + twoWeeks).errorText
+        #expect(report.contains("Left out: 1 row with another id"), "\(report)")
+        #expect(report.contains("The files contain \(found)") && !report.contains("fewer than half"), "\(report)")
+    }
+
     @Test func aWindowThatTheFilesDoNotCoverIsNotMeasured() throws {
         let run = try measure("id,group\nc1,a\nc2,control\n", orders: orders, ["--sent", "2021-08-25", "--json"])
         #expect(

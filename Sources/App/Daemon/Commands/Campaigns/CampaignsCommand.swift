@@ -188,16 +188,24 @@ struct CampaignsCommand {
                 "none of the \(recipients.count.counted("recipient")) appears in the orders. Both files must identify customers in the same way: choose the list's column with --recipient, or the export's with --buyer"
             )
         }
-        printError(
-            "The files contain \(known) of the \(recipients.count.counted("recipient")). Any others count as non-buyers\n"
-        )
-        if known * 2 < recipients.count {
+        let result = CampaignResult(campaign)
+        // The list may name one person under several ids, but the campaign counts each person once.
+        if result.entered < recipients.count {
+            let repeated = (recipients.count - result.entered).counted("row")
+            printError("Left out: \(repeated) with another id of a customer who is already listed\n")
+        }
+        if known == result.entered {
+            printError("The files contain every recipient\n")
+        } else {
+            printError(
+                "The files contain \(known) of the \(result.entered) recipients. The others count as non-buyers\n")
+        }
+        if known * 2 < result.entered {
             printError(
                 "That is fewer than half. The ids in the list may differ from those in the orders, for example if a spreadsheet removed leading zeros\n"
             )
         }
 
-        let result = CampaignResult(campaign)
         if campaign.nextResultAt != nil {
             printError(
                 "The files end on \(date(files.end)), before the measurement window closes for \((result.entered - result.measured).counted("recipient")), "
