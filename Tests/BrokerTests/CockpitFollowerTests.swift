@@ -36,7 +36,7 @@ extension BrokerTests {
             let first = try shop.startDaemon("first").awaitReady()
             let cockpit = try shop.startCockpit()
             let second = try shop.startDaemon("second")
-            for daemon in [first, second] { try daemon.awaitCurrentStatus("running; 1 shards, ") }
+            for daemon in [first, second] { try daemon.awaitCurrentStatus("running; 1 shard, ") }
             try shop.simulate(days: 20)
             try shop.awaitExpectedState(cockpit)
             try first.kill9()

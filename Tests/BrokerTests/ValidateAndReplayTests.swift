@@ -116,7 +116,7 @@ extension BrokerTests {
             #expect(mapped.status == 0 && mapped.outputText.hasSuffix("\n1 record:\n     1  purchase\n"))
             let none = try shop.rfmd("replay", "--topic", shop.fixture.inputs[0])
             #expect(none.status == 1)
-            #expect(none.errorText.contains("none of 1 record could be used (1 rejected: key_mismatch)"))
+            #expect(none.errorText.contains("no record could be used (1 rejected: key_mismatch)"))
             let other = try shop.rfmd("validate", "--topic", "nowhere", "--input", shop.fixture.inputs[0])
             #expect(other.status == 1 && other.errorText.contains("there is no topic 'nowhere'"))
             let after = try shop.topicsAndGroups()

@@ -185,7 +185,7 @@ import Testing
         let taken = try shell("$RFMD explore orders.csv --currency EUR --listen \(port)")
         #expect(taken.status == 1 && taken.errorText.contains("--listen"), "\(taken.errorText)")
         let unusable = try shell(#"echo '{"id":1}' | $RFMD explore -"#)
-        #expect(unusable.status == 1 && unusable.errorText.contains("none of 1 record could be used"))
+        #expect(unusable.status == 1 && unusable.errorText.contains("no record could be used"))
         let missing = try shell("$RFMD explore other.csv")
         #expect(missing.status == 1 && missing.errorText.contains("cannot open 'other.csv'"))
     }

@@ -175,6 +175,19 @@ import Testing
         #expect(!status("rfmd_shards 1\n").contains("fit"))
     }
 
+    @Test func statusUsesTheSingularForOne() {
+        let names = [
+            "shards", "lag_records", "events_total", "dead_letters_total", "deadlines_fired_total", "batches_total",
+            "erased_ids",
+        ]
+        let metrics = names.map { "rfmd_\($0) 1\n" }.joined()
+        let text = DaemonStatus(scrapedAt: 0, metrics: metrics, readiness: "").text(at: "here")
+        for part in ["in 1 shard,", "1 record\n", "1 event, 1 dead letter; 1 timer fired", "1 batch,", "1 erased id\n"]
+        {
+            #expect(text.contains(part), "\(text)")
+        }
+    }
+
     @Test func shardMetricsAreSummedOnlyIfAllShardsReport() {
         let scraped = ScrapedMetrics(Self.text())
         #expect(scraped["tier_customers", "gold"] == 6 && scraped["tier_changes_total", "gold/plain"] == 0)

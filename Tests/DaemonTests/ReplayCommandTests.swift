@@ -189,7 +189,7 @@ import Testing
         #expect(none.status == 1)
         #expect(
             none.errorText.hasSuffix(
-                "rfmd replay: none of 2 records could be used (1 rejected: missing_field; 1 skipped, with unmapped event types: visit). Run 'rfmd validate' with --sample or --topic to see why\n"
+                "rfmd replay: no record could be used (1 rejected: missing_field; 1 skipped, with unmapped event types: visit). Run 'rfmd validate' with --sample or --topic to see why\n"
             ), "\(none.errorText)")
         let empty = try replay("/dev/null")
         #expect(empty.status == 1 && empty.errorText.hasSuffix("rfmd replay: there are no records\n"))

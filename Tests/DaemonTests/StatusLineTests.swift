@@ -27,6 +27,13 @@ import Testing
                 == "running; 4 shards (2 catching up), 200 customers, lag 12; records 22, events 10, dead letters 4")
     }
 
+    @Test func aCountOfOneIsSingular() {
+        var small = worker()
+        small.shards.removeLast()
+        small.shards[0].customers = 1
+        #expect(StatusLine.text([small]).hasPrefix("running; 1 shard, 1 customer, lag 3; "))
+    }
+
     @Test func problemsAppearInTheStatusLine() {
         var unhealthy = worker()
         unhealthy.totals.recoveries = 1

@@ -185,7 +185,7 @@ import Testing
             version: new.digest, clock: nil, effects: .zero)
         records.append(second.seal(after: first.chain))
         for (startOffset, end, expectedMessage) in [
-            (Int64(3), Int64(7), nil), (4, 100, "records 3 to 3 of u[0] were deleted"),
+            (Int64(3), Int64(7), nil), (4, 100, "record 3 of u[0] was deleted"),
             (0, 2, "u[0] ends at offset 2, but was read up to 7: it was deleted and recreated"),
         ] {
             let log = FixedLog(records, startOffsets: ["u": startOffset], endOffsets: ["u": end])

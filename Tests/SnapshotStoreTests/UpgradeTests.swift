@@ -211,6 +211,6 @@ import Testing
         #expect(group.refusal(configured: otherCurrency)?.hasPrefix("misconfigured") == true)
         group.purchase(group.shards[1])
         group.log.startOffsets[TopicPartition(topic: "t", partition: 1)] = 2
-        #expect(group.refusal()?.contains("shard 1 cannot be recovered: records 1 to 1 of t[1] were deleted") == true)
+        #expect(group.refusal()?.contains("shard 1 cannot be recovered: record 1 of t[1] was deleted") == true)
     }
 }

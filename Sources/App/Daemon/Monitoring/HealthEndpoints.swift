@@ -1,5 +1,6 @@
 // The daemon's HTTP endpoints: metrics, liveness and readiness.
 import HTTPServer
+import Model
 import Synchronization
 import Telemetry
 import Worker
@@ -71,7 +72,7 @@ final class HealthEndpoints: Sendable {
         if maxLag < .max {
             let lags = workers.flatMap(\.shards).map(\.lag)
             let lag = lags.contains(nil) ? nil : lags.compactMap { $0 }.reduce(0, +)
-            checks.append(.init("lag", lag.map { $0 <= maxLag ? nil : "\($0) records" } ?? "not known yet"))
+            checks.append(.init("lag", lag.map { $0 <= maxLag ? nil : $0.counted("record") } ?? "not known yet"))
         }
         return checks
     }

@@ -1,6 +1,7 @@
 // Formats the running daemon's one-line status, and the totals that it logs on shutdown. A shard is the customer state
 // of one partition, and the intake is the mapping and repartition stage.
 import Codec
+import Model
 import Worker
 
 enum StatusLine {
@@ -12,16 +13,18 @@ enum StatusLine {
         let lag = lags.contains(nil) ? "unknown" : String(lags.compactMap { $0 }.reduce(0, +))
         let phases = Set(workers.map(\.phase.rawValue)).sorted().joined(separator: ", ")
         let replayingCount = shards.filter(\.isReplaying).count
+        let replaying = replayingCount > 0 ? " (\(replayingCount) catching up)" : ""
+        let customers = shards.map(\.customers).reduce(0, +)
         let (counts, totals) = sum(workers)
         var line =
-            "\(phases); \(shards.count) shards\(replayingCount > 0 ? " (\(replayingCount) catching up)" : ""), "
-            + "\(shards.map(\.customers).reduce(0, +)) customers, lag \(lag); "
+            "\(phases); \(shards.count.counted("shard"))\(replaying), "
+            + "\(customers.counted("customer")), lag \(lag); "
             + "records \(counts.consumed), events \(totals.events), dead letters \(totals.deadLetters)"
         // The remaining counters only appear when something is wrong.
         if totals.recoveries > 0 { line += ", recoveries \(totals.recoveries)" }
         for reason in RejectionReason.shardLimits where counts[reason] > 0 {
             let fullShardCount = workers.flatMap(\.limitsReached).filter { $0.reason == reason }.count
-            line += ", \(reason.name) \(counts[reason]) in \(fullShardCount) shards"
+            line += ", \(reason.name) \(counts[reason]) in \(fullShardCount.counted("shard"))"
         }
         if totals.snapshotWaits > 0 { line += ", snapshot waits \(totals.snapshotWaits)" }
         if let intake { line += "; \(text(intake: intake))" }

@@ -91,7 +91,7 @@ struct TopicPreparation: Sendable {
             if partitions != result.partitions {
                 return .failure(
                     .refused(
-                        "the input topic '\(input)' has \(partitions) partitions, but '\(inputs[0])' has \(result.partitions): inputs that are read directly "
+                        "the input topic '\(input)' has \(partitions.counted("partition")), but '\(inputs[0])' has \(result.partitions): inputs that are read directly "
                             + "must have the same number of partitions and be keyed by customer id. Set intake: true on inputs that do not qualify"
                     ))
             }
@@ -127,13 +127,13 @@ struct TopicPreparation: Sendable {
         } else if let events = existing[outputs.events], !sources.isEmpty, events != result.partitions {
             return .failure(
                 .refused(
-                    "the input topic '\(inputs[0])' has \(result.partitions) partitions, but '\(outputs.events)', which holds the events of other inputs, "
+                    "the input topic '\(inputs[0])' has \(result.partitions.counted("partition")), but '\(outputs.events)', which holds the events of other inputs, "
                         + "has \(events): set intake: true on that input"))
         }
         if let journal = existing[outputs.journal], journal < result.partitions {
             return .failure(
                 .refused(
-                    "the inputs have \(result.partitions) partitions, but had \(journal) when the journal '\(outputs.journal)' was created: "
+                    "the inputs have \(result.partitions.counted("partition")), but had \(journal) when the journal '\(outputs.journal)' was created: "
                         + "customers no longer map to the partitions that hold their state. Recompute the state from the inputs with a new "
                         + "kafka.group and new outputs.topics"))
         }
@@ -145,7 +145,7 @@ struct TopicPreparation: Sendable {
             if partitions != topic.partitions {
                 return .failure(
                     .refused(
-                        "the topic '\(topic.name)' has \(partitions) partitions, but must have \(topic.partitions)"
+                        "the topic '\(topic.name)' has \(partitions.counted("partition")), but must have \(topic.partitions)"
                             + (topic.partitions == 1 ? "" : ", like the inputs")
                             + ": delete it, or choose another topic in outputs.topics"))
             }

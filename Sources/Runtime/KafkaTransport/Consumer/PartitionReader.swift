@@ -1,6 +1,7 @@
 // Reads offset ranges of partitions without joining a consumer group.
 import CRDKafka
 import Glibc
+import Model
 import Worker
 
 package final class PartitionReader: LogReader {
@@ -76,7 +77,8 @@ package final class PartitionReader: LogReader {
     {
         switch PartitionWatermarks.end.query(client.pointer, partitions, timeout: PartitionReader.requestTimeout) {
         case .success(let offsets): return offsets
-        case .failure(let error): throw TransportFailure(error.code, "end offsets of \(partitions.count) partitions")
+        case .failure(let error):
+            throw TransportFailure(error.code, "end offsets of \(partitions.count.counted("partition"))")
         }
     }
 

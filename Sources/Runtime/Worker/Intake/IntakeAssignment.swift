@@ -261,9 +261,10 @@ final class IntakeAssignment {
                 .sourceLost(partition, from: position, to: range.first), worker: IntakeAssignment.workerNumber)
             return range.first
         }
+        let pronoun = range.first - position == 1 ? "it" : "them"
         let lost =
             position < range.first
-            ? "records \(position) to \(range.first - 1) of \(partition) were deleted before the intake had read them: raise the topic's retention.ms"
+            ? "\(partition.describeDeletion(of: position..<range.first)) before the intake had read \(pronoun): raise the topic's retention.ms"
             : "\(partition) ends at offset \(range.end), but was read up to \(position): it was deleted and recreated, or has lost records"
         throw .refused("\(lost). 'rfmd run --rebuild' accepts the loss and continues with the remaining records")
     }

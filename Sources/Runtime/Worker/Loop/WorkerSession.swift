@@ -1,6 +1,7 @@
 // The main loop of a worker. It joins the consumer group, recovers a shard for each assigned partition, and runs those
 // shards. A shard is the partition's customer state. A session starts with new Kafka clients and ends with a failure or
 // a stop request. All of this code runs on the worker's thread.
+import Model
 
 final class WorkerSession {
     let context: SessionContext
@@ -143,7 +144,7 @@ final class WorkerSession {
         let expectedCount = context.options.partitions
         guard let added = partitions.filter({ $0.partition >= expectedCount }).map(\.topic).min() else { return }
         throw .refused(
-            "the input topic '\(added)' now has more than \(expectedCount) partitions, so customers no longer map to the "
+            "the input topic '\(added)' now has more than \(expectedCount.counted("partition")), so customers no longer map to the "
                 + "partitions that hold their state. Kafka cannot remove partitions: give all inputs the same partition count, "
                 + "then rebuild the state from the inputs with a new kafka.group and new outputs.topics")
     }

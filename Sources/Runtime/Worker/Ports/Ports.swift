@@ -118,6 +118,13 @@ package struct TopicPartition: Hashable, Sendable, CustomStringConvertible {
     }
 
     package var description: String { "\(topic)[\(partition)]" }
+
+    /// Returns text such as "records 3 to 5 of shop[0] were deleted", for error messages.
+    func describeDeletion(of offsets: Range<Int64>) -> String {
+        offsets.count == 1
+            ? "record \(offsets.lowerBound) of \(description) was deleted"
+            : "records \(offsets.lowerBound) to \(offsets.upperBound - 1) of \(description) were deleted"
+    }
 }
 
 /// An event from the consumer group. After `.assigned`, nothing is fetched until the worker calls `assign` with the

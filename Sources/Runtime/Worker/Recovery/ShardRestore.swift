@@ -75,7 +75,8 @@ struct ShardRestore {
             let partition = TopicPartition(topic: topic, partition: index)
             let first = try context.range(of: partition, readUpTo: offset).first
             if first > offset && lost == nil {
-                lost = "records \(offset) to \(first - 1) of \(partition) were deleted before they were read"
+                let pronoun = first - offset == 1 ? "it was" : "they were"
+                lost = "\(partition.describeDeletion(of: offset..<first)) before \(pronoun) read"
             }
         }
         if let lost { throw .lost(lost) }
@@ -100,8 +101,9 @@ struct ShardRestore {
             // This includes inputs that are no longer configured.
             let first = try context.range(of: partition, readUpTo: last.offsets[topic] ?? offset).first
             if first > offset {
+                let verb = first - offset == 1 ? "is" : "are"
                 throw .lost(
-                    "records \(offset) to \(first - 1) of \(partition) were deleted, but are needed to replay the batches after batch \(batch)"
+                    "\(partition.describeDeletion(of: offset..<first)), but \(verb) needed to replay the batches after batch \(batch)"
                 )
             }
         }

@@ -101,7 +101,7 @@ final class FaultInjector {
                 let isRecreatedInput = mustRefuseToStart && text.contains("was deleted and recreated")
                 let isLoss =
                     text.contains("cannot be recovered")
-                    || text.contains("were deleted before the intake had read them")
+                    || text.contains("deleted before the intake had read")
                 if !isRecreatedInput && (!mayRefuseToStart || !isLoss) {
                     world.report("\(process.name) refused to start although no fault justifies it: \(text)")
                 }

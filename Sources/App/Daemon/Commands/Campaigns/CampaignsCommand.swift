@@ -185,7 +185,7 @@ struct CampaignsCommand {
         }
         if known == 0 {
             throw failure(
-                "none of the \(recipients.count.counted("recipient")) appears in the orders. Both files must identify customers in the same way: choose the list's column with --recipient, or the export's with --buyer"
+                "no recipient appears in the orders. Both files must identify customers in the same way: choose the list's column with --recipient, or the export's with --buyer"
             )
         }
         let result = CampaignResult(campaign)

@@ -51,7 +51,7 @@ package enum DeadLetterText {
         for header in deadLetter.originalHeaders {
             line("header", "\(escaped(header.name)): \(header.value.map(text) ?? "none")")
         }
-        line("value", deadLetter.record.value.map { "\($0.count) bytes\n\(text($0))" } ?? "none")
+        line("value", deadLetter.record.value.map { "\($0.count.counted("byte"))\n\(text($0))" } ?? "none")
         buffer.append(contentsOf: "\n")
     }
 

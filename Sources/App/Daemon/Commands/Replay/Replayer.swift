@@ -182,7 +182,7 @@ final class Replayer {
         }
         throw CommandFailure(
             message: DeadLetterText.escaped(
-                "none of \(counts.consumed.counted("record")) could be used (\(parts.joined(separator: "; "))). Run 'rfmd validate' with --sample or --topic to see why"
+                "no record could be used (\(parts.joined(separator: "; "))). Run 'rfmd validate' with --sample or --topic to see why"
             ))
     }
 

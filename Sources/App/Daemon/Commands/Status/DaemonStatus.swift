@@ -49,14 +49,17 @@ struct DaemonStatus {
 
     private func summary(since previous: DaemonStatus?) -> [[String]] {
         let number = { (name: String) in DaemonStatus.number(scraped.sum(name)) }
+        func counted(_ name: String, _ singular: String, _ plural: String? = nil) -> String {
+            DaemonStatus.counted(scraped.sum(name), singular, plural)
+        }
         // The intake writes its own dead letters, which `dead_letters_total` does not count.
         let workerDeadLetters = scraped.sum("dead_letters_total")
-        let deadLetters = DaemonStatus.number(
-            workerDeadLetters.map { $0 + (scraped.sum("intake_records_rejected_total") ?? 0) })
+        let deadLetters = DaemonStatus.counted(
+            workerDeadLetters.map { $0 + (scraped.sum("intake_records_rejected_total") ?? 0) }, "dead letter")
         var rows = [
             [
                 "customers",
-                "\(number("customers")) in \(number("shards")) shards, \(DaemonStatus.formatBytes(scraped.sum("state_bytes")))",
+                "\(number("customers")) in \(counted("shards", "shard")), \(DaemonStatus.formatBytes(scraped.sum("state_bytes")))",
             ],
             ["lag", scraped["shards"] == 0 ? "none: this process has no shards" : lag("lag_records", "lag_seconds")],
             [
@@ -77,10 +80,10 @@ struct DaemonStatus {
         rows += [
             [
                 "sent",
-                "\(number("events_total")) events\(rate("events_total", since: previous)), \(deadLetters) dead letters; "
-                    + "\(number("deadlines_fired_total")) timers fired",
+                "\(counted("events_total", "event"))\(rate("events_total", since: previous)), \(deadLetters); "
+                    + "\(counted("deadlines_fired_total", "timer")) fired",
             ],
-            ["commits", "\(number("batches_total")) batches, \(meanCommit(since: previous))"],
+            ["commits", "\(counted("batches_total", "batch", "batches")), \(meanCommit(since: previous))"],
             ["snapshots", snapshots],
             [
                 "recoveries",
@@ -94,7 +97,7 @@ struct DaemonStatus {
         if scraped["fit_missing"] != nil { rows += fitRows }
         if let runsHere = scraped["intake_here"] {
             let intakeSummary =
-                "lag \(lag("intake_lag_records", "intake_lag_seconds")); \(number("intake_records_total")) records: "
+                "lag \(lag("intake_lag_records", "intake_lag_seconds")); \(counted("intake_records_total", "record")): "
                 + results("intake_records_total", ["used", "skipped", "rejected"])
             rows.append([
                 "intake",
@@ -106,9 +109,9 @@ struct DaemonStatus {
         if let open = scraped["identity_open_merges"] {
             let age = DaemonStatus.formatDuration(scraped["identity_oldest_open_merge_seconds"] ?? 0)
             let merges = open > 0 ? "\(number("identity_open_merges")) open, the oldest for \(age)" : "none open"
-            rows.append(["merges", "\(number("identity_aliases")) merged ids; \(merges)"])
+            rows.append(["merges", "\(counted("identity_aliases", "merged id")); \(merges)"])
         }
-        if scraped["erased_ids"] != nil { rows.append(["erasure", "\(number("erased_ids")) erased ids"]) }
+        if scraped["erased_ids"] != nil { rows.append(["erasure", counted("erased_ids", "erased id")]) }
         return rows
     }
 
@@ -140,7 +143,7 @@ struct DaemonStatus {
         let age =
             scraped.maximum(seconds).flatMap { $0 > 0 ? ", the oldest \(DaemonStatus.formatDuration($0)) old" : nil }
             ?? ""
-        return "\(DaemonStatus.number(lag)) records\(age)"
+        return DaemonStatus.counted(lag, "record") + age
     }
 
     private func rate(_ name: String, since previous: DaemonStatus?) -> String {
@@ -202,6 +205,12 @@ struct DaemonStatus {
             digits = "\(digit)\(digits)"
         }
         return whole < 0 ? "-\(digits)" : digits
+    }
+
+    /// Formats a number with a noun, such as `1 shard` or `1,024 shards`.
+    private static func counted(_ value: Double?, _ singular: String, _ plural: String? = nil) -> String {
+        let noun: String = value == 1 ? singular : plural ?? "\(singular)s"
+        return "\(number(value)) \(noun)"
     }
 
     private static func formatBytes(_ value: Double?) -> String {
