@@ -22,9 +22,9 @@ struct LiveCustomer: Equatable {
         do throws(CockpitFailure) {
             let response = try cockpit.send(HTTPRequest("/v1/customer", ["id": id]))
             if response.status == 200 { return lookup(of: id, in: response.body) }
-            if response.status == 404 && !response.text.contains("shards are unavailable") {
-                return .absent(similar: nil)
-            }
+            // If the customer could be in a shard that did not respond, the problem has a detail that says so.
+            let detail: String? = Document.reading(response.body) { $0["detail"] ?? "" }
+            if response.status == 404 && detail == "" { return .absent(similar: nil) }
             return .unknown(reason: "the cockpit cannot read all shards at the moment")
         } catch { return .unknown(reason: error.text) }
     }
