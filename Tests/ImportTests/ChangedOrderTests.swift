@@ -179,10 +179,18 @@ struct ChangedOrderTests {
         ("Unit price,Quantity,Discount %,Item Total", "100.00,2,10,180.00", "50.00,1,0,50.00"),
         ("Unit price,Quantity,Discount amount,Item Total", "100.00,2,20.00,180.00", "50.00,1,0.00,50.00"),
         ("Unit price,Quantity,Discount rate", "100.00,2,10", "50.00,1,0"),
+        ("Price,Quantity,Discounted price", "100.00,2,90.00", "50.00,1,50.00"),
+        ("Unit price,Quantity,Discount %,Price after discount", "100.00,2,10,90.00", "50.00,1,0,50.00"),
         ("Unit price,Quantity,Discount %,Discount amount", "100.00,2,10,20.00", "50.00,1,0,0.00"),
     ])
     func discountIsDeductedOnceAndARateIsNotMoney(columns: String, first: String, second: String) throws {
         #expect(try ImportResults.orders(twoOrders(columns, first, second)) == ["ann 180.00", "bo 50.00"])
+    }
+
+    @Test func aDiscountedPriceThatManyRowsLackIsReportedAsUnread() throws {
+        let text = twoOrders("Price,Quantity,Discounted price", "100.00,2,90.00", "50.00,1,")
+        #expect(try ImportResults.orders(text) == ["ann 200.00", "bo 50.00"])
+        #expect(try importer(text).report.contains("too many rows have no discounted price\n"))
     }
 
     @Test func reportSaysWhetherAnItemTotalIsDiscounted() throws {

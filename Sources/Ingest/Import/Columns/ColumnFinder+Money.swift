@@ -246,6 +246,10 @@ extension ColumnFinder {
             guard profiles[column].isAmount, names[column].has(.price) || names[column].hasAll([.unit, .amount]) else {
                 return 0
             }
+            // A discounted price is what the customer paid, unless it is given only for the items on offer.
+            if names[column].isDiscountedPrice {
+                return profiles[column].nonzeroRows * 10 > profiles[column].rows * 9 ? 5 : 0
+            }
             if names[column].hasAny([.discount, .tax, .shipping, .otherAmount, .returned]) { return 0 }
             if names[column].hasAny([.net, .original, .total]) { return 1 }
             return names[column].has(.unit) ? 4 : names[column].has(.item) ? 3 : 2
@@ -271,7 +275,7 @@ extension ColumnFinder {
     func components(_ concept: ColumnName.Concepts) -> [Int] {
         names.indices.filter {
             // Exclude columns such as `Shipping zip`, which are numeric too.
-            profiles[$0].isAmount && names[$0].has(concept)
+            profiles[$0].isAmount && names[$0].has(concept) && !names[$0].isDiscountedPrice
                 && !names[$0].hasAny([.otherAmount, .incidental, .phone, .number, .status])
         }
     }

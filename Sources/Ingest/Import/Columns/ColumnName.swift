@@ -98,6 +98,12 @@ struct ColumnName {
 
     private static let rateWords = Vocabulary.stems("percent, prozent, pourcent, porcent, pct, =rate, 比例, 折扣率")
 
+    /// True for a name such as `Discounted price`, whose column holds a price and not a discount.
+    var isDiscountedPrice: Bool {
+        has(.price) && (normalised.contains("discounted") || normalised.contains("after discount"))
+            && !normalised.contains("undiscounted")
+    }
+
     var refersToDelivery: Bool { has(.shipping) || normalised.contains("fulfil") }
 
     /// True if the name has a word that is not in the vocabulary, as in `Purchase month` or `Customer age`.

@@ -89,7 +89,7 @@ struct Columns {
     var quantity: Int?
     /// The discounts that remain to be deducted from `amount`.
     var discounts: [Discount] = []
-    /// The discount columns that are not read, because their discount would be deducted twice.
+    /// The discount columns that are not read, for example because their discount would be deducted twice.
     var skippedDiscounts: [Int] = []
     var shipping: Int?
     /// The column that marks test orders, and the value that indicates a test order.

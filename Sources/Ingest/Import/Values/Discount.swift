@@ -53,6 +53,10 @@ extension ColumnFinder {
     /// Finds the discounts to deduct from a price or an item total. The amount paid already includes them.
     func findDiscounts(_ columns: inout Columns) throws(Refusal) {
         guard let price = priceBeforeDiscounts(in: columns.amount) else { return }
+        for column in names.indices where names[column].isDiscountedPrice && !priceCandidates.contains(column) {
+            columns.skippedDiscounts.append(column)
+            columns.reasons[column] = "too many rows have no discounted price"
+        }
         for column in discountColumns {
             if let reason = reasonToSkip(column, deductedFrom: price) {
                 columns.skippedDiscounts.append(column)
@@ -87,7 +91,7 @@ extension ColumnFinder {
     private var discountColumns: [Int] {
         names.indices.filter { column in
             var name = names[column]
-            guard name.has(.discount) else { return false }
+            guard name.has(.discount), !name.isDiscountedPrice else { return false }
             // "Percent" and "rate" usually mark some other amount, but not in `Discount percent` or `Discount rate`.
             if isDiscountRate(column) {
                 name = ColumnName(
@@ -116,10 +120,12 @@ extension ColumnFinder {
         return sameDiscount.map { "'\(names[$0].text)' has the same discount as an amount" }
     }
 
-    /// Returns true if `total` is an item total from which the discount is already deducted. Such a total is less than
-    /// price times quantity in the discounted rows, but not in the others.
+    /// Returns true if `total` is a discounted price, or an item total from which the discount is already deducted.
+    /// Such a total is less than price times quantity in the discounted rows, but not in the others.
     func isDiscount(_ discount: Int, includedIn total: Int) -> Bool {
-        guard itemTotals.contains(total), !names[discount].hasAny([.order, .shipping]),
+        if names[discount].hasAny([.order, .shipping]) { return false }
+        if names[total].isDiscountedPrice { return true }
+        guard itemTotals.contains(total),
             let price = priceCandidates.first(where: { $0 != total })
         else { return false }
         let (totals, prices) = (table.parsed.numbers(total), table.parsed.numbers(price))
