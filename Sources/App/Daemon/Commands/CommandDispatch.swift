@@ -13,6 +13,7 @@ private let programDate = "2026-12-26"
 public func rfmdMain() -> Never {
     ProcessSetup.reserveStandardStreams()
     ProcessSetup.installCrashHandler()
+    ZoneLoader.prepareEnvironment()
     signal(SIGPIPE, SIG_IGN)
     let code = runCommand(Array(CommandLine.arguments.dropFirst()))
     #if COUNTED

@@ -7,7 +7,14 @@ enum ZoneLoader {
     /// Serialises loading, because each load briefly changes the time zone of the whole process.
     private static let lock = Mutex(())
 
-    /// Returns the zone's table, or nil if the system has no such zone. This briefly sets TZ for the whole process,
+    /// The value of TZ that selects the machine's own zone, as an unset TZ does.
+    private static let defaultSetting = ":/etc/localtime"
+
+    /// Makes sure that TZ is set. Call it before any thread starts. Adding or removing a variable moves the environment
+    /// while other threads may be reading it, whereas glibc changes a value by replacing one pointer.
+    static func prepareEnvironment() { setenv("TZ", defaultSetting, 0) }
+
+    /// Returns the zone's table, or nil if the system has no such zone. This briefly changes TZ for the whole process,
     /// even if other threads are running, as they are during a reload.
     static func load(_ name: String) -> ZoneTable? {
         if name == "UTC" { return .utc }
@@ -17,11 +24,11 @@ enum ZoneLoader {
     private static func read(_ name: String) -> ZoneTable? {
         let isName = !name.isEmpty && !name.contains("..") && !name.hasPrefix("/") && !name.hasPrefix(":")
         guard isName, isZoneFile("/usr/share/zoneinfo/\(name)") else { return nil }
-        let previousZone = getenv("TZ").map { String(cString: $0) }
+        let previousZone = zoneSetting
         setenv("TZ", ":\(name)", 1)
         tzset()
         defer {
-            if let previousZone { setenv("TZ", previousZone, 1) } else { unsetenv("TZ") }
+            setenv("TZ", previousZone, 1)
             tzset()
         }
         // Sample the offset once a day. Where two samples differ, a binary search finds the exact second of the
@@ -50,6 +57,8 @@ enum ZoneLoader {
         return ZoneTable(name: name, transitions: transitions, offsets: offsets)
     }
 
+    private static var zoneSetting: String { getenv("TZ").map { String(cString: $0) } ?? defaultSetting }
+
     private static func isZoneFile(_ path: String) -> Bool {
         guard let file = fopen(path, "re") else { return false }
         defer { fclose(file) }
@@ -74,7 +83,7 @@ extension ZoneLoader {
             bytes.bindMemory(to: CChar.self).baseAddress.map { readlink("/etc/localtime", $0, bytes.count) } ?? 0
         }
         let setting =
-            getenv("TZ").map { String(cString: $0) } ?? String(decoding: target.prefix(max(0, count)), as: UTF8.self)
+            zoneSetting == defaultSetting ? String(decoding: target.prefix(max(0, count)), as: UTF8.self) : zoneSetting
         let name = setting.drop { $0 == ":" }.split(separator: "zoneinfo/").last.map { String($0) }
         return name.flatMap { ZoneLoader.load($0)?.name } ?? "UTC"
     }
