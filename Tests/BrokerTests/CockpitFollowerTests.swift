@@ -101,9 +101,9 @@ extension BrokerTests {
             try cockpit.stop()
         }
 
-        /// The time of query results must stop advancing when no intake is reading a source topic, because orders may
-        /// be waiting there. The intake is the stage that maps and repartitions records. The source is added after the
-        /// cockpit has started.
+        /// A query result states the time up to which it is complete. That time must stop advancing when no intake is
+        /// reading a source topic, because orders may be waiting there. The intake is the stage that maps and
+        /// repartitions records. The source is added after the cockpit has started.
         @Test func followerClockWaitsForAnAddedSource() throws {
             let shop = try ShopWithCockpit("source")
             shop.clock = "wall"

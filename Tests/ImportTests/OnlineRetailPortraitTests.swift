@@ -15,7 +15,7 @@ struct OnlineRetailPortraitTests {
     /// - A row with a negative quantity is a cancellation. Cancellations are applied in time order to the customer's
     ///   earlier orders that still have a balance. The script prefers an order with a line for at least that quantity
     ///   of the product, then an order with exactly that balance, then one with a larger balance, and then any order.
-    ///   Among equal candidates, it picks the latest. Any remainder is subtracted in the same way.
+    ///   Among equal candidates, it picks the latest. If that order is too small, it picks another for the rest.
     /// - An order that is cancelled in full does not count. Any other order counts once per product description.
     /// - A customer's country comes from their latest order, even if that order does not count.
     private static let script = """

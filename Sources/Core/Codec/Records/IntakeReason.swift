@@ -33,7 +33,7 @@ package enum IntakeReason: String, CaseIterable, Sendable {
         self = reason
     }
 
-    /// The reason as `rfmd validate` prints it, for any number of records.
+    /// The reason as `rfmd validate` prints it. The wording suits one record as well as many.
     package var explanation: String {
         switch self {
         case .schema: "the value was written by a schema registry's serializer"

@@ -1,5 +1,6 @@
-// Encodes a customer's consents (permissions to contact them) in an effect, which is an engine decision. Output events
-// then carry the consents, so a subscriber need not look them up before it contacts anyone.
+// Encodes a customer's consents (permissions to contact them) in an effect, which is the engine's record of a change
+// such as a new tier. Output events are written from effects, so a subscriber need not look up the consents before it
+// contacts anyone.
 
 /// The consents that a customer has granted and refused, as two bit masks. Bit n corresponds to the attribute at index
 /// n of `PortraitSchema.attributes`.

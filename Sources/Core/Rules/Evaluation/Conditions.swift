@@ -21,8 +21,8 @@ package struct Condition: BitwiseCopyable, Sendable {
             (self.node, value, threshold, unit, dependsOnCustomer) = (comparison, -1, -1, .boolean, false)
             return
         }
-        // The checker may have swapped the sides. The original left side starts before the operator in the source text,
-        // so the offsets reveal a swap.
+        // Type checking may have swapped the two sides of the comparison. In the rule's text, the original left side
+        // starts before the operator, so their positions reveal a swap.
         let isSwapped = nodes[Int(node.left)].offset > node.offset
         let (left, right) = isSwapped ? (node.right, node.left) : (node.left, node.right)
         let valueIsOnRight = Condition.isConstant(left, nodes) && !Condition.isConstant(right, nodes)

@@ -1,4 +1,4 @@
-// Maps the time zone names that exports use to tzdata names.
+// Maps the time zone names found in exported order files to tzdata names.
 
 enum ZoneNames {
     /// Returns the tzdata name for `text`, or `text` itself if it is not in the table.

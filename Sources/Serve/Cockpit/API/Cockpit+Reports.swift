@@ -159,7 +159,7 @@ extension Cockpit {
         let metadata = try search.run(shards)
         return json { json in
             metadata.write(to: json)
-            search.write(to: json, includesConditions: true, usesFitInForce: fit?.isPreviewOnly == false)
+            search.write(to: json, includesConditions: true, usesActiveModel: fit?.isPreviewOnly == false)
             fit?.write(to: json)
             json.string("configuration", draft.configuration)
         }

@@ -25,11 +25,12 @@ final class WhatIfSearch: @unchecked Sendable {
     private var moves: [Move: Int] = [:]
     /// For each move, its customers' total spend in the last year, in minor units.
     private var yearlySpend: [Move: Int128] = [:]
-    /// The moves that the ladder delays or prevents for at least one customer, through its `margin`, `hold` or `grace`
-    /// setting. The rungs' rules do not capture those settings, so no rule can select the customers who make such a
-    /// move.
+    /// The moves that are delayed or prevented for at least one customer, for example by a grace period before a
+    /// downgrade. The result normally gives each move a filter that lists its customers. These moves get none, because
+    /// a filter cannot express the delay.
     private var delayedMoves: Set<Move> = []
-    /// The number of customers whose longest window is missing orders that were rolled up into totals early.
+    /// The number of customers for whom the result may be wrong. A size limit has reduced their older orders to totals,
+    /// but the rules look back far enough to need those orders.
     private var incompleteCustomers = 0
     private var samples: [Move: [[UInt8]]] = [:]
     /// The number of customers who were evaluated.
@@ -38,6 +39,7 @@ final class WhatIfSearch: @unchecked Sendable {
     private var movedCustomers = 0
     /// The number of events that the new rules would emit.
     private var events = 0
+    /// The number of customers who would gain or lose each tag, and the attribute values that would be dropped.
     private var portraitChanges = PortraitChanges()
     private var failure: Problem?
 
@@ -130,11 +132,13 @@ final class WhatIfSearch: @unchecked Sendable {
         }
     }
 
-    /// Writes the result. If `includesConditions` is true, each move includes a rule that selects its customers. Pass
-    /// true only if the new rules have the same time zone and money settings as the current ones. If the new rules read
-    /// a fitted model or statistics, the selecting rule is written only if `usesFitInForce` is also true, because a
-    /// query always reads the model and statistics that the daemon is using.
-    func write(to json: JSONWriter, includesConditions: Bool = false, usesFitInForce: Bool = false) {
+    /// Writes the result. If `includesConditions` is true, each move includes a filter that lists its customers. Pass
+    /// true only if the new rules have the same time zone and money settings as the current ones.
+    ///
+    /// Rules may read a churn model, and a filter is always evaluated with the model that the daemon is using.
+    /// `usesActiveModel` says whether the new rules were previewed with that same model. If they read a different one,
+    /// the filters would list the wrong customers, so they are left out.
+    func write(to json: JSONWriter, includesConditions: Bool = false, usesActiveModel: Bool = false) {
         let (customers, movedCustomers, events, samples) = lock.withLock {
             (self.customers, self.movedCustomers, self.events, self.samples)
         }
@@ -153,7 +157,7 @@ final class WhatIfSearch: @unchecked Sendable {
                     json.number("customers", Int64(count))
                     json.decimal("yearly_spend", yearlySpend[move] ?? 0, digits: query.rules.currencyExponent)
                     if includesConditions {
-                        json.string("where", usesFitInForce || !query.rules.needsFit ? condition(move) : nil)
+                        json.string("where", usesActiveModel || !query.rules.needsFit ? condition(move) : nil)
                     }
                     json.array("sample") {
                         for id in samples[move] ?? [] { json.string(nil, String(decoding: id, as: UTF8.self)) }
@@ -163,7 +167,7 @@ final class WhatIfSearch: @unchecked Sendable {
         }
     }
 
-    /// Returns a rule that selects the customers who make a move. Returns nil if one of the rules involved refers to a
+    /// Returns a filter that lists the customers who make a move. Returns nil if one of the rules involved refers to a
     /// ladder, because the customer's rung on that ladder may change too. Also returns nil if the ladder delays this
     /// move for any customer, because the rung rules do not capture delays.
     private func condition(_ move: Move) -> String? {

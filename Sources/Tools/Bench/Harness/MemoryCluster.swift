@@ -25,7 +25,7 @@ final class MemoryCluster: Sendable {
     private let committed: Mutex<Committed>
     fileprivate let prepared: PreparedRecords?
 
-    /// `limit` is the initial end offset of the input. Records whose numbers are in `prepared` are generated now
+    /// `limit` is the initial end offset of the input. Records whose offsets are in `prepared` are generated now
     /// instead of when they are consumed.
     init(_ workload: Workload, limit: Int, prepared numbers: Range<Int>? = nil) {
         self.workload = workload
