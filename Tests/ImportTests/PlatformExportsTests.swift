@@ -283,6 +283,15 @@ import Testing
         #expect(events.count { $0["order_id"] == "1" } == 1)
     }
 
+    /// Each case is the order number, amount and type of a row that describes the refund itself.
+    @Test(arguments: [
+        "1,4.00,Refund pending", "1,-4.00,Refund pending", "3,4.00,Refund requested", "3,4.00,Return rejected",
+    ])
+    func rowOfAnUnfulfilledRefundIsNeitherASaleNorARefund(row: String) throws {
+        let text = "Date,Customer,Order,Total,Type\n2025-01-14,ann,1,10.00,Sale\n2025-01-15,bo,2,7.00,Sale\n"
+        #expect(try ImportResults.orders(text + "2025-01-20,ann,\(row)\n") == ["ann 10.00", "bo 7.00"])
+    }
+
     @Test(arguments: ["Refund requested", "RETURN_REQUESTED", "Partial refund pending", "Retoure beantragt"])
     func orderWithARequestedRefundStillCounts(status: String) throws {
         let importer = try Importer.read([MemoryFile(Self.table("Status", "paid", status))], currency: "EUR")

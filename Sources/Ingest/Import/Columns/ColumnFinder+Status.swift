@@ -5,6 +5,7 @@ import Model
 
 extension ColumnFinder {
     func findStatus(_ columns: inout Columns) throws(Refusal) {
+        defer { columns.typeColumns = columns.statuses.filter(isTypeColumn) }
         if !choices.saleStatuses.isEmpty {
             // The user listed the statuses with `--sales`, so use the column that contains them.
             let wanted = Set(choices.saleStatuses.map(ColumnName.normalised))
@@ -190,7 +191,10 @@ extension ColumnFinder {
         // `Transfer` can also be a payment method.
         if isTypeColumn(column) {
             return !name.has(.paid) && words.contains(where: StatusWords.isDocumentType)
-                && words.contains { [.gone, .refund].contains(StatusWords.meaning($0)) }
+                && words.contains {
+                    [.gone, .refund].contains(StatusWords.meaning($0))
+                        || StatusWords.statusOfUnfulfilledReturn($0) != nil
+                }
         }
         return name.has(.order) && words.contains { [.open, .gone, .returned].contains(StatusWords.meaning($0)) }
     }

@@ -60,6 +60,8 @@ struct Columns {
     var isReturned: Int?
     var currency: Int?
     var statuses: [Int] = []
+    /// The status columns that say what kind of transaction a row is, such as a sale or a refund.
+    var typeColumns: [Int] = []
     /// The status column that contains the values of `--sales`.
     var salesOptionColumn: Int?
     /// The status columns that describe the payment.

@@ -36,16 +36,20 @@ extension OrderReader {
         let amount = minorUnits(row, &currency)
         // A footer may have arbitrary text in the status column. Do not refuse that text as an unknown status.
         var status = status(row, isFooter: time == nil && amount == nil)
-        // A returns table may also list returns that were only requested or were rejected. Those do not count.
-        if isReturnsTable && status == .sale {
-            status = columns.statuses.compactMap { StatusWords.statusOfUnfulfilledReturn(row.text($0)) }.first
+        // A return that was only requested or was rejected leaves the order's own row a sale. But a row may instead
+        // describe the return itself, and then it does not count at all.
+        var isReturn = isReturnsTable || self.isReturn(row, status, amount)
+        if status == .sale {
+            let unfulfilled = (isReturn ? columns.statuses : columns.typeColumns).lazy
+                .compactMap { StatusWords.statusOfUnfulfilledReturn(row.text($0)) }.first
+            if let unfulfilled { (status, isReturn) = (unfulfilled, true) }
         }
         if isReturnsTable && status != .open && status != .gone { status = .refund }
         return RowValues(
             customer: customer, guest: customer == nil ? guest(row) : nil, time: time, amount: amount,
             currency: currency, statesCurrency: currency >= 0 && !moneyParser.usesFallback,
             status: status == .partlyReturned ? .sale : status, isPartlyRefunded: status == .partlyReturned,
-            isReturn: isReturnsTable || isReturn(row, status, amount))
+            isReturn: isReturn)
     }
 
     private func isReturn(_ row: Row, _ status: OrderStatus?, _ amount: Int64?) -> Bool {
