@@ -67,6 +67,10 @@ struct ChangedOrderTests {
             "Returned quantity,Refund status", ["tea,50.00,1,paid,0,", "cup,15.00,2,returned,2,Approved"],
             "ann 80.00 -30.00"
         ),
+        (
+            "Order refund amount", ["tea,35.00,1,paid,5.00", "pot,30.00,1,cancelled,5.00", "cup,20.00,1,paid,5.00"],
+            "ann 55.00 -5.00"
+        ),
         ("Returned", ["tea,50.00,1,paid,no", "cup,30.00,1,returned,yes"], "ann 50.00"),
     ])
     func refundedLineIsDeductedOnce(columns: String, lines: [String], order: String) throws {
@@ -96,6 +100,13 @@ struct ChangedOrderTests {
     func refundOfTheWholeOrderCountsOnce(column: String, lines: [String], order: String) throws {
         let rows = lines.enumerated().map { "1,2025-09-14,ann,item \($0.offset),1,\($0.element)\n" }.joined()
         #expect(try ImportResults.orders("Order,Date,Customer,Item,Quantity,Unit price,\(column)\n" + rows) == [order])
+    }
+
+    @Test func twoEqualRefundsInOneCellAreTwoEvents() throws {
+        let refunds = "amount:5.00|date:2025-09-20T11:00:00Z;amount:5.00|date:2025-09-20T11:00:00Z"
+        let rows = ["tea", "cup"].map { "1,2025-09-14,ann,\($0),50.00,\(refunds)\n" }.joined()
+        let events = try importer("Order,Date,Customer,Item,Order total,Refunds\n" + rows).events
+        #expect(ImportResults.orders(events) == ["ann 50.00 -10.00"] && events.count { $0["type"] == "refund" } == 2)
     }
 
     @Test func refundThatManyOrdersRepeatIsOneEventEach() throws {

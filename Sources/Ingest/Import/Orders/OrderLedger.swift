@@ -115,6 +115,8 @@ struct DatedRefund: Hashable {
     var order: Int32
     var time: Int64
     var minorUnits: Int64
+    /// The refund's position in a cell that lists several. It keeps two equal refunds in one cell apart.
+    var position = 0
 }
 
 /// A sold line item. These are kept to match returns that do not name their order.

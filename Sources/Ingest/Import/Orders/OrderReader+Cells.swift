@@ -309,7 +309,7 @@ extension OrderReader {
     func readRefundList(_ row: Row, _ column: Int, _ index: Int, _ currency: inout Int16) {
         var sum: Int64 = 0
         var last: Int64 = 0
-        for part in row.text(column).split(whereSeparator: { $0 == ";" || $0 == "|" }) {
+        for (position, part) in row.text(column).split(whereSeparator: { $0 == ";" || $0 == "|" }).enumerated() {
             if part.hasPrefix("amount:") {
                 last = abs(
                     moneyParser.minorUnits(
@@ -321,7 +321,8 @@ extension OrderReader {
                     continue
                 }
                 advanceLatestTime(to: time)
-                ledger.datedRefunds.append(DatedRefund(order: Int32(index), time: time.timestamp, minorUnits: last))
+                ledger.datedRefunds.append(
+                    DatedRefund(order: Int32(index), time: time.timestamp, minorUnits: last, position: position))
             }
         }
         ledger.orders[index].returned.add(sum)

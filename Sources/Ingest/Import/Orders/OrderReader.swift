@@ -182,7 +182,7 @@ final class OrderReader {
         merge(row, into: index, values, status)
         defer { readOtherAmounts(row, into: index, amount, isReturn: isReturn, isSold: exclusion == nil, currency) }
         // A line that states a refund stays in the order, because that refund is deducted from the order.
-        if let exclusion, !statesRefund(row) { return exclusion }
+        if let exclusion, !statesRefund(row, amount, currency) { return exclusion }
         // An order with other rows still counts, but its total will be too low.
         if hasUnreadableAmount(row, values) { return unpaid ?? .noAmount }
         ledger.reconciliation.adjust(.discounts, by: discount, in: currency)
@@ -191,7 +191,7 @@ final class OrderReader {
         } else {
             ledger.orders[index].rows += 1
             if let amount { add(row, amount, to: index) }
-            if let amount, ledger.orders[index].status?.lineExclusion != nil, statesRefund(row) {
+            if let amount, ledger.orders[index].status?.lineExclusion != nil, statesRefund(row, amount, currency) {
                 refundedLines[index, default: RowSum()].add(amount)
             }
             if let portraits, !isReturn, exclusion == nil { portraits.store.read(row, portraits.columns, into: index) }
@@ -222,12 +222,15 @@ final class OrderReader {
         return true
     }
 
-    /// Returns whether the row has a refunded amount or a returned quantity.
-    private func statesRefund(_ row: Row) -> Bool {
-        if let column = columns.refunded ?? columns.returnedQuantity, CellAmount.shape(row[column])?.isNonzero == true {
-            return true
-        }
-        return columns.refundList.map { row.text($0).contains("amount:") } ?? false
+    /// Returns whether the row has a returned quantity, or a refund of more than half of its amount. A smaller refund is
+    /// more likely to belong to the order, and to be repeated on each line.
+    private func statesRefund(_ row: Row, _ amount: Int64?, _ currency: Int16) -> Bool {
+        if let column = columns.returnedQuantity, CellAmount.shape(row[column])?.isNonzero == true { return true }
+        var currency = currency
+        guard let amount, let column = columns.refunded,
+            let refund = moneyParser.minorUnits(row, column, decimalSeparators[column], &currency)
+        else { return false }
+        return refund.magnitude > amount.magnitude / 2
     }
 
     /// Reads the row's shipping costs and refunds. `isSold` is false for a cancelled, unpaid or returned line of an
