@@ -178,14 +178,16 @@ struct ChangedOrderTests {
     }
 
     @Test(arguments: [
-        ("Item Total,Discount %", "200.00,10", "50.00,0"),
-        ("Item Total,Discount %", "200.00,0.1", "50.00,0"),
-        ("Item Total,Discount", "200.00,10%", "50.00,0%"),
-        ("Item Total,Discount percent", "200.00,10", "50.00,0"),
-        ("Item Total,Discount %,Shipping", "190.00,10,9.00", "50.00,0,0.00"),
+        ("Item Total,Discount %", "180.00,10", "50.00,0"),
+        ("Item Total,Discount", "180.00,10%", "50.00,0%"),
+        ("Item Total,Discount %,Shipping", "171.00,10,9.00", "50.00,0,0.00"),
         ("Item Total,Discount %,Discount amount", "200.00,10,20.00", "50.00,0,0.00"),
-        ("Item Total,Discount %,Tax %", "200.00,10,19", "50.00,0,7"),
-        ("Item Total,Discount %,VAT 20%", "200.00,25,30.00", "50.00,0,0.00"),
+        ("Item Total,Discount %,Tax %", "180.00,10,19", "50.00,0,7"),
+        ("Item Total,Discount %,VAT 20%", "150.00,25,30.00", "50.00,0,0.00"),
+        ("Unit price,Quantity,Discount rate,Line Total", "80.00,2,10,180.00", "40.00,1,0,50.00"),
+        ("Rate,Quantity,Discount percent,Line Total", "100.00,2,10,180.00", "50.00,1,0,50.00"),
+        ("Unit price,Quantity,Discount %,Coupon amount", "102.50,2,10,4.50", "50.00,1,0,0.00"),
+        ("Quantity,Discounted price,Coupon amount", "2,92.75,5.50", "1,50.00,0.00"),
         ("Unit price,Quantity,Discount %,Item Total", "100.00,2,10,200.00", "50.00,1,0,50.00"),
         ("Unit price,Quantity,Discount %,Item Total", "100.00,2,10,180.00", "50.00,1,0,50.00"),
         ("Unit price,Quantity,Discount amount,Item Total", "100.00,2,20.00,180.00", "50.00,1,0.00,50.00"),
@@ -208,9 +210,9 @@ struct ChangedOrderTests {
         let net = twoOrders("Unit price,Quantity,Discount %,Item Total", "100.00,2,10,180.00", "50.00,1,0,50.00")
         #expect(try importer(net).report.contains("it is already deducted from 'Item Total'\n"))
         let unknown = twoOrders("Item Total,Discount %", "200.00,10", "50.00,0")
-        #expect(try importer(unknown).report.contains("is already discounted, pass --amount 'Item Total'\n"))
-        let events = try ImportResults.events(unknown) { $0.columns = [.amount: "Item Total"] }
-        #expect(ImportResults.orders(events) == ["ann 200.00", "bo 50.00"])
+        #expect(try importer(unknown).report.contains("is taken to be discounted; if not, pass --discounts percent\n"))
+        let events = try ImportResults.events(unknown) { $0.discounts = .percent }
+        #expect(ImportResults.orders(events) == ["ann 180.00", "bo 50.00"])
     }
 
     @Test(arguments: [("is_test", "0", "1"), ("Livemode", "true", "false"), ("Test", "no", "yes")])

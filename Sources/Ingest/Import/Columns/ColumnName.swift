@@ -98,10 +98,10 @@ struct ColumnName {
 
     private static let rateWords = Vocabulary.stems("percent, prozent, pourcent, porcent, pct, =rate, 比例, 折扣率")
 
-    /// True for a name such as `Discounted price`, whose column holds a price and not a discount.
+    /// True for a name such as `Discounted price`, whose column holds a unit price and not a discount.
     var isDiscountedPrice: Bool {
-        has(.price) && (normalised.contains("discounted") || normalised.contains("after discount"))
-            && !normalised.contains("undiscounted")
+        ["discounted price", "price after discount", "price after discounts"].contains(
+            normalised.replacing("unit ", with: ""))
     }
 
     var refersToDelivery: Bool { has(.shipping) || normalised.contains("fulfil") }

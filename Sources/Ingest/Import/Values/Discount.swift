@@ -52,24 +52,27 @@ struct Discount: Equatable {
 extension ColumnFinder {
     /// Finds the discounts to deduct from a price or an item total. The amount paid already includes them.
     func findDiscounts(_ columns: inout Columns) throws(Refusal) {
+        func skip(_ column: Int, _ reason: String) {
+            columns.skippedDiscounts.append(column)
+            columns.reasons[column] = reason
+        }
         guard let price = priceBeforeDiscounts(in: columns.amount) else { return }
         for column in names.indices where names[column].isDiscountedPrice && !priceCandidates.contains(column) {
-            columns.skippedDiscounts.append(column)
-            columns.reasons[column] = "too many rows have no discounted price"
+            skip(column, "too many rows have no discounted price")
         }
         for column in discountColumns {
             if let reason = reasonToSkip(column, deductedFrom: price) {
-                columns.skippedDiscounts.append(column)
-                columns.reasons[column] = reason
-                continue
-            }
-            if case .product = columns.amount {
+                skip(column, reason)
+            } else if case .product = columns.amount {
                 columns.discounts.append(Discount(column: column, form: try form(of: column, columns.orderKey)))
             } else if isDiscountRate(column) && !names[column].hasAny([.shipping, .tax]) {
-                // Only rates remain, because a sum of parts already has the discounts that are money.
-                columns.discounts.append(Discount(column: column, form: try form(of: column, columns.orderKey)))
-                columns.reasons[column] =
-                    "if '\(names[price].text)' is already discounted, pass --amount \(quoted(price))"
+                // Only rates remain, because a sum of parts already has the discounts that are money. An item total is
+                // usually net of its rate.
+                if itemTotals.contains(price) && choices.discounts == nil && !isUndiscounted(price, despite: column) {
+                    skip(column, "'\(names[price].text)' is taken to be discounted; if not, pass --discounts percent")
+                } else {
+                    columns.discounts.append(Discount(column: column, form: try form(of: column, columns.orderKey)))
+                }
             }
         }
     }
@@ -111,41 +114,61 @@ extension ColumnFinder {
     private func reasonToSkip(_ column: Int, deductedFrom price: Int) -> String? {
         if isDiscount(column, includedIn: price) { return "it is already deducted from '\(names[price].text)'" }
         guard isDiscountRate(column) else { return nil }
-        let rows = table.sample.filter { $0[column].hasNonzeroDigit }
-        let sameDiscount = components(.discount).first { other in
-            if isDiscountRate(other) || profiles[other].isYesOrNo { return false }
-            let rowsWithBoth = rows.count { $0[other].hasNonzeroDigit }
-            return names[other].has(.order) == names[column].has(.order) && rowsWithBoth * 10 > rows.count * 9
-        }
+        let sameDiscount = components(.discount).first { !isDiscountRate($0) && isAmount($0, ofRate: column, price) }
         return sameDiscount.map { "'\(names[$0].text)' has the same discount as an amount" }
+    }
+
+    /// Returns true if the money in `column` is, in nearly all discounted rows, what `rate` takes off the price. The
+    /// rate may be a percentage or a fraction, and the money may be for one unit or for the whole row.
+    private func isAmount(_ column: Int, ofRate rate: Int, _ price: Int) -> Bool {
+        let (amounts, prices) = (table.parsed.numbers(column), table.parsed.numbers(price))
+        let counts: [Double?]? = quantity.map { table.parsed.numbers($0) }
+        let matches = table.sample.enumerated().compactMap { index, row -> Bool? in
+            let text = row[rate].filter { $0.isNumber || $0 == "." || $0 == "," }.replacing(",", with: ".")
+            guard let share = Double(text), share > 0, let price = prices[index] else { return nil }
+            let (amount, count) = (abs(amounts[index] ?? 0), abs(counts?[index] ?? 1))
+            return [0.01, 1, count / 100, count].contains { abs(abs(price) * share * $0 - amount) <= 0.011 * count }
+        }
+        return matches.count(where: \.self) * 10 > matches.count * 9
     }
 
     /// Returns true if `total` is a discounted price, or an item total from which the discount is already deducted.
     /// Such a total is less than price times quantity in the discounted rows, but not in the others.
     func isDiscount(_ discount: Int, includedIn total: Int) -> Bool {
         if names[discount].hasAny([.order, .shipping]) { return false }
-        if names[total].isDiscountedPrice { return true }
-        guard itemTotals.contains(total),
-            let price = priceCandidates.first(where: { $0 != total })
-        else { return false }
+        // A coupon or voucher is deducted after the item's own discount.
+        if names[total].isDiscountedPrice { return names[discount].normalised.contains("discount") }
+        let (discounted, others) = comparisons(of: total, discount)
+        return discounted.isMostly(-1) && !others.isMostly(-1)
+    }
+
+    /// Returns true if the item total equals price times quantity even in the rows that have a discount.
+    private func isUndiscounted(_ total: Int, despite discount: Int) -> Bool {
+        comparisons(of: total, discount).discounted.isMostly(0)
+    }
+
+    /// Compares an item total with price times quantity, in the rows that have this discount and in those that have no
+    /// discount at all. Each result is -1 if the total is less, 0 if it is equal, and 1 if it is more.
+    private func comparisons(of total: Int, _ discount: Int) -> (discounted: [Int], others: [Int]) {
+        guard itemTotals.contains(total), let price = priceCandidates.first(where: { $0 != total }) else {
+            return ([], [])
+        }
         let (totals, prices) = (table.parsed.numbers(total), table.parsed.numbers(price))
         let counts: [Double?]? = quantity.map { table.parsed.numbers($0) }
         let allDiscounts = discountColumns
-        var discounted: [Bool] = []
-        var others: [Bool] = []
+        var (discounted, others): ([Int], [Int]) = ([], [])
         for (index, row) in table.sample.enumerated() {
             guard let itemTotal = totals[index], let unitPrice = prices[index] else { continue }
             let count: Double = counts?[index] ?? 1
             let (actual, full) = (abs(itemTotal), abs(unitPrice * count))
-            let isLess = actual < full && !ParsedSample.areEqual(actual, full)
+            let comparison = ParsedSample.areEqual(actual, full) ? 0 : actual < full ? -1 : 1
             if row[discount].hasNonzeroDigit {
-                discounted.append(isLess)
+                discounted.append(comparison)
             } else if !allDiscounts.contains(where: { row[$0].hasNonzeroDigit }) {
-                others.append(isLess)
+                others.append(comparison)
             }
         }
-        func isMostlyTrue(_ values: [Bool]) -> Bool { values.count(where: { $0 }) * 2 > values.count }
-        return isMostlyTrue(discounted) && !isMostlyTrue(others)
+        return (discounted, others)
     }
 
     /// Returns the distinct nonzero numbers in a discount column. A column of voucher codes has none.
@@ -195,6 +218,10 @@ extension ColumnFinder {
         }
         return !orders.isEmpty && orders.allSatisfy { rows in rows.allSatisfy { $0[column] == rows[0][column] } }
     }
+}
+
+extension [Int] {
+    fileprivate func isMostly(_ value: Int) -> Bool { count { $0 == value } * 2 > count }
 }
 
 extension String {
