@@ -39,10 +39,10 @@ extension OrderReader {
         // A return that was only requested or was rejected leaves the order's own row a sale. But a row may instead
         // describe the return itself, and then it does not count at all.
         var isReturn = isReturnsTable || self.isReturn(row, status, amount)
-        if status == .sale {
-            let unfulfilled = (isReturn ? columns.statuses : columns.typeColumns).lazy
-                .compactMap { StatusWords.statusOfUnfulfilledReturn(row.text($0)) }.first
-            if let unfulfilled { (status, isReturn) = (unfulfilled, true) }
+        if status == .sale,
+            let unfulfilled = statusOfUnfulfilledReturn(row, in: isReturn ? columns.statuses : columns.typeColumns)
+        {
+            (status, isReturn) = (unfulfilled, true)
         }
         if isReturnsTable && status != .open && status != .gone { status = .refund }
         return RowValues(
@@ -50,6 +50,16 @@ extension OrderReader {
             currency: currency, statesCurrency: currency >= 0 && !moneyParser.usesFallback,
             status: status == .partlyReturned ? .sale : status, isPartlyRefunded: status == .partlyReturned,
             isReturn: isReturn)
+    }
+
+    private func statusOfUnfulfilledReturn(_ row: Row, in statusColumns: [Int]) -> OrderStatus? {
+        for column in statusColumns {
+            let text = row.text(column)
+            let status = unfulfilledReturnCache[text] ?? StatusWords.statusOfUnfulfilledReturn(text)
+            unfulfilledReturnCache[text] = .some(status)
+            if let status { return status }
+        }
+        return nil
     }
 
     private func isReturn(_ row: Row, _ status: OrderStatus?, _ amount: Int64?) -> Bool {

@@ -41,6 +41,8 @@ final class OrderReader {
     let closedStatus: OrderStatus
     /// The meaning of each status seen so far, by column. The meaning is nil if the status carries no information.
     var statusCache: [Int: [String: OrderStatus?]] = [:]
+    /// The results of `StatusWords.statusOfUnfulfilledReturn`, by the cell's text.
+    var unfulfilledReturnCache: [String: OrderStatus?] = [:]
     /// Whether the statuses are order states rather than document types such as `Sale` and `Refund`.
     private let statusesAreStates: Bool
     /// Whether every row is a return. If so, a row's order number refers to the original sale.
