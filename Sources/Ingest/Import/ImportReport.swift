@@ -85,9 +85,7 @@ extension Importer {
             for column in minus { add("  minus", column) }
         }
         add("  plus", columns.shipping, "once for each order")
-        for discount in columns.discounts {
-            add("  minus", discount.column, discount.note, reasons[discount.column] ?? "")
-        }
+        for discount in columns.discounts { add("  minus", discount.column, discount.note) }
         addWithReason(
             "refunded", columns.refunded ?? columns.refundList, parsed.repeatsRefunds ? "once for each order" : "")
         add("  remaining", columns.remaining)
