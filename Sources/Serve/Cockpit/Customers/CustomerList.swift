@@ -51,9 +51,6 @@ final class CustomerSearch: @unchecked Sendable {
         ranking = Ranking(limit: limit, criteria.sortsByID && criteria.isDescending ? .descending : .ascending)
     }
 
-    /// The number of customers to scan between checks for a disconnected client.
-    private static let checkInterval = 8_192
-
     func run(_ shards: FollowedShards) throws(Problem) -> CustomerList {
         let metadata = shards.query { [self] in search($0) }
         return try lock.withLock { () -> Result<CustomerList, Problem> in
@@ -84,7 +81,7 @@ final class CustomerSearch: @unchecked Sendable {
         var top = ShardRanking(reader, limit: limit, ranking.idOrder, cutoff: ranking.cutoff)
         let matchesSearch = criteria.searchFilter(reader)
         for index in 0..<candidates.count(reader) {
-            if index % CustomerSearch.checkInterval == CustomerSearch.checkInterval - 1 && isDisconnected() {
+            if isAbandoned(at: index, isDisconnected) {
                 return lock.withLock { problem = .disconnected }
             }
             guard let ordinal = candidates.ordinal(index, reader) else { continue }
@@ -135,6 +132,11 @@ extension Query.Value {
         }
     }
 }
+
+/// Returns true if a scan should stop because its client has gone. The connection is checked only at every 8,192nd
+/// customer.
+@inline(__always)
+func isAbandoned(at index: Int, _ isDisconnected: () -> Bool) -> Bool { (index + 1) % 8_192 == 0 && isDisconnected() }
 
 extension Problem {
     /// Ends a scan whose client has gone. The scan must fail, because its partial result would otherwise be cached.

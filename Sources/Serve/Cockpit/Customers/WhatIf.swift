@@ -39,7 +39,7 @@ final class WhatIfSearch: @unchecked Sendable {
     private var movedCustomers = 0
     /// The number of events that the new rules would emit.
     private var events = 0
-    /// The number of customers who would gain or lose each tag, and the attribute values that would be dropped.
+    /// The number of customers who would gain or lose each tag, and the declarations that would change.
     private var portraitChanges = PortraitChanges()
     private var failure: Problem?
 
@@ -75,7 +75,7 @@ final class WhatIfSearch: @unchecked Sendable {
         var shardDelayed: Set<Move> = []
         var shardPortraits = PortraitChanges(shard.engine, to: query.rules)
         for ordinal in 0..<reader.customerCount {
-            if ordinal % 8_192 == 8_191 && isDisconnected() { return lock.withLock { failure = .disconnected } }
+            if isAbandoned(at: ordinal, isDisconnected) { return lock.withLock { failure = .disconnected } }
             if reader.awaitsFirstDecision(ordinal) { continue }
             customerCount += 1
             let change = reader.change(of: ordinal)

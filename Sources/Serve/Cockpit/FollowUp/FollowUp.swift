@@ -145,7 +145,7 @@ final class FollowUpSearch: @unchecked Sendable {
         partial.header = writer.header(FollowUpSearch.columns, last: lastColumns)
         var top = ShardRanking(reader, limit: ranking.limit, .ascending, cutoff: ranking.cutoff)
         for ordinal in 0..<reader.customerCount {
-            if ordinal % 8_192 == 8_191 && isDisconnected() { return lock.withLock { failure = .disconnected } }
+            if isAbandoned(at: ordinal, isDisconnected) { return lock.withLock { failure = .disconnected } }
             if entries.hasIncompleteWindow(ordinal) { partial.caveats.incompleteCustomers += 1 }
             let features = reader.features(ordinal)
             guard let entry = entries.entryIgnoringConsent(ordinal, features, usesFullHorizon: criteria.sortsByDue),

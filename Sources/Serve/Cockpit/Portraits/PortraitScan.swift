@@ -19,9 +19,6 @@ final class PortraitScan: @unchecked Sendable {
     private var incompleteCustomers = 0
     private var problem: Problem?
 
-    /// The number of customers to scan between checks for a disconnected client.
-    private static let checkInterval = 8_192
-
     init(_ criteria: CustomerQuery, of candidates: Candidates, _ display: DisplayFit, _ request: HTTPRequest) {
         (self.criteria, self.candidates, self.display) = (criteria, candidates, display)
         (parameters, isDisconnected) = (request.parameters, request.isDisconnected)
@@ -56,7 +53,7 @@ final class PortraitScan: @unchecked Sendable {
         let matchesSearch = criteria.searchFilter(reader)
         var (partial, incomplete) = (PortraitCounts(layout), 0)
         for index in 0..<candidates.count(reader) {
-            if (index + 1) % PortraitScan.checkInterval == 0 && isDisconnected() { throw .disconnected }
+            if isAbandoned(at: index, isDisconnected) { throw .disconnected }
             guard let ordinal = candidates.ordinal(index, reader) else { continue }
             if matchesSearch?(ordinal) == false { continue }
             if let orders = criteria.orders {
