@@ -86,7 +86,7 @@ extension BrokerTests {
             var daemons = [try start(0)]
             let (collector, producer) = (try JournalCollector(fixture), try fixture.producer())
             daemons.append(try start(1))
-            for daemon in daemons { try daemon.awaitCurrentStatus("running; 1 shard") }
+            for daemon in daemons { try daemon.awaitCurrentStatus("running; 1 shard, ") }
             let perRound = records.count / 4 + 1
             for (round, first) in stride(from: 0, to: records.count, by: perRound).enumerated() {
                 // Send everything to one partition to keep the records in file order.
@@ -140,7 +140,7 @@ extension BrokerTests {
                 try fixture.read(fixture.outputs.warnings).map { String(decoding: $0.key ?? [], as: UTF8.self) }
             }
             var daemons = [try start("one"), try start("two")]
-            for daemon in daemons { try daemon.awaitCurrentStatus("running; 1 shard") }
+            for daemon in daemons { try daemon.awaitCurrentStatus("running; 1 shard, ") }
             let names = (0..<24).map { "c\($0)" }
             try send(names.map { purchase($0, "first-\($0)", "20.00", "2025-01-01T00:00:00Z") })
             try awaitSettled(fixture, daemons[0])

@@ -76,7 +76,7 @@ extension BrokerTests {
             var daemons = [try start(names[0], fixture)]
             let collector = try JournalCollector(fixture)
             daemons.append(try start(names[1], fixture))
-            for daemon in daemons { try daemon.awaitCurrentStatus("running; 1 shard") }
+            for daemon in daemons { try daemon.awaitCurrentStatus("running; 1 shard, ") }
             let perRound = all.count / 4 + 1
             for (round, first) in stride(from: 0, to: all.count, by: perRound).enumerated() {
                 for record in all[first...].prefix(perRound) { try producer.send(record, to: fixture.inputs[0]) }

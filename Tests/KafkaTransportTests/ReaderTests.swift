@@ -6,7 +6,23 @@ import TestSupport
 import Testing
 import Worker
 
-@Suite struct ReaderTests {
+@Suite final class ReaderTests {
+    private let host: OpaquePointer
+    private let cluster: OpaquePointer
+    private let bootstrap: String
+
+    init() throws {
+        let host = try #require(rd_kafka_new(RD_KAFKA_PRODUCER, rd_kafka_conf_new(), nil, 0))
+        let cluster = try #require(rd_kafka_mock_cluster_new(host, 1))
+        bootstrap = String(cString: try #require(rd_kafka_mock_cluster_bootstraps(cluster)))
+        (self.host, self.cluster) = (host, cluster)
+    }
+
+    deinit {
+        rd_kafka_mock_cluster_destroy(cluster)
+        rd_kafka_destroy(host)
+    }
+
     private final class Failures: Sendable {
         let count = Atomic(0)
     }
@@ -14,13 +30,6 @@ import Worker
     /// A worker uses its partition reader mainly to recover its state, and then leaves it idle. During an outage,
     /// librdkafka still generates events every 30 s, and queues them until the client is polled.
     @Test func idleReaderDrainsClientEvents() throws {
-        let host = try #require(rd_kafka_new(RD_KAFKA_PRODUCER, rd_kafka_conf_new(), nil, 0))
-        let cluster = try #require(rd_kafka_mock_cluster_new(host, 1))
-        defer {
-            rd_kafka_mock_cluster_destroy(cluster)
-            rd_kafka_destroy(host)
-        }
-        let bootstrap = String(cString: try #require(rd_kafka_mock_cluster_bootstraps(cluster)))
         // The broker now closes every connection as soon as it accepts it.
         rd_kafka_mock_broker_set_down(cluster, 1)
         let failures = Failures()
@@ -38,13 +47,6 @@ import Worker
 
     /// librdkafka retries a corrupt record batch forever, and reports every attempt.
     @Test func aRepeatingFetchErrorEndsTheRead() throws {
-        let host = try #require(rd_kafka_new(RD_KAFKA_PRODUCER, rd_kafka_conf_new(), nil, 0))
-        let cluster = try #require(rd_kafka_mock_cluster_new(host, 1))
-        defer {
-            rd_kafka_mock_cluster_destroy(cluster)
-            rd_kafka_destroy(host)
-        }
-        let bootstrap = String(cString: try #require(rd_kafka_mock_cluster_bootstraps(cluster)))
         rd_kafka_mock_topic_create(cluster, "journal", 1, 1)
         let fetchRequest: Int16 = 1
         var errors = [rd_kafka_resp_err_t](repeating: RD_KAFKA_RESP_ERR_INVALID_MSG, count: 2_000)
