@@ -27,6 +27,7 @@ FEATURES = {
     "idle": "duration",
     "since_order": "duration",
     "typical_gap": "duration",
+    "usual_gap": "duration",
     "activity": "clicks",
     "activity_trend": "ratio",
     **dict.fromkeys(("churn_risk", "base_risk", "p_alive"), "ratio"),

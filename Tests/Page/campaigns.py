@@ -65,6 +65,8 @@ def campaign(name: str, kind: str, baseline: Answer, arms: list[Answer], **more:
         "spend_limit": None,
         "comparison": "holdout",
         "verdict": "too_early",
+        "outlook": None,
+        "selection": None,
         "problem": None,
         "customers_needed": None,
         "detectable_lift": None,
@@ -104,8 +106,9 @@ def examples() -> list[Answer]:
             "win_back",
             "playbook",
             large,
-            [reminder | {"customers_needed": 310_000}, coupon],
+            [reminder | {"customers_needed": 310_000, "outlook": "inconclusive"}, coupon],
             verdict="pays",
+            selection={"trigger": {"warning": "overdue"}, "where": "spend_total >= 100"},
             skipped={"consent": 310, "ordered": 1204, "cap": 45},
             by_rung=[tier(None, 520), tier("high_value", 680)],
         ),
@@ -140,7 +143,8 @@ def create(shop: Shop, query: Query) -> Answer:
     held_out = round(len(rows) * float(query["holdout"]))
     holdout, recipients = group("holdout", held_out), rows[held_out:]
     action = arm(group("action", len(recipients)), holdout, verdict="too_early")
-    CREATED[name] = campaign(name, "one_off", holdout, [action]), recipients
+    selection = {"where": query.get("where", "")}
+    CREATED[name] = campaign(name, "one_off", holdout, [action], selection=selection), recipients
     return {"name": name, "recipients": len(recipients), "held_out": held_out, "left_out": 0}
 
 

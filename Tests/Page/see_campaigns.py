@@ -51,14 +51,18 @@ def own_campaigns_say_what_pays(place: Place) -> None:
         expect_text(visit, f"{card('win_back')} tbody", "Holdout\t2,400\t–\t2,000\t20%\t¥40.00", "4,785\t4,000\t30%")
         coupon, reminder = (f"{card('win_back')} .arm:has-text('{name}')" for name in ("coupon", "reminder"))
         expect_text(visit, coupon, "Pays", "+10 points", "+¥13.60 to +¥26.40", "+¥5.00", "+¥20,000", "+167%")
-        expect_text(visit, reminder, "Too early", "310,000 more customers", "−¥5.40 to +¥7.40")
+        expect_text(visit, reminder, "Inconclusive", "−¥5.40 to +¥7.40")
         for selector, sides in ((coupon, [1, 1]), (reminder, [-1, 1]), (card("Autumn gift"), [-1, -1])):
             drawn = visit.page.locator(f"{selector} .interval").last.evaluate(
                 "e => { const [range, zero] = [...e.children].map(part => part.getBoundingClientRect());"
                 " return [range.left, range.right].map(x => Math.sign(x - zero.left)); }"
             )
             expect(drawn == sides, f"the ends of the profit of {selector} lie at {drawn}")
-        expect_text(visit, card("call"), "Too early", "5,200 more customers", "95%")
+        expect_text(visit, card("call"), "Too early", "5,200 more customers")
+        expect_text(visit, f"{card('win_back')} .audience", 'the warning "Overdue"', "Total spend is at least ¥100")
+        expect("assumes a margin" not in visit.text(), "the assumptions are in the open")
+        visit.page.locator(".about > summary").click()
+        expect_text(visit, ".about", "assumes a margin of 40%", "conversion of 95%")
         expect_text(visit, card("birthday"), "Broken", "Check the destination")
         expect_text(visit, card("newsletter"), "not an effect", "Change in conversion", "+5 points", "410")
         expect(not re.search("ROI|profit|Uplift", visit.text(card("newsletter"))), "a comparison claims an effect")
@@ -84,7 +88,8 @@ def own_campaigns_without_a_result(place: Place) -> None:
         answer["campaigns"].append(answer["campaigns"][-1] | old)
 
     with Visit(place, state="bare") as visit:
-        expect_text(visit.open("campaigns"), "main", "No campaigns yet", "Export as a campaign", "playbooks:")
+        expect_text(visit.open("campaigns"), "main", "No campaigns yet", "Export as a campaign")
+        expect("playbooks:" not in visit.text(), "the example needs a warning that this shop lacks")
         sound(visit, "campaigns-empty")
         visit.quiet()
     with Visit(place) as visit:
@@ -95,6 +100,28 @@ def own_campaigns_without_a_result(place: Place) -> None:
         expect_text(visit, card("call"), "12 customers cannot be measured", "being measured now")
         expect_text(visit, card("old"), "can never be measured here", "rfmd campaigns measure")
         visit.quiet(isRefused=True)
+
+
+def own_campaigns_example_names_only_what_exists(place: Place) -> None:
+    """The playbook that the empty view offers has one of the shop's warnings, and needs no destination."""
+    with Visit(place, state="files") as visit:
+        alter(visit, "names", lambda names: names.update(warnings=[names["warnings"][0] | {"name": "late"}]))
+        example = visit.open("campaigns").text("main pre")
+        expect("{ warning: late }" in example and "to:" not in example, f"it offers {example}")
+
+
+def own_campaigns_without_a_useful_effect(place: Place) -> None:
+    """Such a campaign does not ask for more customers."""
+
+    def keep_useless(answer: Answer) -> None:
+        useless = {"outlook": "no_useful_effect", "customers_needed": 6_794_338}
+        answer["campaigns"] = [each | useless for each in answer["campaigns"] if each["name"] == "call"]
+
+    with Visit(place) as visit:
+        alter(visit, "campaigns", keep_useless)
+        expect_text(visit.open("campaigns"), "main", '"call" has no useful effect', "No useful effect", "or stop it")
+        expect(not re.search("6,794,338|oo early", visit.text()), "it asks to wait")
+        visit.quiet()
 
 
 def own_campaigns_from_a_selection(place: Place) -> None:
@@ -126,6 +153,7 @@ def own_campaigns_from_a_selection(place: Place) -> None:
         expect_text(visit, ".note", f"Recipients: {len(recipients)}. Held out: {selected - len(recipients)}.")
         page.locator(".note button").click()
         own = page.locator(card(MARKUP))
+        expect_text(visit, f"{card(MARKUP)} .audience", "Tier: High value")
         with page.expect_download() as second:
             own.get_by_role("link", name="Download recipients").click()
         expect(ids(second.value) == recipients, "the second download differs")
@@ -217,12 +245,12 @@ def own_campaigns_in_other_views(place: Place) -> None:
 
 
 def demo_campaigns_have_verdicts(place: Place) -> None:
-    """The demo has a playbook that pays, and one that is too early to judge."""
+    """The demo has a playbook that pays, and one that is too small to judge."""
     with Visit(place) as visit:
         visit.open("campaigns", ".campaign")
-        paying, early = (f".campaign:has(.card-head .{verdict})" for verdict in ("pays", "too_early"))
+        paying, small = (f".campaign:has(.card-head .{verdict})" for verdict in ("pays", "inconclusive"))
         expect_text(visit, "h1", visit.text(f"{paying} h2"), "pays")
         expect(visit.page.locator(f"{paying} .interval.above").count(), "no interval lies above zero")
-        expect_text(visit, early, "more customers")
+        expect_text(visit, small, "too small to prove", 'the warning "Overdue"')
         sound(visit, "campaigns-demo")
         visit.quiet()

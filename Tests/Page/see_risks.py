@@ -119,8 +119,8 @@ def own_a_pending_downgrade(place: Place) -> None:
         }
 
     phrases = {
-        "en-US": ("to Ordinary on Mar 2, 2040", "by Mar 1, 2040", "more than ¥800 (the spend in 365 days that 80% of"),
-        "zh-CN": ("2040年3月2日将降为普通", "80% 的客户都不超过"),
+        "en-US": ("to Ordinary on Mar 2, 2040", "by Mar 1, 2040", "more than ¥800 (the top 20% by yearly spend)"),
+        "zh-CN": ("2040年3月2日将降为普通", "年消费排名前 20%"),
     }
     for language, wanted in phrases.items():
         with Visit(place, language) as visit:
@@ -146,7 +146,7 @@ def own_a_hold(place: Place) -> None:
         visit.quiet()
     with Visit(place, "en-US") as visit:
         alter(visit, "rules", lambda rules: rules["ladders"][0].update(hold=30 * 86_400_000))
-        visit.open("rules", ".rules")
+        visit.open("rules", ".rules").page.locator(".about > summary").click()
         expect_text(visit, "main", "can hold back a downgrade for up to 30 days")
         visit.quiet()
 
@@ -155,14 +155,13 @@ def own_fitted_rules_in_words(place: Place) -> None:
     """A date has no number fields, and the number of a percentile has no currency."""
     cases = {
         "spend(365d) > percentile(spend(365d), 80)": (
-            "Spend in [365] days: more than the spend in [365] days that [80]% of customers do not exceed"
+            "Spend in [365] days: more than percentile [80] of customers' spend in [365] days"
         ),
         "today >= 11-15 && today < '2027-01-02' && r_score >= 4": (
             "Date: on or after Nov 15 and date: before Jan 2, 2027 and recency score: at least [4] points"
         ),
         "!fitted || recency >= 3 * horizon": (
-            "This part applies only until there is a churn model"
-            " or time since last order: at least [3] × the forecast period"
+            "No churn model is in force or time since last order: at least [3] × the forecast period"
         ),
         "churn_risk >= (1 + 2 * base_risk) / 3": (
             "Churn risk: at least ([1] + [2] × the risk on the day of the last order) ÷ [3]"
@@ -201,7 +200,7 @@ def own_the_fit_and_unbalanced_tiers(place: Place) -> None:
     """The Rules page has the fit's age, and a preview has revenue shares and warns of tiers that separate nobody."""
     with Visit(place) as visit:
         visit.open("rules?" + urllib.parse.urlencode({"rung.tier.high_value": "orders_total >= 0"}), ".draft")
-        expect_text(visit, ".fit", "12 days ago", "private", "provisional")
+        expect_text(visit, ".fit", "12 days ago", "display only", "provisional")
         expect_text(visit, ".draft .stages li", "100% of revenue", "Nearly everyone")
         expect_text(visit, ".draft .stages li:last-child", "0% of revenue", "Nearly empty")
         expect(not visit.page.locator("section .rules .warning").count(), "a balanced tier has a warning")

@@ -3,6 +3,8 @@
 import re
 import urllib.parse
 
+import server
+from see_risks import Answer, alter, expect_text
 from visit import Place, Visit, expect
 
 
@@ -11,6 +13,7 @@ def see_who_would_move(place: Place) -> None:
     with Visit(place) as visit:
         visit.open("rules")
         before = visit.text("h1")
+        visit.page.locator(".rules .edit").first.click()
         field = visit.page.locator(".rules .entry input").nth(1)
         value = field.input_value()
         field.press("End")
@@ -35,6 +38,7 @@ def see_a_fault_below_its_field(place: Place) -> None:
     """It says where and why, and goes when it is mended."""
     with Visit(place) as visit:
         visit.open("rules")
+        visit.page.locator(".rules .edit").nth(1).click()
         field = visit.page.locator("textarea").nth(1)
         whole = field.input_value()
         field.fill(f"{whole} && recnecy > 3")
@@ -54,7 +58,8 @@ def own_the_configuration_of_a_draft(place: Place) -> None:
         visit.context.grant_permissions(["clipboard-read", "clipboard-write"])
         visit.open("rules?" + urllib.parse.urlencode({"rung.tier.lost": "recency >= 120"}))
         expect("recency >= 120" in str(visit.page.locator(".draft pre").text_content()), "it is not shown")
-        expect("replaces the ladders" in visit.text(".draft"), "nothing says what the copy replaces")
+        visit.page.locator(".draft summary").click()
+        expect("replaces the rules" in visit.text(".draft"), "nothing says what the copy replaces")
         visit.page.get_by_text("Copy configuration").click()
         visit.page.wait_for_selector(".note:has-text('Copied')")
         copied = str(visit.page.evaluate("navigator.clipboard.readText()"))
@@ -72,7 +77,7 @@ def own_rules_in_words(place: Place) -> None:
         "orders(90d) >= 5 && recency < 30": "Orders in [90] days: at least [5] orders and time since last order: less than [30] days",
         "(idle + 1d) * 2 > 60d": "(idle + [1] d ) * [2] > [60] d",
         'tier == "high_value" || !(recency < 7)': "Tier: High value or not (time since last order: less than [7] days)",
-        "since_order > 3 * typical_gap": "Time since last order: more than [3] × the usual gap",
+        "since_order > 3 * usual_gap + 2d": "Time since last order: more than [3] × their usual gap + [2] days",
         "recency < (": "recency < (",
     }
     with Visit(place) as visit:
@@ -85,3 +90,98 @@ def own_rules_in_words(place: Place) -> None:
                 rule,
             )
             expect(re.sub(r"\s", "", told) == re.sub(r"\s", "", wanted), f"{rule} reads {told!r}, not {wanted!r}")
+
+
+TOP = "percentile(spend(365d), 80)"
+HIGH_VALUE = f"spend(365d) > {TOP} || !fitted && orders(365d) >= 5"
+FITTED = {"horizon": 45, TOP: 1993.2, "mean(recency)": 61.5}
+SENTENCE = "rule => import('/meaning.js').then(({ inWords }) => inWords(rule, true).textContent)"
+
+
+def own_words_of_rules_have_todays_values(place: Place) -> None:
+    """A sentence has the fit's values and only the parts that apply, with a model and without one."""
+    lost = "recency >= 90 && (!fitted || recency >= 2.5 * horizon) && (orders_total == 1 || idle > 9d)"
+    late = "since_order > 1.1 * usual_gap + 3d && churn_risk >= (3 + base_risk) / 4 || !fitted && since_order > 60d"
+    with_model = {
+        HIGH_VALUE: "The top 20% by yearly spend: over ¥1,993",
+        lost: "No order for at least 113 days and (only one order or no activity for over 9 days)",
+        late: "No order for over 1.1 × their usual gap plus 3 days"
+        " and the chance of another order has fallen by 75% or more",
+        "recency < 30 || recency < horizon": "Under 45 days since the last order",
+        "recency <= mean(recency)": "At most 61.5 days since the last order (the shop's average)",
+        "fitted && !(!fitted || spend_total > 9.5)": "not (total spend is over ¥9.50)",
+        "churn_risk >= (1 + base_risk) / 3": "Churn risk: at least (1 + the risk on the day of the last order) ÷ 3",
+    }
+    without_model = {
+        HIGH_VALUE: "At least 5 orders in the last 365 days",
+        lost: "No order for at least 90 days and (only one order or no activity for over 9 days)",
+        late: "No order for over 60 days",
+        "churn_risk > 0.8": "Churn risk is over 80% (applies once there is a model)",
+    }
+    for language, fitted, cases in (
+        ("en-US", FITTED, with_model),
+        ("en-US", dict.fromkeys(FITTED), without_model),
+        ("zh-CN", FITTED, {HIGH_VALUE: "年消费排名前 20%：超过 ¥1,993"}),
+    ):
+        with Visit(place, language) as visit:
+            alter(visit, "names", lambda names, fitted=fitted: names.update(fitted=fitted))
+            visit.open("rules")
+            for rule, wanted in cases.items():
+                words = " ".join(visit.page.evaluate(SENTENCE, rule).split())
+                expect(words == wanted, f"{rule} reads {words!r}")
+            visit.quiet()
+
+
+def own_words_of_rules_come_before_their_fields(place: Place) -> None:
+    """Fields and caveats appear on request, a fallback has no fields, and an edit keeps it in the source."""
+    with Visit(place) as visit:
+        alter(visit, "names", lambda names: names.update(fitted=FITTED))
+        alter(visit, "rules", lambda rules: rules["ladders"][0]["rungs"][0].update(expression=HIGH_VALUE))
+        visit.open("rules", ".backtest [aria-busy=false]")
+        expect(not visit.page.locator("main :is(input, textarea):visible").count(), "a field is open")
+        expect(not re.search("AUC|Brier|Version history", visit.text()), "statistics are in the open")
+        expect(visit.page.evaluate("document.documentElement.scrollHeight") <= 1600, "it exceeds two screens")
+        visit.page.locator(".rules .edit").first.click()
+        fields = visit.page.locator(".rules input:visible")
+        expect([one.input_value() for one in fields.all()] == ["365", "80", "365"], "the fallback has fields")
+        fields.nth(1).fill("90")
+        expect(visit.text(".sentence") == "The top 10% by yearly spend", "the draft shows the old amount")
+        expect(visit.page.locator("textarea").first.input_value() == HIGH_VALUE.replace("80", "90"), "a part is lost")
+
+
+def own_words_for_a_refit(place: Place) -> None:
+    """A refit is not drawn as new rules, and does not change the date on which the rules took effect."""
+
+    def refit(answer: Answer) -> None:
+        (answer.get("history") or answer["versions"])[0]["refit"] = True
+
+    seen = []
+    for is_refit in (False, True):
+        with Visit(place) as visit:
+            if is_refit:
+                alter(visit, "(rules|trend)", refit)
+            marks = visit.open("overview", ".plot .line").page.locator("line.version").count()
+            visit.open("rules", ".rules").page.locator(".about > summary").click()
+            expect_text(visit, ".versions li", "Model update" if is_refit else "New rules")
+            seen.append((marks, visit.text(".lead")))
+    expect(seen[1][0] == seen[0][0] - 1 and seen[1][1] != seen[0][1], f"the page shows {seen}")
+
+
+def own_words_name_each_idea_once(place: Place) -> None:
+    """The catalogs use no second word for a tier or the model."""
+    for language in ("en", "zh-CN"):
+        texts = re.sub(r'(?m)^ "[^"]*":|\{\w+\}|rfmd fit|ladders:', "", (server.PAGE / f"{language}.json").read_text())
+        found = re.findall(r"(?i)\b(?:segment\w*|ladders?|rungs?|(?:re)?fit(?:ted)?)\b|拟合|等级|层级|有风险的", texts)
+        expect(not found, f"{language} says {found}")
+
+
+def demo_rules_read_as_sentences(place: Place) -> None:
+    """Every rule of the preset has words and today's values, and the demo's refits are not new rules."""
+    with Visit(place) as visit:
+        visit.open("rules", ".backtest [aria-busy=false]").picture("rules-demo")
+        words = " ".join(visit.page.locator(".sentence").all_text_contents())
+        expect(re.search(r"The top 20% by yearly spend: over \D+\d", words), f"the top tier has no amount: {words}")
+        expect(not re.search("_|model|forecast period|÷", words), f"a rule is not in plain words: {words}")
+        visit.page.locator(".about > summary").click()
+        expect_text(visit, ".versions li", "Model update")
+        visit.quiet()

@@ -1,17 +1,19 @@
 // The Campaigns view: which playbooks and campaigns pay. It also has the card of a customer's playbooks.
-import { ask, href, isFiles, Refusal } from './api.js';
-import { h, t, icon, card, table, num, pct, money, day, clock } from './ui.js';
+import { names, ask, href, isFiles, Refusal } from './api.js';
+import { h, t, about, icon, card, table, num, pct, money, day, clock } from './ui.js';
+import { audience } from './audience.js';
 import { campaignTools, mayEditCampaigns } from './one-off.js';
-import { armFigures, armName, figure, fold, groupsTable, tierBreakdown, verdictTag } from './uplift.js';
+import { armFigures, armName, figure, fold, groupsTable, tierBreakdown, verdictOf, verdictTag } from './uplift.js';
 
 /** @typedef {import('./uplift.js').Campaign} Campaign */
 
 const REACH_MAX_AGE_MS = 300000;
-const EXAMPLE = `playbooks:
-  - name: win_back
-    trigger: { warning: overdue }
-    holdout: 20%
-    to: crm`;
+
+/** @type {() => ?string} A playbook that this shop's configuration accepts, or null if it has no warning. */
+function examplePlaybook() {
+  const warning = names.warnings.find(({ name }) => name === 'overdue') ?? names.warnings[0];
+  return warning ? `playbooks:\n  - name: win_back\n    trigger: { warning: ${warning.name} }\n    holdout: 50%` : null;
+}
 
 /** @type {(...sentences: *) => string} Joins the sentences that are given. */
 const paragraph = (...sentences) => sentences.filter(Boolean).join(' ');
@@ -30,7 +32,7 @@ function phasesByCampaign(campaigns) {
 /** @type {(current: Campaign[]) => HTMLElement} */
 function headline(current) {
   const list = new Intl.ListFormat(document.documentElement.lang),
-    judged = verdict => current.filter(campaign => campaign.verdict === verdict),
+    judged = verdict => current.filter(campaign => verdictOf(campaign) === verdict),
     paying = judged('pays');
   const sentence = verdict => {
     const some = judged(verdict).map(({ name }) => t('campaign.quoted', { name })),
@@ -43,7 +45,7 @@ function headline(current) {
   const isOpen = judged('too_early').length > 0 && !judged('costs').length,
     lead = paragraph(
       paying.length && t('summary.profit', { x: money(profit) }),
-      ...['costs', 'broken', 'too_early'].map(sentence),
+      ...['costs', 'broken', 'no_useful_effect', 'inconclusive', 'too_early'].map(sentence),
       current.every(campaign => campaign.verdict === null) && t('summary.uncontrolled'),
     );
   return h(
@@ -56,7 +58,8 @@ function headline(current) {
 
 /** @type {(campaign: Campaign, isCurrent: boolean) => HTMLElement} What the verdict means, and what to do. */
 function explanation(campaign, isCurrent) {
-  const { verdict, problem, entered, measured, customers_needed: needed, detectable_lift: lift } = campaign,
+  const { problem, entered, measured, customers_needed: needed } = campaign,
+    verdict = verdictOf(campaign),
     warning = words => h('p', { class: 'warning' }, icon('alert'), words);
   if (entered && campaign.unmeasurable === entered) return warning(t('explanation.unmeasurable'));
   if (problem) return warning(t(`problem.${problem}`));
@@ -65,9 +68,7 @@ function explanation(campaign, isCurrent) {
   if (!measured) return h('p', {}, t(entered ? 'explanation.unmeasured' : 'explanation.empty'));
   const words = paragraph(
     t('explanation.too_early'),
-    needed && t('campaign.needs', { n: needed }),
-    needed > entered - measured && (campaign.kind === 'one_off' || !isCurrent) && t('explanation.closed'),
-    lift !== null && t('explanation.lift', { x: pct(lift) }),
+    needed && t(isCurrent || needed <= entered - measured ? 'campaign.needs' : 'explanation.closed', { n: needed }),
   );
   return h('p', {}, words);
 }
@@ -78,20 +79,29 @@ function entryDates({ first_entry_at: first, last_entry_at: last }) {
   return day(first) === day(last) ? day(first) : t('range', { a: day(first), b: day(last) });
 }
 
-/** @type {(campaign: Campaign) => HTMLElement} How far the measuring is, and what it assumes. */
-function assumptions(campaign) {
-  const { entered, measured, next_result_at: next, margin, spend_limit: limit } = campaign,
-    groups = [campaign.comparison === 'holdout' && campaign.baseline, ...campaign.arms].filter(Boolean),
-    hidden = groups.reduce((sum, group) => sum + +group.hidden_revenue, 0);
+/** @type {(campaign: Campaign) => HTMLElement} How far the measuring is. */
+function progress({ entered, measured, unmeasurable, next_result_at: next, window_days: n }) {
   const words = paragraph(
-    t('campaign.measured', { a: measured, b: entered, days: t('n.days', { n: campaign.window_days }) }),
-    campaign.unmeasurable && t('campaign.unmeasurable', { n: campaign.unmeasurable }),
+    t('campaign.measured', { a: measured, b: entered, days: t('n.days', { n }) }),
+    unmeasurable && t('campaign.unmeasurable', { n: unmeasurable }),
     next && (Date.parse(next) <= Date.now() ? t('campaign.measuring') : t('campaign.next', { day: day(next) })),
-    campaign.comparison === 'holdout' &&
-      t(margin === 1 ? 'campaign.no.margin' : 'campaign.margin', { x: pct(margin, 1) }),
-    limit !== null && t('campaign.limit', { x: money(limit), hidden: money(hidden) }),
   );
   return h('p', { class: 'small footnote' }, words);
+}
+
+/** @type {(campaign: Campaign) => ?HTMLElement} What its results assume, and what they could reveal. */
+function assumptions(campaign) {
+  const { name, margin, spend_limit: limit, detectable_lift: lift } = campaign,
+    hasHoldout = campaign.comparison === 'holdout',
+    groups = [hasHoldout && campaign.baseline, ...campaign.arms].filter(Boolean),
+    hidden = groups.reduce((sum, group) => sum + +group.hidden_revenue, 0);
+  const words = paragraph(
+    hasHoldout && t(margin === 1 ? 'campaign.no.margin' : 'campaign.margin', { x: pct(margin, 1) }),
+    limit !== null && t('campaign.limit', { x: money(limit), hidden: money(hidden) }),
+    campaign.verdict === 'too_early' && lift !== null && t('explanation.lift', { x: pct(lift) }),
+  );
+  if (!campaign.measured || !words) return null;
+  return h('p', {}, h('b', {}, h('bdi', {}, name)), t('aside', { x: entryDates(campaign) }), t('colon'), words);
 }
 
 /** @type {(skipped: Object<string, number>, title: string, owner: string) => ?HTMLElement} */
@@ -113,7 +123,7 @@ const results = (campaign, owner, isCurrent) => [
   explanation(campaign, isCurrent),
   campaign.entered > 0 && groupsTable(campaign),
   campaign.measured > 0 && campaign.arms.map(arm => armFigures(campaign, arm)),
-  campaign.entered > 0 && assumptions(campaign),
+  campaign.entered > 0 && progress(campaign),
   tierBreakdown(campaign, owner),
   skips(campaign.skipped, t('skipped.title'), owner),
 ];
@@ -159,15 +169,16 @@ function campaignCard([current, ...earlier], version) {
   const phase = campaign => {
     const title = t('campaign.phase', { days: entryDates(campaign) }),
       content = results(campaign, `${name}, ${title}`, false);
-    return fold([title, verdictTag(campaign.verdict)], name, h('div', { class: 'phase' }, content));
+    return fold([title, verdictTag(verdictOf(campaign))], name, h('div', { class: 'phase' }, content));
   };
   return card(
     {
       kind: 'campaign',
       title: h('bdi', {}, name),
       note: [t(`kind.${kind}`), entryDates(current)].filter(Boolean).join(' · '),
-      more: verdictTag(current.verdict) ?? h('span', { class: 'tag' }, t('difference.tag')),
+      more: verdictTag(verdictOf(current)) ?? h('span', { class: 'tag' }, t('difference.tag')),
     },
+    audience(current.selection),
     results(current, name, true),
     kind === 'playbook' && !current.measured && reach(name, version),
     earlier.map(phase),
@@ -175,8 +186,8 @@ function campaignCard([current, ...earlier], version) {
   );
 }
 
-/** @type {() => HTMLElement} */
-const howToStart = () =>
+/** @type {(example: ?string) => HTMLElement} */
+const howToStart = example =>
   h(
     'section',
     { class: 'notice' },
@@ -185,8 +196,7 @@ const howToStart = () =>
     h('p', {}, t('start.why')),
     h('p', {}, t(isFiles() ? 'start.files' : 'start.one_off')),
     mayEditCampaigns() && h('a', { class: 'primary', href: href('customers') }, t('start.choose')),
-    h('p', {}, t('start.playbook')),
-    h('pre', { tabindex: 0 }, EXAMPLE),
+    example && [h('p', {}, t('start.playbook')), h('pre', { tabindex: 0 }, example)],
   );
 
 /** @type {(customer: Object) => ?HTMLElement} Where a customer is in each playbook, and what comes next. */
@@ -221,7 +231,7 @@ export default {
   load: () => ask('campaigns'),
   figures: () => true,
   render({ campaigns, rules_version: version }) {
-    if (!campaigns.length) return howToStart();
+    if (!campaigns.length) return howToStart(examplePlaybook());
     const pays = ([current]) => current.verdict === 'pays',
       all = phasesByCampaign(campaigns).toSorted((a, b) => pays(b) - pays(a));
     return h(
@@ -229,7 +239,7 @@ export default {
       { class: 'stack' },
       headline(all.map(([current]) => current)),
       all.map(phases => campaignCard(phases, version)),
-      h('p', { class: 'foot' }, t('campaign.method')),
+      about(t('campaign.method'), all.flat().map(assumptions)),
     );
   },
 };

@@ -194,7 +194,7 @@ export function trend({ ladder, points, versions }) {
           : text(x(day), bottom + 33, day.slice(0, 4), { class: 'middle value' }),
       ]),
       versions
-        .filter(v => Date.parse(v.day) > begin)
+        .filter(v => !v.refit && Date.parse(v.day) > begin)
         .map(v => [
           s('line', { class: 'version', x1: x(v.day), x2: x(v.day), y1: 4, y2: bottom }),
           text(x(v.day) + 5, top + 14, t('trend.rules')),

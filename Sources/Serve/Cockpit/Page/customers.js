@@ -46,7 +46,7 @@ export const moved = ({ moved, on, from, to, ordered, min_orders, first_ordered 
   ...(ordered && { ordered, min_orders }),
   first_ordered,
 });
-function move(q) {
+export function move(q) {
   const ladder = names.ladders.find(l => l.name === q.on) ?? names.ladders[0],
     called = name =>
       name &&
@@ -62,7 +62,7 @@ function move(q) {
   return words.to ? t('moved.to', words) : t('moved', { ...words, ladder: ladder ? ladderName(ladder.name) : '' });
 }
 
-const orderedIn = q =>
+export const orderedIn = q =>
   q.min_orders > 1 ? t('filter.ordered.times', { n: +q.min_orders, days: daysName(q.ordered) }) : daysName(q.ordered);
 
 // Whether a rule holds only for customers who have clicked.

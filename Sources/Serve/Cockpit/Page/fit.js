@@ -18,6 +18,13 @@ export const provisionalTag = fit => fit.provisional && h('span', { class: 'tag 
 
 export const caution = words => h('p', { class: 'warning' }, icon('alert'), words);
 
+// The caveats of the fit, for the view's disclosure.
+export const fitNotes = ({ fit, needs_fit: needsFit }) => [
+  needsFit && t('fit.values.note'),
+  fit.provisional && t('fit.provisional.note'),
+  fit.state === 'private' && t('fit.private.note'),
+];
+
 // `rules` is the response of /v1/rules.
 export function fitCard({ fit, needs_fit: needsFit, as_of: now }) {
   const isInForce = fit.state === 'in_force',
@@ -33,8 +40,6 @@ export function fitCard({ fit, needs_fit: needsFit, as_of: now }) {
       fit.as_of &&
         t(made, { age, day: day(fit.as_of, true), n: fit.customers, days: t('n.days', { n: fit.history_days }) }),
       noModel(fit) ?? t('fit.horizon', { n: fit.horizon }),
-      fit.provisional && t('fit.provisional.note'),
-      fit.state === 'private' && t('fit.private.note'),
     ].map(words => (words ? h('p', {}, words) : null)),
     needsFit && !isInForce ? caution(t('fit.needed')) : null,
   );

@@ -1,7 +1,17 @@
-// What a rule means, in words, with a field in the place of each of its numbers.
+// What a rule means: as a sentence to read, or term by term with a field in the place of each of its numbers.
 import { names, masked } from './api.js';
 import { h, t, rich, rungName, ladderName, describedFeature } from './ui.js';
-import { anyOrder, arithmetic, isArithmetic, lowered, portraitCondition, ruleDate, threshold } from './terms.js';
+import { decidedByFit, hasModel, recencyBound, sentence } from './sentences.js';
+import {
+  COMPARISON,
+  anyOrder,
+  arithmetic,
+  isArithmetic,
+  lowered,
+  portraitCondition,
+  ruleDate,
+  threshold,
+} from './terms.js';
 
 // The numbers of a rule, and where they stand. The digits of a date are not among them.
 export const numbers = rule =>
@@ -26,11 +36,50 @@ function trim(rule, [from, to]) {
   return [from + text.length - text.trimStart().length, to - text.length + text.trimEnd().length];
 }
 
+// A part of a rule as a tree. A node is { joint, kids }, { not }, or a condition { span, text }.
+function parse(rule, span) {
+  const [from, to] = trim(rule, span),
+    text = rule.slice(from, to);
+  for (const [sign, joint] of Object.entries({ '||': 'or', '&&': 'and' })) {
+    const parts = split(rule, [from, to], sign);
+    if (parts.length > 1) return { joint, kids: parts.map(part => parse(rule, part)) };
+  }
+  if (!/^!?\s*\(/.test(text) || closes(rule, rule.indexOf('(', from)) !== to - 1) return { span: [from, to], text };
+  return text[0] === '!' ? { not: parse(rule, [from + 1, to]) } : parse(rule, [from + 1, to - 1]);
+}
+
+const isDecided = node => typeof node === 'boolean';
+
+// Removes the parts that the fit decides, such as fallbacks. Returns a boolean if nothing else is left.
+function applicable(node) {
+  if (node.span) return /^!\s*fitted$/.test(node.text) ? !hasModel() : (decidedByFit(masked(node.text)) ?? node);
+  if (node.not) {
+    const not = applicable(node.not);
+    return isDecided(not) ? !not : { not };
+  }
+  const decisive = node.joint === 'or',
+    all = node.kids.map(applicable),
+    kids = all.filter(kid => !isDecided(kid));
+  if (all.includes(decisive)) return decisive;
+  return kids.length > 1 ? { ...node, kids } : (kids[0] ?? !decisive);
+}
+
+// Of several like bounds on recency, keeps the one that decides today.
+function deciding({ joint, kids }) {
+  const bounds = kids.map(kid => kid.span && recencyBound(kid.text)),
+    weight = ({ sign, days }) => ((sign[0] === '>') === (joint === 'and') ? days : -days),
+    isOutweighed = (own, i) =>
+      bounds.some((other, j) => other?.sign === own.sign && (weight(other) - weight(own) || i - j) > 0);
+  return kids.filter((_, i) => !bounds[i] || !isOutweighed(bounds[i], i));
+}
+
 // A frame shows what parentheses enclose, so they are only read aloud.
 const spoken = sign => h('span', { class: 'sr' }, sign);
+const framed = words => h('span', { class: 'part group' }, spoken('('), words, spoken(')'));
 
-// `field(i, unit)` is what stands for the rule's number i.
-export function meaning(rule, field) {
+// `field(i, unit)` is what stands for the rule's number i. Until there is a model, a filter or a draft may get a private
+// fit, so only a rule that `isInForce` is known to run on its fallbacks.
+export function meaning(rule, field, { isSentence = false, isInForce = false } = {}) {
   const all = numbers(rule),
     between = (from, to) => all.flatMap((x, i) => (x.start >= from && x.end <= to ? [i] : []));
   // As it is written, but for the numbers. `show` presents the text between them.
@@ -40,10 +89,8 @@ export function meaning(rule, field) {
     for (const i of between(from, to)) {
       // A closing parenthesis stays on the line of the number before it.
       const [closing] = rule.slice(all[i].end, to).match(/^[\s)]*/);
-      kids.push(
-        show(rule.slice(at, all[i].start)),
-        h('span', { class: 'unbroken' }, field(i, all[i].unit), show(closing)),
-      );
+      const suffix = show === arithmetic && all[i].unit === 'd' ? t('unit.days', { n: all[i].value }) : all[i].unit;
+      kids.push(show(rule.slice(at, all[i].start)), h('span', { class: 'unbroken' }, field(i, suffix), show(closing)));
       at = all[i].end + closing.length;
     }
     return [...kids, show(rule.slice(at, to))];
@@ -63,29 +110,28 @@ export function meaning(rule, field) {
       return field(i, unit ?? (key ? t(key, { n }) : suffix));
     },
     formula: (from, to) => (from < to ? written(from, to, arithmetic) : null),
-    filter: (from, to) => h('span', { class: 'part group' }, told([from, to], true)),
+    filter: (from, to) => h('span', { class: 'part group' }, told(parse(rule, [from, to]), true)),
   };
-  function comparison([from, to], isFilter) {
-    if (/^!\s*\(/.test(rule.slice(from, to)) && closes(rule, rule.indexOf('(', from)) === to - 1)
-      return [h('b', { class: 'joint' }, t('not')), told([from + 1, to], isFilter)];
-    const sentence = anyOrder(rule, from, to, tools);
+  function comparison([from, to], isFilter, isFirst) {
+    const filtered = anyOrder(rule, from, to, tools);
     // The sentence ends with its filter, so parentheses separate it from the conditions that follow.
-    if (sentence) return /^\s*(&&|\|\|)/.test(rule.slice(to)) ? [spoken('('), sentence, spoken(')')] : sentence;
+    if (filtered) return /^\s*(&&|\|\|)/.test(rule.slice(to)) ? [spoken('('), filtered, spoken(')')] : filtered;
     const portrait = portraitCondition(rule, from, to, { ...tools, isFilter });
     if (portrait) return portrait;
     const text = rule.slice(from, to),
-      [, feature, window, sign, right] = text.match(/^([a-z_]+)(?:\((\d+)d\))?\s*(<=|>=|==|!=|<|>)\s*(.+)$/) ?? [],
+      [, feature, window, sign, right] = text.match(COMPARISON) ?? [],
       // The window of a feature, as in orders(90d), is a number too.
       [first, ...more] = between(from, to),
       rights = window === undefined ? [first, ...more] : more,
       [, name] = right?.match(/^["'](.*)["']$/) ?? [];
     // A capital where the sentence begins.
-    const isFirst = from <= rule.search(/[^\s(!]/),
-      cased = words => (isFirst ? words : lowered(words));
+    const cased = words => (isFirst ? words.replace(/^[a-z]/, letter => letter.toUpperCase()) : lowered(words));
     if (text === 'orders_total == 0') return cased(t('never.ordered'));
+    const plain = isSentence && sentence(text);
+    if (plain) return cased(plain);
     if (names.ladders.some(l => l.name === feature) && name && ['==', '!='].includes(sign))
       return t(`text.${sign}`, { what: ladderName(feature), x: rungName(feature, name) });
-    if (/^!?\s*fitted$/.test(text)) return cased(t(text[0] === '!' ? 'fitted.until' : 'fitted.yes'));
+    if (/^!?\s*fitted$/.test(text)) return cased(t(text[0] === '!' ? 'fitted.no' : 'fitted.yes'));
     const date = name ?? right;
     if (feature === 'today' && /^(\d{4}-)?\d\d?-\d\d?$/.test(date))
       return [cased(t('feature.today')), t('colon'), t(`date.${sign}`, { x: ruleDate(date) })];
@@ -98,21 +144,24 @@ export function meaning(rule, field) {
           written(to - right.length, to, isArithmetic(right) ? arithmetic : undefined));
     return rich(`takes.${sign}`, { what: [cased(begin), ...rest], x });
   }
-  function told(span, isFilter = false) {
-    const [from, to] = trim(rule, span),
-      any = split(rule, [from, to], '||'),
-      parts = any.length > 1 ? any : split(rule, [from, to], '&&');
-    const joint = any.length > 1 ? 'or' : 'and';
-    if (parts.length > 1)
-      return parts.flatMap((part, i) => [
-        i ? (isFilter ? t(`clause.${joint}`) : h('b', { class: 'joint' }, t(joint))) : '',
-        h('span', { class: 'part' }, told(part, isFilter)),
-      ]);
-    return rule[from] === '(' && closes(rule, from) === to - 1
-      ? h('span', { class: 'part group' }, spoken('('), told([from + 1, to - 1], isFilter), spoken(')'))
-      : comparison([from, to], isFilter);
+  function told(node, isFilter = false, isFirst = false) {
+    if (node.span) return comparison(node.span, isFilter, isFirst);
+    if (node.not) return [h('b', { class: 'joint' }, t('not')), ' ', framed(told(node.not, isFilter))];
+    const { joint } = node;
+    return (isSentence ? deciding(node) : node.kids).map((kid, i) => {
+      const words = told(kid, isFilter, isFirst && !i);
+      return h(
+        'span',
+        { class: `part ${joint}` },
+        i ? (isFilter ? t(`clause.${joint}`) : [' ', h('b', { class: 'joint' }, t(joint)), ' ']) : null,
+        kid.joint === 'or' ? framed(words) : words,
+      );
+    });
   }
-  return told([0, rule.length]);
+  const whole = parse(rule, [0, rule.length]),
+    shown = isInForce || hasModel() ? applicable(whole) : whole,
+    isWaiting = shown === false && isSentence && !hasModel();
+  return [told(isDecided(shown) ? whole : shown, false, true), isWaiting ? t('aside', { x: t('fitted.waiting') }) : ''];
 }
 // Where the parenthesis that opens at a place is closed.
 function closes(rule, from) {
@@ -125,13 +174,13 @@ function closes(rule, from) {
   return -1;
 }
 
-// What a rule means, with its numbers as text.
-export function inWords(rule) {
+// A rule as a sentence.
+export function inWords(rule, isInForce = false) {
   const all = numbers(rule);
   return h(
     'span',
     { class: 'in-words' },
-    meaning(rule, (i, unit) => (unit ? `${all[i].value} ${unit}` : all[i].value)),
+    meaning(rule, (i, unit) => (unit ? `${all[i].value} ${unit}` : all[i].value), { isSentence: true, isInForce }),
   );
 }
 

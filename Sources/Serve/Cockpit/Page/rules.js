@@ -3,7 +3,7 @@ import { names, address, ask, behind, href, isFiles, keep, typed, Refusal } from
 import {
   h,
   t,
-  rich,
+  about,
   icon,
   card,
   copier,
@@ -22,8 +22,8 @@ import {
   ordered,
   DAY,
 } from './ui.js';
-import { fault, meaning, numbers } from './meaning.js';
-import { caution, fitCard } from './fit.js';
+import { fault, inWords, meaning, numbers } from './meaning.js';
+import { caution, fitCard, fitNotes } from './fit.js';
 import { backtestCard } from './backtest.js';
 
 // A draft holds the rules that differ from those in force, by the names they have in the address.
@@ -59,17 +59,23 @@ async function preview(x, q) {
   }
 }
 
-// One rule that can be changed: by a number in its words, or as it is written.
+const withoutNumbers = rule => rule.replace(/[\d.\s]/g, '');
+
+// One rule as a sentence. A button opens it for changes: by a number in its words, or as it is written.
 function editor(rule, change) {
   const { key, expression } = rule,
     own = numbers(expression),
+    sentence = h('p', { class: 'sentence' }),
     words = h('p', { class: 'meaning' }),
     problem = h('div', { class: 'problem', id: `${key}-problem`, role: 'alert' }),
     label = rule.ladder ? rungName(rule.ladder, rule.rung) : rule.tag ? tagName(rule.tag) : warningName(rule.warning);
   let text = address().q[key] ?? expression,
     isFresh = true;
+  const isInForce = () => withoutNumbers(text) === withoutNumbers(expression),
+    say = () => sentence.replaceChildren(inWords(text, isInForce()));
   const tell = next => {
     text = next;
+    say();
     change(key, typed(next) === expression ? null : next, isFresh);
     isFresh = false;
   };
@@ -112,11 +118,24 @@ function editor(rule, change) {
     box.append(input, unit ? h('i', {}, unit) : '');
     return box;
   };
-  const draw = () => words.replaceChildren(h('span', { class: 'part' }, meaning(text, field)));
+  const draw = () =>
+    words.replaceChildren(h('span', { class: 'part' }, meaning(text, field, { isInForce: isInForce() })));
+  say();
   draw();
+  const form = h('div', { hidden: text === expression }, words, source),
+    onclick = ({ currentTarget: button }) => {
+      form.hidden = !form.hidden;
+      button.setAttribute('aria-expanded', !form.hidden);
+    };
   return {
     key,
-    node: [words, source, problem],
+    button: h(
+      'button',
+      { type: 'button', class: 'text edit', 'aria-expanded': String(!form.hidden), onclick },
+      t('rules.edit'),
+      h('span', { class: 'sr' }, t('aside', { x: label })),
+    ),
+    node: [sentence, form, problem],
     // Where the fault is, if it is here.
     show(refusal) {
       source.setAttribute('aria-invalid', refusal !== null);
@@ -147,7 +166,7 @@ const tagChange = ({ tag, entering, leaving }) =>
 // What the draft would do.
 function effects(x) {
   const p = x.preview;
-  if (!p) return card({ title: t('preview'), note: t('preview.none') });
+  if (!p) return '';
   if (p.refused !== undefined)
     return card(
       { title: t('preview') },
@@ -228,12 +247,12 @@ function effects(x) {
     p.tags?.length ? [h('h3', {}, t('tags')), h('ul', { class: 'moves' }, p.tags.map(tagChange))] : null,
     p.events && !isFiles() ? h('p', { class: 'warning' }, icon('alert'), t('preview.events', { n: p.events })) : null,
     h('div', { class: 'buttons' }, copier(p.configuration, t('rules.copy'), 'primary'), discard()),
-    h('p', { class: 'small' }, t('preview.replaces')),
     h('p', { class: 'small' }, t('preview.how')),
     h(
       'details',
       {},
       h('summary', {}, icon('right', 12), t('rules.configuration')),
+      h('p', { class: 'small' }, t('preview.replaces')),
       h('pre', { tabindex: 0 }, p.configuration),
     ),
   );
@@ -244,6 +263,26 @@ function evaluation({ name, rungs }) {
   return t('rules.order.other', { order: rungs.map(r => rungName(name, r.rung)).join(t('comma')) });
 }
 const discard = () => h('a', { class: 'button', href: href('rules') }, t('rules.discard'));
+
+function delays({ name, grace, hold, margin }) {
+  const sentences = [
+    grace && t('rules.grace', { days: t('n.days', { n: +(grace / DAY).toFixed(1) }) }),
+    hold && t('rules.hold', { days: t('n.days', { n: +(hold / DAY).toFixed(1) }) }),
+    margin > 1 && t('rules.margin', { x: num(margin, 3) }),
+  ].filter(Boolean);
+  return sentences.length && ladderName(name) + t('colon') + sentences.join(' ');
+}
+
+const version = (v, i) =>
+  h(
+    'li',
+    {},
+    h('time', { datetime: v.at }, day(v.at, true)),
+    t(v.refit ? 'rules.refit' : 'trend.rules'),
+    h('code', {}, v.version),
+    i ? null : h('span', { class: 'tag' }, t('rules.force')),
+    v.customers ? h('span', { class: 'quiet-text' }, t('rules.moved', { n: v.customers })) : null,
+  );
 
 const headline = x =>
   x.preview?.moved !== undefined
@@ -260,7 +299,7 @@ export default {
   figures: () => true,
   render(x) {
     const title = h('span', {}, headline(x)),
-      panel = h('div', {}, effects(x)),
+      panel = h('div', { class: 'effects' }, effects(x)),
       editors = [];
     let waiting = 0,
       turn = 0;
@@ -303,21 +342,16 @@ export default {
           'div',
           { class: 'rule-head' },
           head,
+          one?.button,
           h('a', { class: 'text', href: behind(rule) }, t('n.customers', { n: rule.customers })),
         ),
         rule.prospects ? h('p', { class: 'small' }, t('rules.prospects', { n: rule.prospects })) : null,
         warning,
-        one ? one.node : h('p', { class: 'meaning' }, t('rules.rest')),
+        one ? one.node : h('p', { class: 'sentence' }, t('rules.rest')),
       );
     };
     const rules = rulesOf(x),
       severity = w => h('span', { class: `tag ${w.severity === 'low' ? '' : 'warned'}` }, t(`severity.${w.severity}`));
-    const delays = ({ grace, hold, margin }) =>
-      [
-        grace ? t('rules.grace', { days: t('n.days', { n: +(grace / DAY).toFixed(1) }) }) : null,
-        hold ? t('rules.hold', { days: t('n.days', { n: +(hold / DAY).toFixed(1) }) }) : null,
-        margin > 1 ? t('rules.margin', { x: num(margin, 3) }) : null,
-      ].map(words => words && h('p', { class: 'small' }, words));
     const rungs = l =>
       h(
         'ol',
@@ -332,26 +366,24 @@ export default {
             ),
           ),
       );
-    // The main ladder is open, and others that the draft changes.
-    const others = l =>
+    // The main ladder and the warnings are open, and whatever else the draft changes.
+    const folded = (name, own, list, kind = '') =>
       h(
         'details',
-        { class: 'card', open: rules.some(r => r.ladder === l.name && address().q[r.key]) },
-        h('summary', {}, icon('right', 12), h('b', {}, ladderName(l.name))),
-        h('div', { class: 'card-body' }, h('p', { class: 'small' }, evaluation(l)), delays(l), rungs(l)),
+        { class: `card ${kind}`, open: own.some(r => address().q[r.key]) },
+        h('summary', {}, icon('right', 12), h('b', {}, name)),
+        h('div', { class: 'card-body' }, list),
+      );
+    const list = (own, head) =>
+      h(
+        'ol',
+        { class: 'rules' },
+        own.map(rule => entry(rule, h('h3', {}, head(rule)))),
       );
     const [main, ...more] = x.ladders;
     const warnings = rules.filter(r => r.warning),
       tags = rules.filter(r => r.tag),
-      version = (v, i) =>
-        h(
-          'li',
-          {},
-          h('time', { datetime: v.at }, day(v.at, true)),
-          h('code', {}, v.version),
-          i ? null : h('span', { class: 'tag' }, t('rules.force')),
-          v.customers ? h('span', { class: 'quiet-text' }, t('rules.moved', { n: v.customers })) : null,
-        );
+      since = x.since && x.history.find(v => v.at <= x.since && !v.refit)?.at;
     const view = h(
       'div',
       { class: 'stack' },
@@ -362,7 +394,7 @@ export default {
         h(
           'p',
           { class: 'lead' },
-          x.since && !isFiles() ? [t('rules.since', { day: day(x.since, true) }), ' '] : null,
+          since && !isFiles() ? [t('rules.since', { day: day(since, true) }), ' '] : null,
           rules.length ? t('rules.hint') : t('rules.none.note'),
         ),
       ),
@@ -372,40 +404,29 @@ export default {
         h(
           'div',
           { class: 'column' },
-          main ? card({ title: ladderName(main.name), note: evaluation(main) }, delays(main), rungs(main)) : null,
-          warnings.length
-            ? card(
-                { title: t('warnings'), note: t('warnings.note') },
-                h(
-                  'ol',
-                  { class: 'rules' },
-                  warnings.map(w => entry(w, h('h3', {}, warningName(w.warning), severity(w)))),
-                ),
-              )
-            : null,
-          tags.length
-            ? card(
-                { title: t('tags'), note: t('tags.note'), kind: 'tag-rules' },
-                h(
-                  'ol',
-                  { class: 'rules' },
-                  tags.map(tag => entry(tag, h('h3', {}, tagName(tag.tag)))),
-                ),
-              )
-            : null,
-          more.map(others),
+          main && card({ title: ladderName(main.name), note: evaluation(main) }, rungs(main)),
+          warnings.length > 0 &&
+            card({ title: t('warnings') }, list(warnings, w => [warningName(w.warning), severity(w)])),
+          tags.length > 0 && folded(t('tags'), tags, list(tags, tag => tagName(tag.tag)), 'tag-rules'),
+          more.map(l =>
+            folded(
+              ladderName(l.name),
+              rules.filter(r => r.ladder === l.name),
+              [h('p', { class: 'small' }, evaluation(l)), rungs(l)],
+            ),
+          ),
         ),
-        h(
-          'div',
-          { class: 'column beside' },
-          rules.length ? panel : null,
-          fitCard(x),
-          x.history.length && !isFiles()
-            ? card({ title: t('versions') }, h('ol', { class: 'versions' }, x.history.map(version)))
-            : null,
-        ),
+        h('div', { class: 'column beside' }, panel, fitCard(x)),
       ),
       backtestCard(x.rules_version),
+      about(
+        x.ladders.map(delays),
+        warnings.length && t('warnings.note'),
+        tags.length && t('tags.note'),
+        fitNotes(x),
+        x.history.length &&
+          !isFiles() && [h('h2', {}, t('versions')), h('ol', { class: 'versions' }, x.history.map(version))],
+      ),
     );
     show();
     return view;

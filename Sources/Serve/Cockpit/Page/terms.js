@@ -26,22 +26,25 @@ export function ruleDate(date) {
 // Lowers the first letter of a phrase that does not start a sentence. An initial, as in "R score", stays as it is.
 export const lowered = words => words.replace(/^[A-Z](?=[a-z])/, letter => letter.toLowerCase());
 
+// These capture the feature, window, sign and right side, and the kind, feature, window and percent.
+export const COMPARISON = /^([a-z_]+)(?:\((\d+)d\))?\s*(<=|>=|==|!=|<|>)\s*(.+)$/;
+export const STATISTIC = /^(percentile|mean)\(\s*([a-z_]+)(?:\((\d+)d\))?\s*(?:,\s*([\d.]+)\s*)?\)$/;
+
 // Returns a threshold in words, or null if there are none for it. `number(i, text)` returns what to show for the
 // threshold's number i, which is written as `text`.
 export function threshold(text, number) {
-  const [, factor, base] = text.match(/^(?:([\d.]+)\s*\*\s*)?(typical_gap|horizon|base_risk)$/) ?? [];
+  const [, factor, base] = text.match(/^(?:([\d.]+)\s*\*\s*)?(usual_gap|typical_gap|horizon|base_risk)$/) ?? [];
   if (base) return factor ? rich('term.times', { x: number(0, factor), what: t(`term.${base}`) }) : [t(`term.${base}`)];
-  const [, kind, feature, days, percent] =
-    text.match(/^(percentile|mean)\(\s*([a-z_]+)(?:\((\d+)d\))?\s*(?:,\s*([\d.]+)\s*)?\)$/) ?? [];
+  const [, kind, feature, days, percent] = text.match(STATISTIC) ?? [];
   if (!describedFeature(feature) || (kind === 'percentile') !== (percent !== undefined)) return null;
   const [first, ...rest] = rich(`feature.${feature}`, { n: days && number(0, days) });
   return rich(`term.${kind}`, { what: [lowered(first), ...rest], x: percent && number(days ? 1 : 0, percent) });
 }
 
-const TERMS = /\b(typical_gap|horizon|base_risk)\b/g;
+const TERMS = /\b(usual_gap|typical_gap|horizon|base_risk)\b/g;
 
 /** @type {(text: string) => boolean} Whether a threshold is a formula of only numbers and terms that have words. */
-export const isArithmetic = text => /^[\d\s.()*/+-]*$/.test(text.replace(TERMS, ''));
+export const isArithmetic = text => /^((?<=\d)d|[\d\s.()*/+-])*$/.test(text.replace(TERMS, ''));
 
 /** @type {(text: string) => string} A part of such a formula in words. */
 export const arithmetic = text =>

@@ -162,7 +162,6 @@ function moves(x, days) {
       more: h('a', { class: 'button', href: link }, t('now.all', { n: all })),
     },
     flows(x.ladder, x.flows, isRanked(x), t('flows.label', { n: all, days })),
-    originDetails(x.reconstruction, [origin(x)]),
     asTable(
       title,
       table(
@@ -304,7 +303,11 @@ export default {
         x.matrix.cells.some(c => c.customers) ? matrix(x.matrix, names.ladders[0].name, x.as_of) : null,
       ),
       funnel(x),
-      about(t('revenue.no.guests'), !x.at_start && t('tiers.no.start')),
+      about(
+        t('revenue.no.guests'),
+        !x.at_start && t('tiers.no.start'),
+        originDetails(x.reconstruction, [origin(x)]),
+      ),
     );
   },
 };

@@ -9,7 +9,17 @@ import { scrolling } from './charts.js';
  * @typedef {Object} Arm One of a campaign's `arms`.
  */
 
-const VERDICT_ICONS = { pays: 'check', costs: 'fall', too_early: 'wait', broken: 'alert' };
+const VERDICT_ICONS = {
+  pays: 'check',
+  costs: 'fall',
+  no_useful_effect: 'cross',
+  inconclusive: 'info',
+  too_early: 'wait',
+  broken: 'alert',
+};
+
+/** @type {(judged: Campaign | Arm) => ?string} The outlook replaces "too early" if waiting will not help. */
+export const verdictOf = ({ verdict, outlook }) => outlook ?? verdict;
 
 /** @type {(value: *, format: (value: *) => string) => string} */
 const orDash = (value, format) => (value === null ? '–' : format(value));
@@ -104,7 +114,6 @@ export function armFigures({ comparison, arms }, arm) {
     : ['conversion_uplift', 'revenue_uplift'].map(key =>
         figure(t(`difference.${key}`), h('b', {}, orDash(arm[key]?.value ?? null, MEASURES[key]))),
       );
-  const needed = arms.length > 1 && arm.verdict === 'too_early' && arm.customers_needed;
   return h(
     'div',
     { class: 'arm' },
@@ -112,8 +121,7 @@ export function armFigures({ comparison, arms }, arm) {
       'h3',
       {},
       h('bdi', {}, t(isEffect ? 'uplift.title' : 'difference.title', { arm: armName(arm.name) })),
-      arms.length > 1 && verdictTag(arm.verdict),
-      needed ? h('small', {}, t('campaign.needs', { n: needed })) : null,
+      arms.length > 1 && verdictTag(verdictOf(arm)),
     ),
     h('dl', { class: 'results' }, figures),
   );

@@ -1,7 +1,8 @@
 // Why a rule holds for a customer or does not: those of its comparisons that decide, in words where we have some.
 import { h, t, icon, num, pct, exactMoney, rungName, ladderName, describedFeature, DAY } from './ui.js';
 import { inWords } from './meaning.js';
-import { attributeType, ruleDate, threshold } from './terms.js';
+import { standing } from './sentences.js';
+import { COMPARISON, attributeType, ruleDate, threshold } from './terms.js';
 
 // The rule as a tree of its comparisons, which stand in it as they are written. null: it cannot be read so.
 function tree(rule, conditions, isFitted) {
@@ -125,18 +126,22 @@ function portraitLine(c, kind) {
   );
 }
 
+function thresholdOrigin(text) {
+  const [base] = text.match(/\b(base_risk|usual_gap|typical_gap)\b/) ?? [];
+  return threshold(text, (_, number) => number) ?? (base && t('term.from', { what: t(`term.${base}`) }));
+}
+
 function line(c, mustStop) {
   const kind = { class: c.holds ? 'holds' : 'fails' };
   if (c.condition === 'fitted')
     return h('li', kind, state(c.holds), h('span', { class: 'condition' }, t(c.not ? 'fitted.no' : 'fitted.yes')));
   if (c.unit === 'condition' || READS_PORTRAIT.test(c.condition)) return portraitLine(c, kind);
-  const [, feature, window, op, right] =
-    c.condition.match(/^([a-z_]+)(?:\((\d+)d\))?\s*(<=|>=|==|!=|<|>)\s*(.+)$/) ?? [];
+  const [, feature, window, op, right] = c.condition.match(COMPARISON) ?? [];
   const isKnown = describedFeature(feature) !== undefined,
     isLadder = c.unit === 'text' && /^\w+$/.test(feature ?? ''),
     name = x =>
       isLadder && x !== null ? rungName(feature, x) : amount(x, x === c.value ? c.threshold : c.value, c.unit, feature);
-  const origin = right && (threshold(right, (_, text) => text) ?? (/\bbase_risk\b/.test(right) && t('term.from.base'))),
+  const origin = right && ((!c.not && standing(c.condition)) || thresholdOrigin(right)),
     sign = c.not ? OPPOSITE[op] : op,
     isDate = feature === 'today' && !isLadder,
     value = +c.value,
@@ -200,5 +205,7 @@ export const bars = (rule, conditions, fit, mustStop = false) =>
   h(
     'ul',
     { class: 'conditions' },
-    narrowest(reasons(rule, conditions, fit.state === 'in_force' && !fit.no_model)).map(c => line(c, mustStop)),
+    narrowest(reasons(rule, conditions, fit.state === 'in_force' && !fit.no_model))
+      .filter(c => c.condition !== 'fitted' || !c.holds)
+      .map(c => line(c, mustStop)),
   );

@@ -1,0 +1,32 @@
+// Says in words whom a campaign selects.
+import { names } from './api.js';
+import { h, t, ladderName, rungName, tagName, warningName } from './ui.js';
+import { move, orderedIn } from './customers.js';
+import { inWords } from './meaning.js';
+import { daysName } from './periods.js';
+
+/** @type {(trigger: {warning?: string, tag?: string, ladder?: string, from?: string[], to?: string[]}) => string} */
+function triggered({ warning, tag, ladder, from, to }) {
+  if (warning) return t('audience.warning', { x: warningName(warning) });
+  if (tag) return t('audience.tag', { x: tagName(tag) });
+  const rungs = list => list.map(name => rungName(ladder, name)).join(' / ') || t('any');
+  return t('audience.move', { ladder: ladderName(ladder), from: rungs(from), to: rungs(to) });
+}
+
+/** @type {(selection: ?Object) => ?HTMLElement} `selection` is that of a campaign in /v1/campaigns. */
+export function audience(selection) {
+  if (!selection) return null;
+  const { trigger, list, reason, due, where, moved, ordered, first_ordered: first } = selection;
+  const parts = [
+    trigger && triggered(trigger),
+    list && t(reason || due ? 'audience.list.part' : 'audience.list'),
+    names.warnings.some(({ name }) => name === reason) && warningName(reason),
+    where && inWords(where, Boolean(trigger)),
+    moved && move(selection),
+    ordered && t('step.ordered') + t('colon') + orderedIn(selection),
+    first && t('cohorts.first') + t('colon') + daysName(first),
+    'q' in selection && t('audience.search'),
+  ].filter(Boolean);
+  const words = parts.length ? parts.map((part, i) => [i ? ' · ' : '', part]) : t('audience.all');
+  return h('p', { class: 'audience' }, h('b', {}, t('audience'), t('colon')), words);
+}
