@@ -1,4 +1,4 @@
-// Compares the fitted churn model with published parameters and with an independent implementation, on the public CDNOW
+// Compares the fitted churn model with published parameters and with an independent implementation, on public
 // purchase data.
 import Analysis
 import Model
@@ -6,7 +6,7 @@ import Rules
 import TestSupport
 import Testing
 
-@Suite(.enabled(if: SampleOrder.dataFolder != nil, "set RFMD_TEST_DATA to the folder that holds cdnow/"))
+@Suite(.enabled(if: SampleOrder.dataFolder != nil, "set RFMD_TEST_DATA to the folder that holds cdnow/ and science/"))
 struct ReferenceTests {
     /// The parameters are r, alpha in weeks, a and b, for the 39 weeks up to 1997-09-30.
     @Test(arguments: [("sample", [0.525, 6.183, 0.891, 1.614]), ("master", [0.637, 7.31, 0.807, 1.228])])
@@ -42,6 +42,27 @@ struct ReferenceTests {
             if customer.totals(after: cut, days: 90).orders == 0 { churned.append(risk) } else { stayed.append(risk) }
         }
         #expect(abs(areaUnderCurve(churned, stayed) - 0.8042) < 0.001, "\(areaUnderCurve(churned, stayed))")
+    }
+
+    @Test func anniversariesRankYearlyBuyers() throws {
+        let (orders, cut) = (try SampleOrder.essec(), CivilTime.day(year: 2015, month: 7, day: 2))
+        let population = try TestShop(orders, today: cut).population
+        let model = try #require(population.model())
+        var (churned, stayed): ([Double], [Double]) = ([], [])
+        for customer in try TestShop(orders).population.customers {
+            guard let past = customer.asOf(cut), past.recency(on: cut) < 365 else { continue }
+            let risk = model.risk(past.history, recency: past.recency(on: cut))
+            if customer.totals(after: cut, days: model.horizon).orders == 0 {
+                churned.append(risk)
+            } else {
+                stayed.append(risk)
+            }
+        }
+        #expect(abs(areaUnderCurve(churned, stayed) - 0.75) < 0.01, "\(areaUnderCurve(churned, stayed))")
+    }
+
+    @Test func cdnowGetsNoAnniversaries() throws {
+        #expect(try TestShop(SampleOrder.cdnow("sample")).fit().model?.hasAnniversaries == false)
     }
 
     /// Returns the probability that a random value from `higher` exceeds a random value from `lower`. Ties count as

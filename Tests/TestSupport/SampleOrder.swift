@@ -1,4 +1,4 @@
-// Sample orders for churn model tests. They come from the CDNOW data sets, or from a shop that is generated from a seed
+// Sample orders for churn model tests. They come from public data sets, or from a shop that is generated from a seed
 // and whose customers drop out over time.
 import Foundation
 import Model
@@ -47,6 +47,21 @@ package struct SampleOrder: Sendable {
             else { return nil }
             let day = CivilTime.day(year: date / 10_000, month: date / 100 % 100, day: date % 100)
             return SampleOrder(cells[0], day: day, cents: Int64((amount * 100).rounded()))
+        }
+        return orders.sorted { $0.day < $1.day }
+    }
+
+    /// Returns the orders in ESSEC's public data set of mostly yearly buyers, oldest first.
+    package static func essec() throws -> [SampleOrder] {
+        let file = try Command.run("xz", ["-dc", "\(dataFolder ?? ".")/science/essec.csv.xz"])
+        guard file.status == 0 else { throw Command.Failure(description: file.errorText) }
+        let orders = file.output.split { $0 < 0x20 }.compactMap { line -> SampleOrder? in
+            let cells = line.split(separator: UInt8(ascii: ",")).map { String(decoding: $0, as: UTF8.self) }
+            guard let time = CivilTime.parse("\(cells[1].prefix(10))T00:00:00Z"), let amount = Double(cells[2]) else {
+                return nil
+            }
+            return SampleOrder(
+                cells[0], day: time / CivilTime.millisecondsPerDay, cents: Int64((amount * 100).rounded()))
         }
         return orders.sorted { $0.day < $1.day }
     }
