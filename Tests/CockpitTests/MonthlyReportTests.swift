@@ -303,16 +303,6 @@ import Testing
         #expect(try smallShop().text("/v1/report").contains("The checks found no rule that needs review."))
     }
 
-    @Test func aFrequentWarningNeedsReviewIfItDoesNoBetterThanChance() {
-        let accuracy = WarningAccuracy(
-            days: 0...89, cut: 89, horizon: 60, chance: 0.5,
-            warnings: [
-                .init(name: "weak", raised: 40, right: 20), .init(name: "good", raised: 40, right: 30),
-                .init(name: "rare", raised: 29, right: 0),
-            ])
-        #expect(RuleFinding.ofWarnings(accuracy) == [.weakWarning(name: "weak", precision: 0.5, chance: 0.5)])
-    }
-
     /// A fit is the churn model learned from the shop. A refit is held back if it would move too many customers.
     @Test func aMissingStaleOrHeldBackFitNeedsReview() throws {
         func findings(_ rule: String, _ fit: Fit?, age: Int64, heldBack: Double? = nil) throws -> [RuleFinding] {

@@ -74,6 +74,7 @@ import Testing
         #expect(first.churned != second.churned && first.riskAUC != second.riskAUC)
         #expect(first.customers == second.customers && first.calibration == second.calibration)
         #expect(first.calibration?.count == 10)
+        #expect(first.expectedLoss == second.expectedLoss && first.actualLoss != second.actualLoss)
         #expect(first.ladders?.map { $0.rungs.map(\.customers) } == second.ladders?.map { $0.rungs.map(\.customers) })
         let proposals = try [real, changed].map { try run("suggest", $0).proposals ?? [] }
         #expect(proposals[0].compactMap(\.configuration).count == 3)

@@ -43,6 +43,8 @@ struct BacktestCommandOutput: Decodable, Equatable {
     var churned: Int?
     var auc: [String: Double?]?
     var betterThanRecency: Bool?
+    var expectedLoss: Double?
+    var actualLoss: Double?
     var brier: Double?
     var calibrationError: Double?
     var calibration: [Bin]?

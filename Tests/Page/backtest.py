@@ -36,6 +36,7 @@ def ladder(name: str) -> Answer:
 
 def backtest(_: Query, state: str) -> Answer:
     """Returns a backtest in which the first warning is an estimate."""
+    score = {"raised": 80, "right": 56, "precision": 0.7, "baseline": 0.41, "better_than_baseline": True, "recall": 0.58}
     return {
         "cut": "2026-07-01",
         "horizon": 63,
@@ -47,12 +48,22 @@ def backtest(_: Query, state: str) -> Answer:
         "no_model_reason": None,
         "auc": {"churn_risk": 0.741 if state == "ill" else 0.812, "recency": 0.744, "frequency": 0.701},
         "better_than_recency": state != "ill",
+        "better_than_guessing": True,
+        "last_year": {
+            "auc": {"churn_risk": 0.733, "recency": 0.652, "frequency": 0.640},
+            "better_than_guessing": True,
+            "better_than_recency": True,
+            "calibration_error": 0.044,
+        },
+        "expected_loss": 7216.3,
+        "actual_loss": 6309.74,
+        "any_warning": score | {"recall": 0.66, "repeat_buyer_recall": 0.93, "misses_most": False},
         "brier": 0.171,
         "calibration_error": 0.027,
         "calibration": [calibration_bin(index) for index in range(10)],
         "warning_period": {"from": "2026-04-03", "to": "2026-07-01", "no_model_reason": None},
         "warnings": [
-            {"name": name, "raised": 80, "right": 56, "precision": 0.7, "estimated": [] if index else ["clicks"]}
+            score | {"name": name, "estimated": [] if index else ["clicks"]}
             for index, name in enumerate(WARNINGS)
         ],
         "ladders": [ladder(name) for name in LADDERS],

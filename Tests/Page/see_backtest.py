@@ -1,5 +1,6 @@
 """Checks the backtest card of the Rules view."""
 
+from see_risks import Answer, alter
 from visit import Place, Visit, expect
 
 
@@ -8,6 +9,7 @@ def see_the_backtest(place: Place) -> None:
     for language, width in (("en-US", 1280), ("zh-CN", 390)):
         with Visit(place, language, width=width) as visit:
             visit.open("rules", ".backtest [aria-busy=false]")
+            visit.page.click(".about > summary")
             visit.picture(f"backtest-{language}")
             visit.fits()
             visit.usable()
@@ -17,19 +19,22 @@ def see_the_backtest(place: Place) -> None:
 def own_calibration_chart(place: Place) -> None:
     """Each bin with customers has a dot, which lies above the diagonal if more of them churned than predicted."""
     with Visit(place) as visit:
-        visit.open("rules", ".backtest circle")
+        visit.open("rules", ".backtest [aria-busy=false]")
+        visit.page.click(".about > summary")
         sides = visit.page.evaluate(
             """() => {
-                const box = document.querySelector('.backtest .plot path').getBBox();
+                const box = document.querySelector('.about .plot path').getBBox();
                 const diagonal = x => box.y + box.height * (1 - (x - box.x) / box.width);
-                return [...document.querySelectorAll('.backtest .plot circle')]
+                return [...document.querySelectorAll('.about .plot circle')]
                     .map(dot => (dot.cy.baseVal.value < diagonal(dot.cx.baseVal.value) ? '+' : '-')).join('');
             }"""
         )
         expect(sides == "+-++-+-+-", f"the dots lie on the sides {sides}")
         words = visit.text(".backtest")
-        for part in ("better than recency alone", "0.812", "2.7 percentage points", "70%", "no past clicks"):
+        for part in ("better than recency alone", "70%", "41%", "58%", "caught 66%"):
             expect(part in words, f"the card lacks '{part}'")
+        for part in ("0.812", "0.733", "2.7 percentage points", "4.4 points", "7,216", "6,310", "93%", "no past clicks"):
+            expect(part in visit.text(".about") and part not in words, f"'{part}' is not behind the disclosure")
         expect(visit.page.locator(".backtest .tag").count() == 1, "exactly one result should be an estimate")
 
 
@@ -40,3 +45,20 @@ def own_backtest_without_good_news(place: Place) -> None:
             visit.open("rules", ".backtest [aria-busy=false]")
             expect(sentence in visit.text(".backtest"), f"the card lacks '{sentence}'")
             visit.quiet()
+
+
+def own_backtest_that_long_lost_customers_flatter(place: Place) -> None:
+    """The card judges the model by last year's buyers too, and names what is wrong with the warnings."""
+
+    def spoil(answer: Answer) -> None:
+        answer["last_year"]["better_than_guessing"] = False
+        answer["any_warning"]["misses_most"] = True
+        answer["warnings"][0]["better_than_baseline"] = False
+
+    with Visit(place) as visit:
+        alter(visit, "backtest", spoil)
+        visit.open("rules", ".backtest [aria-busy=false]")
+        words = visit.text(".backtest")
+        for part in ("no better than guessing", "too late or not at all", "no better than picking"):
+            expect(words.count(part) == 1, f"the card should say '{part}' once")
+        expect("better than recency" not in words, "the card praises the model")

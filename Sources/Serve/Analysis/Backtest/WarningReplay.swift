@@ -20,18 +20,25 @@ struct WarningReplay {
         var raises: [Raise] = []
         /// When the customer first became lost after the period began.
         var lostAt = Int64.max
-        /// The times of the orders from the start of the period to the end of its last horizon.
-        var orders: [Int64] = []
-        var ordersTotal: Int64 = 0
+        /// The orders from the start of the period to the end of its last horizon.
+        var orders: [(at: Int64, amount: Int64)] = []
+        /// The lifetime totals after those orders.
+        var totals: (orders: Int64, spend: Int64) = (0, 0)
 
-        func hasOrder(after start: Int64, until end: Int64) -> Bool { orders.contains { $0 > start && $0 <= end } }
-        func isRepeatBuyer(at time: Int64) -> Bool { ordersTotal - Int64(orders.count { $0 > time }) > 1 }
+        func hasOrder(after start: Int64, until end: Int64) -> Bool {
+            orders.contains { $0.at > start && $0.at <= end }
+        }
+
+        func totals(at time: Int64) -> (orders: Int64, spend: Int64) {
+            orders.filter { $0.at > time }.reduce(totals) { ($0.orders - 1, $0.spend - $1.amount) }
+        }
     }
 
     /// A buyer who was not lost at the end of some day.
     struct Candidate {
         var ordinal: Int
         var recency: Int64
+        var spend: Int64
         var openWarnings: UInt32
         var isRepeatBuyer: Bool
     }
@@ -89,8 +96,9 @@ struct WarningReplay {
         let end = playback.reader()
         for ordinal in 0..<end.customerCount {
             let orders = end.orders(of: ordinal).filter { !$0.isRefunded && $0.at > start }
-            customers[ordinal, default: Customer()].orders = orders.map(\.at)
-            customers[ordinal]?.ordersTotal = end.features(ordinal).ordersTotal
+            customers[ordinal, default: Customer()].orders = orders.map { ($0.at, $0.netAmount) }
+            let features = end.features(ordinal)
+            customers[ordinal]?.totals = (features.ordersTotal, features.spendTotal)
         }
 
         leavers = checkpoints[0].candidates.compactMap { candidate in
@@ -122,7 +130,8 @@ struct WarningReplay {
                 return nil
             }
             return Candidate(
-                ordinal: ordinal, recency: features.recency, openWarnings: features.openWarnings,
+                ordinal: ordinal, recency: features.recency, spend: features.spendTotal,
+                openWarnings: features.openWarnings,
                 isRepeatBuyer: features.ordersTotal > 1)
         }
     }

@@ -28,6 +28,7 @@ package struct WarningScore: Sendable, Equatable {
     private struct Outcome {
         var raise: WarningReplay.Raise
         var isRepeatBuyer: Bool
+        var spend: Int64
         var isCorrect: Bool
     }
 
@@ -43,8 +44,10 @@ package struct WarningScore: Sendable, Equatable {
                 // A timer raises a warning at midnight, so even an order later on the same day proves it wrong.
                 let hasReturned = customer.hasOrder(
                     after: raise.at, until: replay.zone.end(of: raise.day + replay.horizon))
+                let totals = customer.totals(at: raise.at)
                 outcomes.append(
-                    Outcome(raise: raise, isRepeatBuyer: customer.isRepeatBuyer(at: raise.at), isCorrect: !hasReturned))
+                    Outcome(
+                        raise: raise, isRepeatBuyer: totals.orders > 1, spend: totals.spend, isCorrect: !hasReturned))
             }
         }
         raised = outcomes.count
@@ -63,15 +66,20 @@ package struct WarningScore: Sendable, Equatable {
 
     /// Replaces each raise with the churn rate of the customer's peers at the checkpoint before it, and returns the
     /// mean. A one-time buyer's peers are one-time buyers, and a repeat buyer's are repeat buyers. A peer is not lost,
-    /// does not have the warning yet, and is not past the longest silence at which it was raised.
+    /// does not have the warning yet, and is within its reach: not silent for longer than every warned customer, and
+    /// not smaller in total spend than every one.
     private static func baseline(_ outcomes: [Outcome], _ mask: UInt32, _ replay: WarningReplay) -> Double? {
         var rates: [Double] = []
         for isRepeatBuyer in [false, true] {
-            var raises = outcomes.filter { $0.isRepeatBuyer == isRepeatBuyer }.map(\.raise)
-            guard let longestSilence = raises.map(\.recency).max() else { continue }
+            let warned = outcomes.filter { $0.isRepeatBuyer == isRepeatBuyer }
+            var raises = warned.map(\.raise)
+            guard let longestSilence = raises.map(\.recency).max(), let lowestSpend = warned.map(\.spend).min() else {
+                continue
+            }
             for (day, candidates) in replay.checkpoints.reversed() {
                 let peers = candidates.filter {
                     $0.isRepeatBuyer == isRepeatBuyer && $0.openWarnings & mask == 0 && $0.recency <= longestSilence
+                        && $0.spend >= lowestSpend
                 }
                 if peers.isEmpty { continue }
                 let (start, end) = (replay.zone.end(of: day), replay.zone.end(of: day + replay.horizon))

@@ -133,7 +133,7 @@ extension Backtest: HistoricalReportContent {
         return [
             "Warnings raised from \(CivilTime.text(day: first)) to \(CivilTime.text(day: last)), using the fit from \(CivilTime.text(day: first - 1)).\(model) A warning was right if no order followed within \(split.horizon.counted("day")).",
             "warning\traised\tright\tprecision\tbaseline\trecall",
-        ] + warnings.warnings.map { $0.score.row($0.name, $0.gaps) } + [""] + [warnings.summary]
+        ] + warnings.warnings.map { $0.score.row($0.name, $0.gaps) } + [""] + warnings.summary
     }
 
     private var ladderLines: [String] {
@@ -191,7 +191,7 @@ extension WarningBacktest {
         warnings.flatMap(\.gaps).reduce(into: []) { if !$0.contains($1) { $0.append($1) } }
     }
 
-    fileprivate var summary: String {
+    fileprivate var summary: [String] {
         var sentences = [
             "The baseline is the precision of picking at random among those who could have been warned. Recall is the share of the leavers' yearly spend that was warned in time."
         ]
@@ -202,14 +202,14 @@ extension WarningBacktest {
         if let recall = combined.recall {
             let repeatBuyers = combined.repeatBuyerRecall.map { " (\(ReportText.percent($0)) among repeat buyers)" }
             sentences.append(
-                "Together, the warnings reached \(combined.warnedLeavers) of \(leavers.counted("leaver")), for a recall of \(ReportText.percent(recall))\(repeatBuyers ?? "")."
+                "The warnings reached \(combined.warnedLeavers) of \(leavers.counted("leaver")), for a recall of \(ReportText.percent(recall))\(repeatBuyers ?? "")."
             )
         }
         if missesMost { sentences.append("The warnings miss most of the revenue that leaves with repeat buyers.") }
         sentences += warnings.filter { $0.score.isBetterThanBaseline == false }.map {
             "The warning \($0.name) is no better than its baseline."
         }
-        return sentences.joined(separator: " ")
+        return sentences
     }
 }
 

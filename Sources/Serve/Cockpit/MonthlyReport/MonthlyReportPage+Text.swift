@@ -85,11 +85,20 @@ extension MonthlyReportPage {
             return words.pick(
                 "\(subject(ladder, rung)) is unstable: customers left it \(left) times, and in \(back) of those cases returned within \(limit) days. A grace period or a margin would make it more stable.",
                 "\(subject(ladder, rung))不稳定：客户离开 \(left) 次，其中 \(back) 次在 \(limit) 天内又回来了。可以设置宽限期或缓冲幅度。")
-        case .weakWarning(let name, let precision, let chance):
-            let (name, precision, chance) = (words.warning(name), words.percent(precision), words.percent(chance))
+        case .weakWarning(let name, let precision, let baseline):
+            let name = words.warning(name)
+            let (precision, baseline) = (words.percent(precision), words.percent(baseline))
             return words.pick(
-                "The warning “\(name)” was no better than chance: it was correct in \(precision) of cases, compared with \(chance) for a buyer picked at random. Tighten its rule, unless it is meant as an early reminder.",
-                "预警“\(name)”不比随机挑选更准：准确率为 \(precision)，随机挑选为 \(chance)。如果它不是用作提前提醒，建议收紧规则。")
+                "The warning “\(name)” was no better than chance: it was right in \(precision) of cases, compared with \(baseline) for a similar customer picked at random. Tighten its rule, unless it is meant as a reminder.",
+                "预警“\(name)”不比随机挑选更准：准确率为 \(precision)，在同类客户中随机挑选为 \(baseline)。如果它不只是用作提醒，建议收紧规则。")
+        case .missedLeavers(let recall):
+            return words.pick(
+                "The warnings come too late or not at all: they caught only \(words.percent(recall)) of the yearly spend of the repeat buyers who stopped ordering. Loosen their rules.",
+                "预警来得太晚或没有触发：停止下单的复购客户中，按年消费计只有 \(words.percent(recall)) 被及时预警。建议放宽规则。")
+        case .guessingModel:
+            return words.pick(
+                "The churn risk was no better than guessing. Do not rely on it to choose whom to contact.",
+                "流失风险并不比随机猜测更准，请不要据此决定联系谁。")
         case .missingFit:
             return words.pick(
                 "The rules depend on a model of the shop’s orders. There is no model yet, so fallback values are being used.",

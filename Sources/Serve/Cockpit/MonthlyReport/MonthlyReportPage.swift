@@ -271,33 +271,46 @@ struct MonthlyReportPage {
     // MARK: Warnings and rules
 
     private var warnings: [Markup] {
-        guard let accuracy, !accuracy.warnings.isEmpty else { return [] }
+        guard let accuracy else { return [] }
+        func percent(_ share: Double?) -> Markup? { share.map { .text(words.percent($0)) } }
         let rows = accuracy.warnings.map { warning -> [Markup?] in
-            let marker = mark(warning.isEstimate ? .estimated : .recorded)
-            let precision: Markup =
-                "\(ReportCharts.shareBar(warning.precision))<b>\(words.percent(warning.precision))</b>\(marker)"
-            return [
-                .text(words.warning(warning.name)), .text(words.count(warning.raised)),
-                .text(words.count(warning.right)), precision,
+            [
+                "\(words.warning(warning.name))\(mark(warning.isEstimate ? .estimated : .recorded))",
+                .text(words.count(warning.raised)), .text(words.count(warning.right)),
+                warning.precision.map { "\(ReportCharts.shareBar($0))<b>\(words.percent($0))</b>" },
+                percent(warning.baseline), percent(warning.recall),
             ]
         }
         let headings = [
-            words.pick("Warning", "预警"), words.pick("Raised", "触发"), words.pick("Correct", "应验"),
-            words.pick("Accuracy", "准确率"),
+            words.pick("Warning", "预警"), words.pick("Raised", "触发"), words.pick("Right", "应验"),
+            words.pick("Precision", "准确率"), words.pick("At random", "随机挑选"), words.pick("Recall", "覆盖率"),
         ]
         let (first, last) = (words.date(accuracy.days.lowerBound), words.date(accuracy.days.upperBound))
-        let (horizon, chance) = (Int(accuracy.horizon), words.percent(accuracy.chance))
+        let horizon = Int(accuracy.horizon)
+        let recallNote = accuracy.recall.map {
+            words.pick(
+                "Recall is the share of those who stopped ordering that was warned in time, by yearly spend: \(words.percent($0)) for all warnings together.",
+                "覆盖率是停止下单的客户中被及时预警的比例，按年消费计；全部预警合计为 \(words.percent($0))。")
+        }
         let laterPeriodNote = words.pick(
             "There is too little history before this month to check its warnings, so a later period is shown.",
             "本月之前的历史数据太少，无法检验本月的预警，所以这里显示的是之后的时段。")
         let note = words.sentences([
             accuracy.days.lowerBound > days.upperBound ? laterPeriodNote : nil,
             words.pick(
-                "A warning counts as correct if the customer did not order within \(horizon.counted("day")), so recent warnings cannot be judged yet. These figures come from applying the current rules to the period from \(first) to \(last). A warning about a buyer picked at random would have been correct in \(chance) of cases.",
-                "预警后 \(horizon) 天内没有下单即为应验，所以最近的预警还无法评判。这里用现行规则重放了 \(first)至 \(last)的数据。如果随机挑选下过单的客户发出预警，准确率是 \(chance)。"
-            ), accuracy.isSample ? words.pick("The figures are based on a sample of customers.", "数据来自部分客户的抽样。") : nil,
+                "A warning was right if the customer did not order within \(horizon.counted("day")), so recent warnings cannot be judged yet. These figures come from applying the current rules to the period from \(first) to \(last). A random pick is among similar customers who could have been warned then.",
+                "预警后 \(horizon) 天内没有下单即为应验，所以最近的预警还无法评判。这里用现行规则重放了 \(first)至 \(last)的数据。随机挑选的范围是当时可能被预警的同类客户。"
+            ), recallNote, modelNote,
+            accuracy.isSample ? words.pick("The figures are based on a sample of customers.", "数据来自部分客户的抽样。") : nil,
         ])
         return ["<div class=\"block\">\(Markup.table(headings, rows))\(Markup.note(note))</div>\n"]
+    }
+
+    private var modelNote: String? {
+        guard let auc = accuracy?.auc, let error = accuracy?.calibrationError else { return nil }
+        return words.pick(
+            "Among last year’s buyers, the churn risk had an AUC of \(words.percent(auc)), where 50% is guessing, and a calibration error of \(words.percent(error)).",
+            "在近一年下过单的客户中，流失风险的 AUC 为 \(words.percent(auc))（50% 相当于随机猜测），校准误差为 \(words.percent(error))。")
     }
 
     private var review: [Markup] {

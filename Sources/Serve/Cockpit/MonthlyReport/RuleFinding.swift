@@ -8,7 +8,9 @@ enum RuleFinding: Equatable {
     case emptyRung(ladder: String, rung: String)
     case crowdedRung(ladder: String, rung: String, share: Double)
     case flappingRung(ladder: String, rung: String, departures: Int, returns: Int)
-    case weakWarning(name: String, precision: Double, chance: Double)
+    case weakWarning(name: String, precision: Double, baseline: Double)
+    case missedLeavers(recall: Double)
+    case guessingModel
     case missingFit
     case staleFit(days: Int64)
     case heldBackRefit(share: Double)
@@ -21,7 +23,6 @@ enum RuleFinding: Equatable {
     static let flappingDays: Int64 = 7
     private static let flappingShare = 0.25
     private static let minReturns = 10
-    private static let minRaised = 30
     private static let maxFitDays: Int64 = 90
 
     /// Checks each rung's current size, and how often customers left it and returned during `days`.
@@ -58,9 +59,15 @@ enum RuleFinding: Equatable {
 
     static func ofWarnings(_ accuracy: WarningAccuracy?) -> [RuleFinding] {
         guard let accuracy else { return [] }
-        return accuracy.warnings.filter { $0.raised >= minRaised && $0.precision <= accuracy.chance }.map {
-            .weakWarning(name: $0.name, precision: $0.precision, chance: accuracy.chance)
+        var findings: [RuleFinding] = accuracy.warnings.compactMap {
+            guard $0.isWeak, let precision = $0.precision, let baseline = $0.baseline else { return nil }
+            return .weakWarning(name: $0.name, precision: precision, baseline: baseline)
         }
+        if accuracy.missesMost, let recall = accuracy.repeatBuyerRecall {
+            findings.append(.missedLeavers(recall: recall))
+        }
+        if accuracy.isModelGuessing { findings.append(.guessingModel) }
+        return findings
     }
 
     /// Checks whether the fit is missing, stale or held back. `rules` is the daemon's ruleset. A new fit is held back

@@ -1,4 +1,5 @@
-// The backtest results that the monthly report shows: how often each churn warning was right.
+// The backtest results that the monthly report shows: how well the churn warnings and the churn model did.
+// `WarningScore` and `RiskAccuracy` define the measures.
 import Analysis
 import Intake
 import Model
@@ -8,9 +9,11 @@ struct WarningAccuracy {
         var name: String
         var raised: Int
         var right: Int
-        var isEstimate = false
-
-        var precision: Double { Double(right) / Double(raised) }
+        var precision: Double?
+        var baseline: Double?
+        var recall: Double?
+        var isWeak: Bool
+        var isEstimate: Bool
     }
 
     /// The days on which the warnings were raised.
@@ -19,11 +22,16 @@ struct WarningAccuracy {
     var cut: Int64
     /// A warning counts as right if no order follows within this many days.
     var horizon: Int64
-    /// The share of all buyers who did not order within the horizon. A warning raised at random is right this often.
-    var chance: Double
-    var isSample = false
-    /// The warnings that were raised at least once.
+    var isSample: Bool
     var warnings: [Warning]
+    /// The recall of all warnings together.
+    var recall: Double?
+    var repeatBuyerRecall: Double?
+    var missesMost: Bool
+    /// The model's AUC and calibration error among last year's buyers.
+    var auc: Double?
+    var calibrationError: Double?
+    var isModelGuessing: Bool
 }
 
 extension WarningAccuracy {
@@ -34,24 +42,32 @@ extension WarningAccuracy {
         guard let root = body.withUnsafeBytes({ document.read($0) }), let period = root.member("warning_period"),
             period.isObject, let first = CivilTime.day(period.text("from")),
             let last = CivilTime.day(period.text("to")), first <= last, let cut = CivilTime.day(root.text("cut")),
-            let horizon = Int64(root.text("horizon")), let customers = Double(root.text("customers")), customers > 0,
-            let churned = Double(root.text("churned")), let rows = root.member("warnings")
+            let horizon = Int64(root.text("horizon")), let rows = root.member("warnings"),
+            let combined = root.member("any_warning"), let lastYear = root.member("last_year")
         else { return nil }
         let warnings = rows.children.map { row in
             Warning(
                 name: row.text("name"), raised: Int(row.text("raised")) ?? 0, right: Int(row.text("right")) ?? 0,
+                precision: row.measure("precision"), baseline: row.measure("baseline"), recall: row.measure("recall"),
+                isWeak: row.text("better_than_baseline") == "false",
                 isEstimate: row.member("estimated")?.element(0) != nil)
         }
         self.init(
-            days: first...last, cut: cut, horizon: horizon, chance: churned / customers,
-            isSample: Double(root.text("sampled_share")) ?? 1 < 1, warnings: warnings.filter { $0.raised > 0 })
+            days: first...last, cut: cut, horizon: horizon, isSample: root.measure("sampled_share") ?? 1 < 1,
+            warnings: warnings, recall: combined.measure("recall"),
+            repeatBuyerRecall: combined.measure("repeat_buyer_recall"),
+            missesMost: combined.text("misses_most") == "true", auc: lastYear.member("auc")?.measure("churn_risk"),
+            calibrationError: lastYear.measure("calibration_error"),
+            isModelGuessing: [root, lastYear].contains { $0.text("better_than_guessing") == "false" })
     }
 }
 
 extension Intake.Node {
-    /// Returns the text of a string or number member, or an empty string for anything else.
+    /// Returns the text of a member, or an empty string if it is null or missing.
     fileprivate func text(_ name: StaticString) -> String {
-        guard let member = member(name), member.isString || member.isNumber else { return "" }
+        guard let member = member(name), !member.isNull else { return "" }
         return String(decoding: member.bytes, as: UTF8.self)
     }
+
+    fileprivate func measure(_ name: StaticString) -> Double? { Double(text(name)) }
 }

@@ -1,6 +1,6 @@
 // Shows how the churn model, the warnings and the ladders would have done on the shop's own past.
 import { ask, Refusal } from './api.js';
-import { h, s, t, card, table, num, pct, dated, tip, rung, ordered, ladderName, warningName } from './ui.js';
+import { h, s, t, card, table, num, pct, money, dated, tip, rung, ordered, ladderName, warningName } from './ui.js';
 import { asTable, path, plot, text } from './charts.js';
 import { caution } from './fit.js';
 
@@ -14,6 +14,7 @@ const estimate = ({ estimated }) =>
 // Plots the share of customers who churned against their predicted risk. A dot's area grows with its customers.
 function calibration(x) {
   const bins = x.calibration.filter(bin => bin.customers),
+    recentError = x.last_year.calibration_error,
     title = t('backtest.calibration'),
     label = t('backtest.error', { x: num(x.calibration_error * 100, 1), brier: measure(x.brier) });
   const chart = plot(250, label, width => {
@@ -54,6 +55,7 @@ function calibration(x) {
   return [
     h('h3', {}, title, estimate(x)),
     h('p', { class: 'small', 'aria-hidden': 'true' }, label),
+    recentError === null ? null : small(t('backtest.error.last.year', { x: num(recentError * 100, 1) })),
     chart,
     asTable(title, plain(title, columns, bins)),
   ];
@@ -64,30 +66,46 @@ function ranking(x) {
     columns = [
       { head: t('backtest.predictor'), cell: name => t(`predictor.${name}`) },
       { head: ['AUC', estimate(x)], num: true, cell: name => measure(x.auc[name]) },
+      { head: t('backtest.last.year'), num: true, cell: name => measure(x.last_year.auc[name]) },
     ];
-  return [
-    x.no_model_reason ? caution(t('backtest.no.model')) : null,
-    x.provisional ? small(t('backtest.provisional')) : null,
-    x.better_than_recency ? h('p', {}, t('backtest.better')) : null,
-    x.better_than_recency === false ? caution(t('backtest.no.better')) : null,
-    predictors.length
-      ? [plain(t('backtest.predictor'), columns, predictors), small(t('backtest.auc'))]
-      : caution(t(x.churned ? 'backtest.everybody' : 'backtest.nobody')),
-  ];
+  return predictors.length ? [plain(t('backtest.predictor'), columns, predictors), small(t('backtest.auc'))] : null;
 }
 
-function warnings({ warnings: rows, warning_period: period, horizon }) {
+// Judges the model by its weaker result: among all buyers, or among those of the last year.
+function verdict(x) {
+  if (x.no_model_reason) return caution(t('backtest.no.model'));
+  if (x.auc.churn_risk === null) return caution(t(x.churned ? 'backtest.everybody' : 'backtest.nobody'));
+  const fails = test => x[test] === false || x.last_year[test] === false;
+  if (fails('better_than_guessing')) return caution(t('backtest.guessing'));
+  return fails('better_than_recency') ? caution(t('backtest.no.better')) : h('p', {}, t('backtest.better'));
+}
+
+function warnings({ warnings: rows, any_warning: all }) {
   if (!rows.length) return null;
   const columns = [
     { head: t('backtest.warning'), cell: row => [warningName(row.name), estimate(row)] },
     { head: t('backtest.raised'), num: true, cell: row => num(row.raised) },
     { head: t('backtest.right'), num: true, cell: row => share(row.precision) },
+    { head: t('backtest.baseline'), num: true, cell: row => share(row.baseline) },
+    { head: t('backtest.recall'), num: true, cell: row => share(row.recall) },
   ];
+  const weak = rows.filter(row => row.better_than_baseline === false);
+  return [
+    all.recall === null ? null : h('p', {}, t('backtest.caught', { x: pct(all.recall) })),
+    all.misses_most ? caution(t('backtest.missed')) : null,
+    weak.map(row => caution(t('backtest.weak', { name: warningName(row.name) }))),
+    plain(t('warnings'), columns, rows),
+  ];
+}
+
+function warningNotes({ warning_period: period, any_warning: all, horizon }) {
+  if (!period) return null;
   return [
     h('h3', {}, t('warnings')),
     small(t('backtest.period', { a: dated(period.from, true), b: dated(period.to, true), n: horizon })),
+    small(t('backtest.columns')),
+    all.repeat_buyer_recall === null ? null : small(t('backtest.repeat', { x: pct(all.repeat_buyer_recall) })),
     period.no_model_reason ? small(t('backtest.period.no.model')) : null,
-    plain(t('warnings'), columns, rows),
   ];
 }
 
@@ -103,15 +121,20 @@ function separation(ladder) {
   return [h('h3', {}, title, estimate(ladder)), plain(title, columns, rows)];
 }
 
-function report(x) {
-  if (!x.customers) return small(t('backtest.short'));
+const summary = x => (x.customers ? [verdict(x), warnings(x)] : small(t('backtest.short')));
+
+function details(x) {
+  if (!x.customers) return null;
   const gaps = new Set([x, ...x.warnings, ...x.ladders].flatMap(part => part.estimated));
   return [
-    h('p', {}, t('backtest.cut', { day: dated(x.cut, true), n: x.customers, days: x.horizon })),
+    h('h2', {}, t('backtest.title')),
+    small(t('backtest.cut', { day: dated(x.cut, true), n: x.customers, days: x.horizon })),
     x.sampled_share < 1 ? small(t('backtest.sample', { x: pct(x.sampled_share, 1) })) : null,
+    x.provisional ? small(t('backtest.provisional')) : null,
+    x.expected_loss === null ? null : small(t('backtest.loss', { a: money(x.expected_loss), b: money(x.actual_loss) })),
     ranking(x),
     x.calibration.length ? calibration(x) : null,
-    warnings(x),
+    warningNotes(x),
     x.ladders.map(separation),
     x.ladders.length ? small(t('backtest.separation.note')) : null,
     [...gaps].map(gap => small(t(`estimated.${gap}`))),
@@ -121,20 +144,23 @@ function report(x) {
 // The latest response. The view is redrawn whenever a count changes, and the card must not go blank each time.
 let latest = null;
 
-// The card loads by itself, because a backtest can take seconds. `version` is the rules version that the view shows.
-export function backtestCard(version) {
-  const known = latest?.version === version ? report(latest.result) : small(t('backtest.loading')),
-    body = h('div', { 'aria-busy': 'true' }, known),
+// Returns the card with the verdicts, and the statistics for the view's disclosure. They load by themselves, because a
+// backtest can take seconds. `version` is the rules version that the view shows.
+export function backtestParts(version) {
+  const known = latest?.version === version ? latest.result : null,
+    body = h('div', { 'aria-busy': 'true' }, known ? summary(known) : small(t('backtest.loading'))),
+    statistics = h('div', { class: 'backtest-details' }, known && details(known)),
     show = content => body.replaceWith(h('div', { 'aria-busy': 'false' }, content));
   ask('backtest').then(
     result => {
       latest = { version, result };
-      show(report(result));
+      statistics.replaceChildren(h('div', {}, details(result)));
+      show(summary(result));
     },
     error => {
       if (!(error instanceof Refusal)) throw error;
       show(small(t(error.status === 422 ? 'backtest.unknown' : 'backtest.failed')));
     },
   );
-  return card({ kind: 'backtest', title: t('backtest.title') }, body);
+  return { card: card({ kind: 'backtest', title: t('backtest.title') }, body), statistics };
 }

@@ -24,7 +24,7 @@ import {
 } from './ui.js';
 import { fault, inWords, meaning, numbers } from './meaning.js';
 import { caution, fitCard, fitNotes } from './fit.js';
-import { backtestCard } from './backtest.js';
+import { backtestParts } from './backtest.js';
 
 // A draft holds the rules that differ from those in force, by the names they have in the address.
 const rungKey = (ladder, name) => `rung.${ladder}.${name}`,
@@ -384,6 +384,7 @@ export default {
     const warnings = rules.filter(r => r.warning),
       tags = rules.filter(r => r.tag),
       since = x.since && x.history.find(v => v.at <= x.since && !v.refit)?.at;
+    const backtest = backtestParts(x.rules_version);
     const view = h(
       'div',
       { class: 'stack' },
@@ -418,12 +419,13 @@ export default {
         ),
         h('div', { class: 'column beside' }, panel, fitCard(x)),
       ),
-      backtestCard(x.rules_version),
+      backtest.card,
       about(
         x.ladders.map(delays),
         warnings.length && t('warnings.note'),
         tags.length && t('tags.note'),
         fitNotes(x),
+        backtest.statistics,
         x.history.length &&
           !isFiles() && [h('h2', {}, t('versions')), h('ol', { class: 'versions' }, x.history.map(version))],
       ),
