@@ -94,9 +94,3 @@ export function periodBar(view, query, { period: shown, comparison }, more) {
     ),
   );
 }
-
-/** @type {(rungs: {customers: number, spend: ?number}[]) => ?HTMLElement} Explains a tier without revenue. */
-export const noRevenueNote = rungs =>
-  rungs.some(rung => rung.customers && rung.spend === 0)
-    ? h('p', { class: 'small footnote' }, t('period.no.revenue'))
-    : null;

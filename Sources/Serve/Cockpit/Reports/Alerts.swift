@@ -46,7 +46,7 @@ struct Alerts {
         /// Writes the fields that only one kind of alert has.
         func writeDetails(to json: JSONWriter) {
             if id == RungEngagement.alertID {
-                json.decimal("clicks_rise", clicksRise.map { Int128(($0 * 10_000).rounded()) }, digits: 4)
+                json.ratio("clicks_rise", clicksRise)
             } else if id == RegionOrders.alertID {
                 json.string("attribute", ladder)
                 json.string("region", rung)
@@ -56,8 +56,7 @@ struct Alerts {
         /// Writes the fields that appear both in the overview and in the alert's events.
         func writeMeasurement(to json: JSONWriter) {
             func write(_ key: String, _ value: Double?) {
-                json.decimal(
-                    key, value.map { Int128(($0 * (isShare ? 10_000 : 1)).rounded()) }, digits: isShare ? 4 : 0)
+                json.ratio(key, isShare ? value : value?.rounded())
             }
             json.string("severity", severity.rawValue)
             json.string("since", since.map(dayText))
