@@ -141,7 +141,7 @@ def own_strange_names_stay_text(place: Place) -> None:
             expect(urllib.parse.unquote(link) == name and not set("/?#") & set(link), f"{name} is {link}")
         waiting = [row["customer_id"] for row in answers.SHOP.follow_up({})[1]]
         at, name = next((at, name) for at, name in enumerate(waiting) if name in STRANGE)
-        visit.open(f"follow-up?page={at // 20 + 1}", "main tbody")
+        visit.open(f"follow-up?page={at // 10 + 1}", "main tbody")
         expect(name in visit.text("tbody"), f"{name} is missing")
         expect(not visit.page.locator("main img").count(), "a name became an element")
         visit.quiet()
@@ -156,7 +156,6 @@ def own_ticks(place: Place) -> None:
         visit.page.locator(".tick").first.click()
         visit.page.wait_for_selector(gone)
         expect(first in visit.text(".note"), "nothing says who is off the list")
-        expect("followed up" in visit.text(".foot"), "the hint is missing")
         visit.usable()
         visit.page.get_by_text("Undo").click()
         visit.page.wait_for_selector(f".rows:has-text('{first}')")

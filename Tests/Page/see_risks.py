@@ -38,8 +38,8 @@ def see_the_risk_of_the_first_follow_up(place: Place) -> None:
     """The list and the customer's page show the same risk, and the page says that the past is reconstructed."""
     with Visit(place) as visit:
         visit.open("follow-up", "main tbody")
-        expect_text(visit, "header .aside", "Sorted by risk × spend")
-        expect_text(visit, "tbody .wide", "on the day of their last order")
+        visit.page.click(".about > summary")
+        expect_text(visit, ".about", "Sorted by risk × spend")
         risk = visit.text("tbody .m-b b")
         visit.page.locator("tbody .person").first.click()
         visit.page.wait_for_selector(".risk .forecast")
@@ -63,10 +63,11 @@ def own_a_missing_model_is_explained(place: Place) -> None:
     """Each view that would show a risk says why it cannot."""
     with Visit(place, state="young") as visit:
         visit.open("follow-up", "main tbody")
-        expect_text(visit, "header .aside", "Sorted by spend")
+        visit.page.click(".about > summary")
+        expect_text(visit, ".about", "Sorted by spend")
         first = urllib.parse.quote(visit.customer_id("tbody .person"), safe="")
         for view in ("follow-up", "customers", f"customers/{first}", "rules"):
-            visit.open(view)
+            visit.open(view).page.locator(".about").evaluate_all("all => all.forEach(e => { e.open = true; })")
             expect_text(visit, "main", "needs 100 customers with an order and 60 days", "has 560 customers and 3")
         visit.quiet()
 

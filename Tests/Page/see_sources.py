@@ -88,22 +88,13 @@ def own_the_demo(place: Place) -> None:
         expect("on purpose" not in visit.open("overview").text(), "a real shop's faults are excused")
 
 
-def own_relative_days_are_the_readers(place: Place) -> None:
-    """A deadline is "today" only if the data is of today. Operations has the same time as the other views."""
-
-    def due_then(days_ago: int, answer: Answer) -> None:
-        answer["as_of"] = instant(NOW - days_ago * DAY)
-        answer["rows"][0].update(due=instant(NOW - days_ago * DAY + 1000), then="lost")
+def own_operations_has_the_time_of_the_data(place: Place) -> None:
+    """Operations has the same time as the other views."""
 
     def delay(answer: Answer) -> None:
         del answer["as_of"]
         answer["shards"][1]["as_of"] = "2001-02-03T04:05:00.000Z"
 
-    for days_ago in (0, 2):
-        with Visit(place) as visit:
-            alter(visit, "follow-up", lambda answer, n=days_ago: due_then(n, answer))
-            lead = visit.open("follow-up").text(".lead")
-            expect(("Get in touch today" in lead) == (days_ago == 0) and "by today" not in lead, f"it says {lead!r}")
     with Visit(place) as visit:
         alter(visit, "operations", delay)
         expect_text(visit.open("operations"), "#fresh", "Feb 3, 2001 12:05")
@@ -198,6 +189,7 @@ def own_an_imported_warning_keeps_its_date(place: Place) -> None:
     """A warning dates from its reconstructed raise, unless it was resolved after that."""
 
     def warn(customer: Answer) -> None:
+        del customer["alerts"][1:]
         customer["alerts"][0].update(active=True, since="2021-12-26T04:00:00.000Z")
 
     def history(is_resolved: bool, answer: Answer) -> None:
@@ -218,7 +210,7 @@ def own_a_customer_without_a_rhythm(place: Place) -> None:
     """Orders of one day are no habit, refunded orders are named, and a condition to escape is no requirement."""
 
     def burst(customer: Answer) -> None:
-        customer.update(typical_gap_days=0)
+        customer.update(usual_gap_days=None, purchase_days=1)
         customer["orders_kept"][0]["refunded"] = True
         customer["scores"]["expected_orders"] = 0.01
         rule = "orders_total == 1"
@@ -232,10 +224,11 @@ def own_a_customer_without_a_rhythm(place: Place) -> None:
     with Visit(place) as visit:
         alter(visit, "customer", burst)
         visit.open(addresses(place)[-1], ".stem circle")
-        expect_text(visit, ".facts", "ordered in quick succession", "not counting refunded orders")
+        visit.page.click(".about > summary")
+        expect_text(visit, ".facts", "orders on a single day", "not counting refunded orders")
         expect_text(visit, "main", "refunded), and the projected tiers", "days is unlikely")
         expect_text(visit, ".pending", "applies while it is 1")
-        expect("usually spend" not in visit.text(), "one day's orders are called usual")
+        expect("Usually" not in visit.text(), "one day's orders are called usual")
         labels = visit.page.locator("svg:has(.stem) text").all_text_contents()
         expect(any(re.fullmatch(r"20\d\d", label) for label in labels), f"the axis has no year: {labels}")
         visit.quiet()

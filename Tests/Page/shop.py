@@ -3,6 +3,8 @@
 import csv
 import datetime
 import io
+import itertools
+import statistics
 import typing
 
 from customers import LADDERS, MIDNIGHT, NOW, RAISED, RUNGS, WARNINGS, Customer, Moment, Order, day_of
@@ -79,6 +81,13 @@ def risk(now: Moment) -> float | None:
     return round(average * 90 * DAY / gap, 2) if average and gap else None
 
 
+def rhythm(customer: Customer) -> Answer:
+    """Returns the fields that say how often a customer orders."""
+    days = sorted({day_of(order.at) for order in customer.kept})
+    gaps = [later - earlier for earlier, later in itertools.pairwise(days[-6:])]
+    return {"purchase_days": len(days), "usual_gap_days": statistics.median_high(gaps) if gaps else None}
+
+
 def one(customer: Customer) -> Answer:
     """A customer by himself."""
     now = customer.today
@@ -98,6 +107,7 @@ def one(customer: Customer) -> Answer:
 
     return {
         **row(customer),
+        **rhythm(customer),
         "average_order": {"90d": None if average is None else f"{average:.2f}"},
         "typical_gap_days": gap and round(gap / DAY, 1),
         "activity_trend": trend and round(trend, 6),
@@ -177,7 +187,10 @@ class Shop:
             return None
         return {
             **row(customer),
+            **rhythm(customer),
             "reason": reason,
+            "urgency": "today" if now.warnings else "this_week",
+            "put_off": None,
             "due": instant(move[0]) if move else None,
             "then": move[1] if move else None,
             "value_at_risk": None if value is None else f"{value:.2f}",

@@ -19,6 +19,7 @@ import urllib.parse
 from playwright.sync_api import Error, sync_playwright
 
 import see_backtest
+import see_calls
 import see_campaigns
 import see_destinations
 import see_figures
@@ -79,7 +80,7 @@ def all_looks(isOwn: bool) -> Looks:  # pylint: disable=invalid-name
         for device, theme in zip(WIDTHS, (themes[0], themes[1], themes[0])):
             found[f"see_all-{language}-{theme}-{device}"] = functools.partial(all_views, language, theme, device)
     modules = (see_backtest, see_frame, see_lists, see_figures, see_rules, see_risks, see_periods, see_sources)
-    for module in (*modules, see_campaigns, see_destinations, see_portraits):
+    for module in (*modules, see_calls, see_campaigns, see_destinations, see_portraits):
         for name, item in vars(module).items():
             if name.startswith(("see_", "own_", "demo_")):
                 found |= item if isinstance(item, dict) else {name: item}

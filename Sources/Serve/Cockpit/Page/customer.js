@@ -6,6 +6,7 @@ import {
   t,
   rich,
   icon,
+  about,
   card,
   rung,
   rungName,
@@ -34,12 +35,13 @@ import { begun, changes } from './changes.js';
 import { bars } from './why.js';
 import { originOf, originTag } from './reconstruction.js';
 import { orderValues, portraitCards, refusalsOf, tagsOf } from './portrait.js';
-import { riskCard, scoresCard } from './risk.js';
+import { rhythm, riskCard, scoreNotes, scoresCard } from './risk.js';
 
 const refundedOrders = c => c.orders_kept.filter(o => o.refunded).length;
 
-// One order, or several within a day, say nothing about what is usual.
-const hasRhythm = c => c.typical_gap_days >= 1;
+const SEVERITIES = ['high', 'medium', 'low'];
+const bySeverity = alerts => alerts.toSorted((a, b) => SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity));
+const openWarnings = c => bySeverity(c.alerts.filter(a => a.active));
 
 // The orders behind him, and the rungs ahead if he stays silent.
 function life(c, ladder) {
@@ -236,7 +238,8 @@ function merges(c) {
 
 function who(c, ladder, others) {
   const link = outside(c.customer_id),
-    raised = c.alerts.filter(a => a.active).map(a => h('span', { class: 'tag warned' }, warningName(a.warning))),
+    [worst] = openWarnings(c),
+    raised = worst && h('span', { class: 'tag warned' }, warningName(worst.warning)),
     crumbs = [h('a', { href: href('customers') }, t('nav.customers')), icon('right', 12)],
     stands = others.map(o => ` · ${ladderName(o.ladder)}: ${rungName(o.ladder, o.rung)}`);
   return h(
@@ -263,12 +266,6 @@ function who(c, ladder, others) {
   );
 }
 
-function rhythm(c) {
-  if (c.typical_gap_days === null) return null;
-  const n = Math.round(c.typical_gap_days);
-  return t(!hasRhythm(c) ? 'usually.burst' : n === 1 ? 'usually.daily' : 'usually', { n });
-}
-
 // Since when a warning has been open. The daemon raises it on the day of an import, but it may have applied long before.
 function openSince({ warning, since }, past) {
   const rows = past?.rows.filter(row => row.warning === warning) ?? [],
@@ -291,7 +288,7 @@ function facts(c) {
     h(
       'dl',
       {},
-      fact(t('last.order'), ago(c.recency, c.as_of), rhythm(c)),
+      fact(t('last.order'), ago(c.recency, c.as_of), c.orders_total > 1 && rhythm(c)),
       fact(t('orders.in', { n }), num(c.orders[key]), total),
       fact(t('average.order'), money(c.average_order[key]), t('in.days', { n })),
       fact(t('spend.in', { n }), money(c.spend[key]), t('total.spend', { x: money(c.spend_total) })),
@@ -302,12 +299,11 @@ function facts(c) {
   );
 }
 
-// What comes if he stays silent, and before his first fall the last day on which somebody can do something about it.
+// What happens if the customer stays silent, and the last day before their first downgrade.
 function next(c, ladder) {
   const row = (at, words, ...more) => h('li', {}, h('time', {}, at), h('div', {}, words), more),
     first = fall(c, ladder),
-    risk = hasRhythm(c) && +c.value_at_risk ? t('next.risk', { x: money(c.value_at_risk) }) : null,
-    act = () => row(lastDay(first.at, c.as_of), [h('b', {}, t('next.act')), risk && h('p', {}, risk)]);
+    act = () => row(lastDay(first.at, c.as_of), h('b', {}, t('next.act')));
   const rows = c.ahead.flatMap(x => {
     const then = row(day(x.at), happening(x));
     if (x !== first) return [then];
@@ -341,7 +337,8 @@ export default {
     if (c.being_merged === true && c.ladders.some(stand => stand.rung === null))
       return h('header', {}, h('h1', {}, h('bdi', {}, nameOf(c) ?? c.customer_id)), merges(c));
     const ladder = names.ladders[0]?.name,
-      [first, ...others] = c.ladders;
+      [first, ...others] = c.ladders,
+      [worst, ...milder] = openWarnings(c);
     const warned = a =>
       card(
         {
@@ -375,12 +372,12 @@ export default {
       c.past ? changes(c.past, c.as_of, { title: t('happened'), note: begun(c.past.since), isOne: true }) : null,
     ];
     const right = [
+      worst && warned(worst),
+      bySeverity(c.alerts.filter(a => a.held_until)).slice(0, 1).map(held),
       scoresCard(c),
       first
         ? card({ title: t('why.here', { tier: rungName(first.ladder, first.rung) }) }, why(first, true, c))
         : null,
-      c.alerts.filter(a => a.active).map(warned),
-      c.alerts.filter(a => a.held_until).map(held),
       others.length ? card({ title: t('other.ladders') }, others.map(fold)) : null,
       c.orders_kept.length ? card({ title: t('orders.kept'), note: ordersNote }, orders(c)) : null,
     ];
@@ -391,6 +388,10 @@ export default {
       facts(c),
       portraitCards(c),
       h('div', { class: 'columns' }, h('div', { class: 'column' }, left), h('div', { class: 'column' }, right)),
+      about(
+        milder.length && t('why.milder', { x: milder.map(a => warningName(a.warning)).join(t('comma')) }),
+        scoreNotes(c),
+      ),
     );
   },
 };

@@ -1,64 +1,49 @@
-// Whom shall we follow up now, why, and until when?
-import { names, session, ask, href, may, outside, renew, scope } from './api.js';
-import {
-  h,
-  t,
-  rich,
-  icon,
-  table,
-  pages,
-  person,
-  named,
-  nameOf,
-  rung,
-  rungName,
-  ladderName,
-  warningName,
-  num,
-  pct,
-  money,
-  shortMoney,
-  day,
-  moment,
-  note,
-  dayNumber,
-  lastDay,
-  isDueToday,
-} from './ui.js';
+// Shows whom to contact and why, a day's work at a time, and the rising customers.
+import { names, session, ask, href, isFiles, may, outside, renew, scope } from './api.js';
+import { h, t, rich, icon, about, card, table, pages, note, person, named, nameOf, rung } from './ui.js';
+import { bestName, rungName, ladderName, warningName, num, pct, money, day, dated, moment } from './ui.js';
 import { portraitsLink } from './customers.js';
 import { exportControl } from './export.js';
 import { campaignButton } from './one-off.js';
-import { editOutcome, outcomeOf } from './outcome.js';
-import { refusalsOf } from './portrait.js';
+import { editOutcome, noteOf, outcomeOf, putOff } from './outcome.js';
+import { contactLinks, refusalsOf } from './portrait.js';
 import { noModel } from './fit.js';
-import { riskText } from './risk.js';
+import { rhythm, riskText } from './risk.js';
+
+const CALLS_PER_PAGE = 10,
+  RISING_SHOWN = 5,
+  CLOSED = ['done', 'put-off'];
+
+const warningOf = reason => names.warnings.find(w => w.name === reason);
 
 // A sentence made of what is known of the customer, not of the rule's text.
 export function reason(row) {
   const [ladder] = names.ladders,
     n = row.recency;
+  if (row.reason === 'near-top')
+    return t('reason.rising', { x: money(row.spend_total / row.orders_total), tier: bestName() });
   if (row.reason === 'falling' && row.due)
     return t('reason.falling', { tier: rungName(ladder.name, row[ladder.name]), day: day(row.due) });
-  const rule = names.warnings.find(w => w.name === row.reason)?.rule ?? '';
+  const rule = warningOf(row.reason)?.rule ?? '';
   if (/\bactivity_trend\b/.test(rule) && row.activity_trend !== null && row.activity_trend < 1)
     return row.activity_trend < 0.01
       ? t('reason.gone', { n })
       : t('reason.slipping', { x: pct(1 - row.activity_trend), n });
   // A warning about anything but silence is named, because the customer's rhythm would not explain it.
-  if (rule && !/\b(recency|since_order|churn_risk|p_alive)\b/.test(rule))
-    return t('reason.other', { warning: warningName(row.reason), n });
-  if (row.typical_gap_days === null) return t('reason.once', { n });
-  if (row.typical_gap_days < 1) return t('reason.burst', { n });
-  if (Math.round(row.typical_gap_days) === 1) return t('reason.daily', { n });
-  const gap = t('n.days', { n: Math.round(row.typical_gap_days) });
-  return t('reason.overdue', { gap, n });
+  const isAboutSilence = !rule || /\b(recency|since_order|churn_risk|p_alive)\b/.test(rule);
+  return t('reason.silent', { fact: isAboutSilence ? rhythm(row) : warningName(row.reason), n });
 }
 
-const hasRisk = row => row.risk_weighted_spend !== null;
 // The two factors by which the list is sorted.
-export const stake = row => (hasRisk(row) ? `${riskText(row.scores.churn_risk)} × ` : '') + money(row.yearly_spend);
-const riskBefore = row =>
-  hasRisk(row) ? h('small', {}, t('risk.before', { x: riskText(row.scores.base_risk) })) : null;
+export const stake = row =>
+  (row.risk_weighted_spend === null ? '' : `${riskText(row.scores.churn_risk)} × `) + money(row.yearly_spend);
+
+// When to get in touch. Files may be old, so their words name no day.
+export function when({ urgency, put_off: later }) {
+  if (urgency === 'today') return h('span', { class: 'soon' }, t(isFiles() ? 'call.now' : 'call.today'));
+  if (urgency === 'this_week') return t(isFiles() ? 'call.soon' : 'call.week');
+  return later?.until ? dated(later.until) : '–';
+}
 
 // Takes somebody off the list for all colleagues, or puts him back.
 async function tick(id, isDone) {
@@ -89,23 +74,17 @@ const ticker = ({ customer_id: id, done }) =>
     icon('check', 14),
   );
 
-// Whom it helped to be followed up: a hint, since nobody drew lots.
-function effect({ days, done, others }) {
-  if (!done.customers || !others.customers) return null;
-  const part = x => pct(x.ordered / x.customers);
-  return t('effect', {
-    days: t('n.days', { n: days }),
-    a: part(done),
-    n: done.customers,
-    b: part(others),
-    m: others.customers,
-  });
-}
+const rowButton = (symbol, label, onclick) =>
+  h('button', { type: 'button', class: 'over square', 'aria-label': label, title: label, onclick }, icon(symbol));
 
-const isUrgent = (due, now) => due && dayNumber(Date.parse(due) - 1) - dayNumber(now) <= 1;
-export const deadline = (row, now) =>
-  row.due ? h('span', { class: isUrgent(row.due, now) ? 'soon' : null }, lastDay(row.due, now)) : '–';
-export const by = (row, now) => (row.due && !isDueToday(row.due, now) ? t('by') : null);
+function actions(row) {
+  const { customer_id: id, put_off: later } = row;
+  return [
+    later && !row.urgency ? rowButton('close', t('done.undo', { id }), () => tick(id, false)) : null,
+    rowButton('wait', t('later.title', { id }), () => putOff(id, later ?? row.done ?? {})),
+    ticker(row),
+  ];
+}
 
 const elsewhere = id =>
   outside(id) &&
@@ -122,194 +101,157 @@ const elsewhere = id =>
     icon('out', 14),
   );
 
-const tabName = reason => (['falling', 'done'].includes(reason) ? t(`tab.${reason}`) : warningName(reason));
+const tabName = reason => (warningOf(reason) ? warningName(reason) : t(`tab.${reason}`));
 
 function headline(x, q) {
   const [first] = x.rows,
-    week = x.due_this_week,
-    [ladder] = names.ladders,
-    [plain, orElse] =
-      first?.due && isDueToday(first.due, x.as_of) ? ['follow.today', 'follow.today.or'] : ['follow.by', 'follow.or'];
-  if (!x.all.customers && q.reason !== 'done')
-    return h('header', {}, h('h1', {}, t('follow.nobody')), h('p', { class: 'lead' }, t('follow.nobody.note')));
-  if (q.reason === 'done') return h('header', {}, h('h1', {}, t('done.some', { n: x.shown.customers })));
-  if (!first || q.reason || q.sort || q.due || x.page > 1)
-    return h(
-      'header',
-      {},
-      h('h1', {}, t('follow.some', { n: x.shown.customers })),
-      h('p', { class: 'lead' }, t('follow.some.note', { x: money(x.shown.yearly_spend) })),
-    );
-  return h(
-    'header',
-    {},
-    h('h1', {}, rich('follow.first', { id: person(first.customer_id, false, nameOf(first)), n: x.all.customers })),
-    h(
-      'p',
-      { class: 'lead' },
-      reason(first),
-      t('full.stop'),
-      first.due && first.then
-        ? t(first.reason === 'falling' ? plain : orElse, {
-            day: lastDay(first.due, x.as_of),
-            tier: rungName(ladder.name, first.then),
-          })
-        : '',
-      h(
-        'span',
-        { class: 'aside' },
-        t(`sorted.${x.sorted_by}`),
-        t('full.stop'),
-        week.customers ? t('follow.week', { n: week.customers }) : null,
-      ),
-    ),
+    n = x.shown.customers,
+    header = (title, ...lead) => h('header', {}, h('h1', {}, title), h('p', { class: 'lead' }, lead));
+  if (CLOSED.includes(q.reason)) return header(t(q.reason === 'done' ? 'done.some' : 'later.some', { n }));
+  if (!n && !x.all.customers) return header(t('follow.nobody'), t('follow.nobody.note'));
+  if (!first || q.reason || x.page > 1)
+    return header(t('follow.some', { n }), t('follow.some.note', { x: money(x.shown.yearly_spend) }));
+  const shown = x.rows.length,
+    spend = x.rows.reduce((sum, row) => sum + +row.yearly_spend, 0);
+  return header(
+    rich('follow.first', { id: person(first.customer_id, false, nameOf(first)), n: shown }),
+    t('follow.day', { x: money(spend) }),
+    n > shown ? t('follow.behind', { n: n - shown }) : null,
   );
 }
 
-const selected = q => ({ reason: q.reason, due: q.due, sort: q.sort, where: scope(q) });
+const selected = q => ({ reason: q.reason, where: scope(q) });
 
 // No rule selects exactly the customers of this list, so the link says that it leads to all who have a warning.
 function warnedPortraits({ reason }) {
-  if (!names.warnings.length || ['falling', 'done'].includes(reason)) return null;
+  if (!names.warnings.length || (reason && !warningOf(reason))) return null;
   const rule = names.warnings.map(w => `warned("${w.name}")`).join(' || ');
   return portraitsLink(reason ? { warning: reason } : { rule }, t('portraits.warned'));
 }
 
-function withoutConsent({ without_consent: left }) {
-  if (!left?.customers) return null;
-  const words = t('follow.no.consent', { n: left.customers, x: money(left.yearly_spend) });
-  return h('p', { class: 'working no-consent' }, icon('info'), words);
+const isTicking = () => session.ticks && may('tick');
+
+function explanation(row, x) {
+  const { done, put_off: later } = row,
+    // A shard that lags may not have seen a refusal yet.
+    mayLink = !(x.without_consent && x.shards.stale.length);
+  if (done)
+    return [
+      t(done.by ? 'done.by' : 'done.at', { name: done.by, at: moment(done.at, x.as_of) }),
+      outcomeOf(row.customer_id, done, isTicking()),
+    ];
+  return [
+    reason(row),
+    refusalsOf(row).map(tag => [' ', tag]),
+    later?.until && [
+      h('small', {}, t('later.until', { day: dated(later.until) }), later.by && t('aside', { x: later.by })),
+      noteOf(later),
+    ],
+    mayLink && contactLinks(row),
+  ];
+}
+
+function calls(x, isRising) {
+  const [ladder] = names.ladders,
+    hasRisk = !x.fit.no_model && !isRising;
+  const columns = [
+    { head: t('customer'), class: 'm-a', cell: named },
+    ladder && { head: ladderName(ladder.name), class: 'hide-s hide-m', cell: r => rung(ladder.name, r[ladder.name]) },
+    { head: t('why'), class: 'wide m-c', cell: r => explanation(r, x) },
+    hasRisk && {
+      head: t('risk.in', { n: x.fit.horizon }),
+      num: true,
+      class: 'm-b',
+      cell: r => [
+        h('b', {}, riskText(r.scores.churn_risk)),
+        h('span', { class: 'only-s' }, ` × ${money(r.yearly_spend)}`),
+      ],
+    },
+    {
+      head: t('spend.in', { n: 365 }),
+      num: true,
+      class: hasRisk ? 'hide-s' : 'm-b',
+      cell: r => h('b', {}, money(r.yearly_spend)),
+    },
+    !isRising && { head: t('call.when'), class: 'm-d', cell: when },
+    (names.customer_link || isTicking()) && {
+      head: h('span', { class: 'sr' }, t('actions')),
+      class: 'm-e',
+      cell: r => [isTicking() ? actions(r) : null, elsewhere(r.customer_id)],
+    },
+  ];
+  const caption = t(isRising ? 'rising' : 'nav.follow-up');
+  return table(columns.filter(Boolean), x.rows, { caption, kind: 'rows calls' });
+}
+
+function tabs(x, q) {
+  const tab = (key, words, sum) =>
+    h(
+      'a',
+      {
+        class: 'tab',
+        href: href('follow-up', { ...q, page: null, reason: key }),
+        'aria-current': (q.reason ?? null) === key ? 'true' : null,
+      },
+      h('span', {}, words),
+      h('b', {}, num(sum.customers)),
+    );
+  const reasons = Object.entries(x.reasons)
+    .filter(([key, sum]) => sum.customers || key === q.reason)
+    .map(([key, sum]) => tab(key, tabName(key), sum));
+  return h('nav', { class: 'tab-list', 'aria-label': t('reasons') }, tab(null, t('tab.all'), x.all), reasons);
+}
+
+function nobody({ reason }) {
+  if (reason === 'done') return t('done.none');
+  if (!reason) return t('follow.nobody');
+  return [t('follow.none'), ' ', h('a', { class: 'text', href: href('follow-up') }, t('follow.whole'))];
+}
+
+function risingCard(rising, q) {
+  if (!rising?.rows.length) return null;
+  const n = rising.shown.customers,
+    all = href('follow-up', { ...q, reason: 'near-top' }),
+    more = n > RISING_SHOWN && h('a', { class: 'button', href: all }, t('now.all', { n }));
+  return card({ kind: 'rising', title: t('rising'), note: t('rising.note'), more }, calls(rising, true));
 }
 
 export default {
   every: 30000,
-  load: ({ q }) => ask('follow-up', { ...selected(q), page: q.page, limit: 20 }),
+  async load({ q }) {
+    const [list, rising] = await Promise.all([
+      ask('follow-up', { ...selected(q), page: q.page, limit: CALLS_PER_PAGE }),
+      q.reason || q.page ? null : ask('follow-up', { ...selected(q), reason: 'near-top', limit: RISING_SHOWN }),
+    ]);
+    // Without its time, an unchanged list of rising customers causes no redraw.
+    return { ...list, rising: rising && { ...rising, as_of: null } };
+  },
   figures: x => x.all.customers || x.reasons.done?.customers,
   render(x, { q }) {
-    const [ladder] = names.ladders,
-      link = names.customer_link,
-      isTicking = session.ticks && may('tick'),
-      hasModel = !x.fit.no_model;
-    const to = changes => href('follow-up', { ...q, page: null, ...changes });
-    const tab = (key, words, sum) =>
-      h(
-        'a',
-        { class: 'tab', href: to({ reason: key }), 'aria-current': (q.reason ?? null) === key ? 'true' : null },
-        h('span', {}, words),
-        h('b', {}, num(sum.customers)),
-        h('small', {}, shortMoney(sum.yearly_spend)),
-      );
-    const only = h(
-      'a',
-      {
-        class: `toggle ${q.due ? 'on' : ''}`,
-        href: to({ due: q.due ? null : 'week' }),
-        'aria-current': q.due ? 'true' : null,
-      },
-      q.due ? icon('check', 14) : null,
-      t('this.week'),
-    );
+    const left = x.without_consent;
     return h(
       'div',
       { class: 'stack' },
-      h('div', { class: 'with-action' }, headline(x, q), x.all.customers ? warnedPortraits(q) : null),
-      withoutConsent(x),
+      headline(x, q),
       h(
         'section',
         { class: 'card' },
-        h(
-          'div',
-          { class: 'tabs-row' },
-          h(
-            'nav',
-            { class: 'tab-list', 'aria-label': t('reasons') },
-            tab(null, t('tab.all'), x.all),
-            Object.entries(x.reasons)
-              .filter(([key, sum]) => sum.customers || key === q.reason)
-              .map(([key, sum]) => tab(key, tabName(key), sum)),
-          ),
-          h(
-            'div',
-            { class: 'tools' },
-            only,
-            q.reason === 'done' ? null : campaignButton(() => ({ ...selected(q), list: 'follow-up' })),
-            may('export') ? exportControl('follow-up.csv', () => selected(q), x.shown.customers, 'button') : null,
-          ),
-        ),
-        x.rows.length
-          ? table(
-              [
-                { head: t('customer'), class: 'm-a', cell: named },
-                ladder
-                  ? { head: ladderName(ladder.name), class: 'hide-s', cell: r => rung(ladder.name, r[ladder.name]) }
-                  : null,
-                {
-                  head: t('why'),
-                  class: 'wide m-c',
-                  cell: r =>
-                    r.done
-                      ? [
-                          t(r.done.by ? 'done.by' : 'done.at', { name: r.done.by, at: moment(r.done.at, x.as_of) }),
-                          outcomeOf(r.customer_id, r.done, isTicking),
-                        ]
-                      : [reason(r), refusalsOf(r).map(tag => [' ', tag]), riskBefore(r)],
-                },
-                hasModel
-                  ? {
-                      head: t('risk.in', { n: x.fit.horizon }),
-                      num: true,
-                      class: 'm-b',
-                      cell: r => [
-                        h('b', {}, riskText(r.scores.churn_risk)),
-                        h('span', { class: 'only-s' }, ` × ${money(r.yearly_spend)}`),
-                      ],
-                    }
-                  : null,
-                {
-                  head: t('spend.in', { n: 365 }),
-                  num: true,
-                  class: hasModel ? 'hide-s' : 'm-b',
-                  cell: r => h('b', {}, money(r.yearly_spend)),
-                },
-                {
-                  head: t('act.by'),
-                  class: 'm-d',
-                  sort: 'due',
-                  cell: r => [h('span', { class: 'only-s' }, by(r, x.as_of)), deadline(r, x.as_of)],
-                },
-                { head: t('else'), class: 'hide-s hide-m', cell: r => (r.then ? rung(ladder.name, r.then) : '–') },
-                link || isTicking
-                  ? {
-                      head: h('span', { class: 'sr' }, t('actions')),
-                      class: 'm-e',
-                      cell: r => [isTicking ? ticker(r) : null, elsewhere(r.customer_id)],
-                    }
-                  : null,
-              ].filter(Boolean),
-              x.rows,
-              {
-                caption: t('nav.follow-up'),
-                sort: q.sort,
-                order: (c, sorted) => to({ sort: sorted ? null : c.sort }),
-              },
-            )
-          : h(
-              'p',
-              { class: 'none' },
-              q.reason === 'done'
-                ? t('done.none')
-                : q.reason || q.due
-                  ? [t('follow.none'), ' ', h('a', { class: 'text', href: href('follow-up') }, t('follow.whole'))]
-                  : t('follow.nobody'),
-            ),
+        h('div', { class: 'tabs-row' }, tabs(x, q)),
+        x.rows.length ? calls(x, q.reason === 'near-top') : h('p', { class: 'none' }, nobody(q)),
         pages('follow-up', q, x),
       ),
       h(
-        'p',
-        { class: 'foot' },
-        [noModel(x.fit) ?? t('follow.risk', { n: x.fit.horizon }), t('follow.formula'), x.effect && effect(x.effect)]
-          .filter(Boolean)
-          .join(' '),
+        'div',
+        { class: 'with-action' },
+        may('export') ? exportControl('follow-up.csv', () => selected(q), x.shown.customers, 'button') : null,
+        CLOSED.includes(q.reason) ? null : campaignButton(() => ({ ...selected(q), list: 'follow-up' })),
+        x.all.customers ? warnedPortraits(q) : null,
+      ),
+      risingCard(x.rising, q),
+      about(
+        q.reason !== 'near-top' && t(`sorted.${x.sorted_by}`) + t('full.stop') + t('follow.formula'),
+        noModel(x.fit) ?? t('follow.risk', { n: x.fit.horizon }),
+        left?.customers && t('follow.no.consent', { n: left.customers, x: money(left.yearly_spend) }),
       ),
     );
   },

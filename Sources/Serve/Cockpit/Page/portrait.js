@@ -36,6 +36,31 @@ export const refusalsOf = row =>
     .filter(([, isGranted]) => isGranted === false)
     .map(([name]) => h('span', { class: 'tag warned' }, fieldName(name), t('colon'), t('consent.refused')));
 
+// A contact gets a link if its name and its value fit. A refused consent with such a name withholds the link.
+const CHANNELS = [
+  {
+    name: /phone|mobile|(^|_)(tel|cell|calls?)($|_)/,
+    value: /^\(?\+?([ ()./-]*\d){5,15}$/,
+    target: text => `tel:${text.replace(/^(\+\d+) ?\(0\)/, '$1').replace(/[^+\d]/g, '')}`,
+  },
+  {
+    name: /mail|newsletter/,
+    value: /^[^\s@,;]+@[^\s@,;]+$/,
+    target: text => `mailto:${text.split('@').map(encodeURIComponent).join('@')}`,
+  },
+];
+
+/** @type {(row: Object) => ?HTMLElement} Phone and mail links. The server sends contacts only to editors. */
+export function contactLinks(row) {
+  const [contacts, consents] = [row.contacts, row.consents].map(member => Object.entries(structure(member) ?? {}));
+  const links = CHANNELS.flatMap(({ name, value, target }) => {
+    const [, text] = contacts.find(([key, text]) => name.test(key) && value.test(text ?? '')) ?? [],
+      isRefused = consents.some(([key, isGranted]) => isGranted === false && name.test(key));
+    return text && !isRefused ? [h('a', { class: 'over', href: target(text) }, h('bdi', {}, text))] : [];
+  });
+  return links.length ? h('p', { class: 'contacts' }, links) : null;
+}
+
 /** @type {(values: Object<string, string | string[]>) => HTMLElement} An order's first values of each dimension. */
 export function orderValues(values) {
   const shortened = all => {

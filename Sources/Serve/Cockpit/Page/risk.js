@@ -8,6 +8,14 @@ import { noModel, provisionalTag } from './fit.js';
 export const riskText = x =>
   x === undefined ? '–' : x < 0.005 ? `<${pct(0.01)}` : x >= 0.995 ? `>${pct(0.99)}` : pct(x);
 
+// Says how often a customer orders. One or two gaps are too few to call anything usual.
+export function rhythm({ usual_gap_days: gap, purchase_days: days, orders_total: orders }) {
+  if (!gap) return orders === 1 ? t('rhythm.once') : t('rhythm.one.day', { n: orders });
+  if (days <= 2) return t('rhythm.two.days', { n: gap });
+  if (days === 3) return t('rhythm.three.days');
+  return t(gap === 1 ? 'rhythm.daily' : 'rhythm.usual', { n: gap });
+}
+
 function curve({ first_day: firstDay, past, future }, label, now) {
   const risks = [...past, ...future],
     today = past.length - 1,
@@ -50,15 +58,16 @@ function curve({ first_day: firstDay, past, future }, label, now) {
   return [chart, asTable(t('risk.title'), table(columns, rows, { caption: t('risk.title'), kind: 'plain' }))];
 }
 
-export function riskCard({ fit, scores, risk_over_time: series, orders_total: orders, as_of: now }) {
+export function riskCard({ fit, scores, risk_over_time: series, expected_loss: loss, as_of: now }) {
   const title = t('risk.title');
   // A ladder with the name of one of these fields replaces the field with its rung.
   if ([fit, scores, series].some(field => typeof field === 'string')) return null;
-  if (!series) return orders ? card({ title }, h('p', { class: 'quiet-text' }, noModel(fit))) : null;
+  if (!series) return null;
   const label = t('risk.now', { x: riskText(scores.churn_risk), n: scores.horizon, base: riskText(scores.base_risk) });
   return card(
     { kind: 'risk', title, note: t('risk.note'), more: provisionalTag(fit) },
     h('p', { 'aria-hidden': 'true' }, label),
+    +loss ? h('p', {}, t('risk.loss', { x: money(loss) })) : null,
     curve(series, label, now),
   );
 }
@@ -84,15 +93,19 @@ export function scoresCard({ scores }) {
       }),
     ];
   });
+  return card({ title: t('scores', { x: scores.value_score }) }, radar);
+}
+
+// The statistics and caveats of both cards, for the view's disclosure.
+export function scoreNotes({ fit, scores, orders_total: total }) {
+  if (!total || [fit, scores].some(field => typeof field === 'string')) return null;
+  const scale = scores?.r_score && t('scores.note', { n: names.score_window });
+  if (!scores?.horizon) return [noModel(fit), scale];
   const orders = t('n.orders', { n: num(scores.expected_orders, 1) }),
     expected = t(scores.expected_orders < 0.05 ? 'scores.expected.none' : 'scores.expected', {
       n: scores.horizon,
       orders,
       x: money(scores.expected_spend),
     });
-  return card(
-    { title: t('scores', { x: scores.value_score }), note: t('scores.note', { n: names.score_window }) },
-    radar,
-    scores.horizon === null ? null : h('p', { class: 'small' }, expected),
-  );
+  return [expected, scale];
 }

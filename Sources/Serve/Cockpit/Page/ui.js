@@ -160,8 +160,6 @@ export function lastDay(due, now) {
   if (!isPresent(now)) return day(left < 0 ? now : last);
   return left <= 0 ? t('day.today') : left === 1 ? t('day.tomorrow') : day(last);
 }
-// Whether that day is the reader's own, which takes other words: "today", and not "by today".
-export const isDueToday = (due, now) => isPresent(now) && dayNumber(Date.parse(due) - 1) <= dayNumber(now);
 export function ago(n, now) {
   if (n === null) return '–';
   if (!isPresent(now)) return dated((dayNumber(now) - n) * DAY);

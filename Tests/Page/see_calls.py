@@ -1,0 +1,117 @@
+"""Checks the follow-up list's sentences, links and calls that are put off, and the warnings on a customer's page."""
+
+import datetime
+import urllib.parse
+
+import answers
+from see_risks import alter, expect_text
+from shop import Answer
+from visit import Place, Visit, expect
+
+
+def change_rows(visit: Visit, changes: list[Answer]) -> None:
+    """Replaces the list with one late customer for each change. The stand-in's empty list gets a rising customer."""
+
+    def replace(answer: Answer) -> None:
+        row = answers.SHOP.queue[0] | {"reason": "past-gap", "recency": 40, "done": None}
+        rising = row | {"reason": "near-top", "spend_total": "900.00", "orders_total": 3}
+        answer["rows"] = [row | change for change in changes] if answer["rows"] else [rising]
+
+    alter(visit, "follow-up", replace)
+
+
+def own_calls_give_true_reasons(place: Place) -> None:
+    """Two orders are no habit, several baskets a day are, and a distant downgrade is no reason to wait."""
+    cases = {
+        (491, 300, 1): "Usually orders every day",
+        (2, 2, 1): "Ordered on only two days, 1 day apart",
+        (9, 9, 30): "Usually orders every 30 days",
+        (1, 1, None): "Ordered only once",
+    }
+    fields = ("orders_total", "purchase_days", "usual_gap_days")
+    urgent = {"urgency": "today", "due": "2040-04-08T00:00:00.000Z"}
+    with Visit(place) as visit:
+        change_rows(visit, [dict(zip(fields, case, strict=True)) | urgent for case in cases])
+        visit.open("follow-up")
+        for index, sentence in enumerate(cases.values()):
+            expect_text(visit, f"tbody tr >> nth={index}", f"{sentence}; no order for 40 days", "Today")
+        expect("2040" not in visit.text(), "the list names the day of the downgrade")
+        expect_text(visit, ".rising", "average of ¥300 would make them High value")
+        visit.quiet()
+
+
+def own_calls_links_on_a_phone(place: Place) -> None:
+    """The first name is high on the screen. Links respect refusals, and contact details stay text."""
+    contacts = {"phone": "+44 (0)20 7946-0000", "email": "a?cc=b@example.com"}
+    rows = [
+        {"contacts": contacts},
+        {"contacts": contacts, "consents": {"phone_calls": False, "sms": False}},
+        {"contacts": {"phone": "138****0000", "email": None, "postcode": "100000"}},
+        {},
+    ]
+    with Visit(place, width=390) as visit:
+        change_rows(visit, rows)
+        page = visit.open("follow-up").page
+        links = page.locator(".contacts a").evaluate_all("all => all.map(a => a.href)")
+        expect(links == ["tel:+442079460000", *["mailto:a%3Fcc%3Db@example.com"] * 2], f"the links are {links}")
+        page.locator(".contacts a").first.click(trial=True)
+        bottom = page.locator("tbody .person").first.evaluate("e => e.getBoundingClientRect().bottom + scrollY")
+        expect(bottom < 320, f"the first name ends at {bottom} px")
+        visit.picture("calls-phone")
+        visit.fits()
+        visit.usable()
+
+
+def own_calls_form_sends_the_date(place: Place) -> None:
+    """The form refuses a day in the past, and keeps the note of a call that was put off before."""
+    until = str(datetime.datetime.now(datetime.UTC).date() + datetime.timedelta(days=20))
+    with Visit(place) as visit:
+        change_rows(visit, [{"put_off": {"until": "2020-01-02", "by": "Mei", "note": "<b>away"}}])
+        page = visit.open("follow-up").page
+        page.route("**/v1/follow-up?id=*", lambda route: route.fulfill(status=204))
+        expect_text(visit, "tbody", "Put off until Jan 2, 2020 (Mei)", "<b>away")
+        page.get_by_role("button", name="Put off").first.click()
+        with page.expect_request(lambda request: request.method == "POST") as sent:
+            for date in ("2020-01-03", until):
+                page.get_by_label("Get in touch on").fill(date)
+                page.get_by_role("button", name="Save").click()
+        body = sent.value.post_data_json
+        expect(body == {"done": False, "until": until, "note": "<b>away"}, f"it sends {body}")
+        page.wait_for_load_state("networkidle")
+        page.unroute_all(behavior="ignoreErrors")
+
+
+def demo_calls_are_put_off_and_put_back(place: Place) -> None:
+    """On the real server, a call moves to its own tab and back."""
+    with Visit(place) as visit:
+        # Other checks use the first page of the same list.
+        page = visit.open("follow-up?page=2", "main tbody").page
+        customer = visit.customer_id("tbody .person")
+        page.get_by_role("button", name="Put off").first.click()
+        page.get_by_label("Note").fill("on holiday")
+        visit.usable()
+        page.get_by_role("button", name="Save").click()
+        page.get_by_role("link", name="Put off").click()
+        visit.answered("put-off")
+        expect_text(visit, "tbody", customer, "Put off until", "on holiday")
+        visit.picture("calls-put-off")
+        page.get_by_role("button", name="back on the list").click()
+        page.wait_for_selector(".none")
+        visit.quiet()
+
+
+def own_calls_customer_shows_the_worst_warning(place: Place) -> None:
+    """Milder warnings are only named, in the disclosure."""
+
+    def warn(customer: Answer) -> None:
+        for alert in customer["alerts"]:
+            alert.update(active=True, since=customer["as_of"])
+
+    with Visit(place) as visit:
+        alter(visit, "customer", warn)
+        page = visit.open(f"customers/{urllib.parse.quote(place.somebody, safe='')}").page
+        shown = page.locator(".crumbs .warned, .raised h2").all_inner_texts()
+        expect(len(shown) == 2 and all("Overdue" in text for text in shown), f"it shows {shown}")
+        page.click(".about > summary")
+        expect_text(visit, ".about", "Slipping")
+        visit.quiet()
