@@ -1,7 +1,9 @@
 """Compares the state and the cockpit's figures with the ledger. Each check yields its disagreements."""
 
 import collections
+import itertools
 import json
+import statistics
 from collections.abc import Iterator
 
 from installation import Installation
@@ -48,6 +50,25 @@ def follow_ups(site: Installation, ledger: Ledger) -> Iterator[str]:
     yield from (f"{person} is on the list" for person in people if not ledger.may_contact(person))
 
 
+def calls(site: Installation, ledger: Ledger) -> Iterator[str]:
+    """Late repeat buyers are listed. Each row belongs to a person who may be contacted, and states their true rhythm."""
+    paths = [f"/v1/follow-up?limit=1000&reason={reason}" for reason in ("", "near-top")]
+    lists = [json.loads(site.cockpit(path)) for path in paths]
+    rows = {row["customer_id"]: row for answer in lists for row in answer["rows"]}
+    for person in filter(ledger.may_contact, ledger.buyers()):
+        days = sorted({order.days_ago for order in person.sales()})
+        gaps = [earlier - later for later, earlier in itertools.pairwise(days[:6])]
+        gap = statistics.median_high(gaps) if gaps else None
+        if row := rows.pop(person.id, None):
+            if (row["recency"], row["usual_gap_days"]) != (days[0], gap):
+                yield f"{person} has the silence and gap {row['recency'], row['usual_gap_days']}, not {days[0], gap}"
+        elif gap and max(gap, 6) < days[0] < ledger.lost_after_days and lists[0]["pages"] <= 1:
+            # An unpaid or refunded order can hold the call back.
+            if all(order.kept for order in person.orders):
+                yield f"{person} is late, but not on the list"
+    yield from (f"{name} must not be called" for name in rows)
+
+
 def tiers(site: Installation, ledger: Ledger) -> Iterator[str]:
     wanted = collections.Counter(map(ledger.tier, ledger.buyers()))
     found = {rung["rung"]: rung["customers"] for rung in json.loads(site.cockpit("/v1/tiers"))["rungs"]}
@@ -87,4 +108,4 @@ def dead_letters(site: Installation, ledger: Ledger) -> Iterator[str]:
             yield f"{dict(record.headers())['__rfmd.errors.exception.message']}: {record.value()}"
 
 
-ALL = [purchases, strangers, consents, follow_ups, tiers, revenue, dead_letters]
+ALL = [purchases, strangers, consents, follow_ups, calls, tiers, revenue, dead_letters]

@@ -39,7 +39,7 @@ export const stake = row =>
   (row.risk_weighted_spend === null ? '' : `${riskText(row.scores.churn_risk)} × `) + money(row.yearly_spend);
 
 // When to get in touch. Files may be old, so their words name no day.
-export function when({ urgency, put_off: later }) {
+function when({ urgency, put_off: later }) {
   if (urgency === 'today') return h('span', { class: 'soon' }, t(isFiles() ? 'call.now' : 'call.today'));
   if (urgency === 'this_week') return t(isFiles() ? 'call.soon' : 'call.week');
   return later?.until ? dated(later.until) : '–';
