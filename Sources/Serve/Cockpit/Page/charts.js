@@ -76,45 +76,6 @@ export function spark(values) {
   );
 }
 
-// Two bars, of people and of money, and between them what belongs together: where they differ is the point.
-// Rows are { rung, people, money: parts of 1, link }.
-export function shares(ladder, rows, label) {
-  return plot(112, label, width => {
-    let [a, b] = [0, 0];
-    return rows.map(({ rung, people, money, link }) => {
-      const [from, to] = [
-        [a * width, (a += people) * width],
-        [b * width, (b += money) * width],
-      ];
-      const bar = ([left, right], y) =>
-        s('rect', { x: left, y, width: Math.max(0, right - left - 1.5), height: 20, rx: 2, class: 'fill' });
-      const part = ([left, right], y, x) =>
-        right - left > 38 ? text((left + right) / 2, y, pct(x), { class: 'middle' }) : null;
-      return s(
-        'a',
-        {
-          href: link,
-          tabindex: -1,
-          class: colour(ladder, rung),
-          ...explain(
-            h('strong', {}, rungName(ladder, rung)),
-            h('div', {}, t('share.people', { x: pct(people, 1) })),
-            h('div', {}, t('share.money', { x: pct(money, 1) })),
-          ),
-        },
-        s('path', {
-          class: 'between',
-          d: `M${from[0]} 38H${Math.max(from[0], from[1] - 1.5)}L${Math.max(to[0], to[1] - 1.5)} 74H${to[0]}Z`,
-        }),
-        bar(from, 18),
-        bar(to, 74),
-        part(from, 12, people),
-        part(to, 109, money),
-      );
-    });
-  });
-}
-
 // How many stand on each rung, week by week. Names stand at the lines' ends.
 export function trend({ ladder, points, versions }) {
   const rungs = ordered(ladder).filter(name => name in points.at(-1).customers),

@@ -2,8 +2,8 @@
 import { h, s, t, num, pct, rungName, colour } from './ui.js';
 import { explain, plot, text } from './charts.js';
 
-const SIZE = 184,
-  THICKNESS = 28,
+const SIZE = 150,
+  THICKNESS = 24,
   GAP = 1.5;
 
 /**

@@ -8,7 +8,7 @@ const isNews = change => Boolean(change?.significant || change?.causes.length);
 function causeName(cause) {
   const x = cause.before > 0 ? signed(cause.now / cause.before - 1, pct) : t('shift.from.nothing');
   return [
-    h('a', { class: 'text', href: behind(cause) }, h('bdi', {}, cause.value)),
+    h('a', { class: 'cause', href: behind(cause) }, h('bdi', {}, cause.value)),
     t(`shift.cause.${cause.measure}`, { field: fieldName(cause.field).toLowerCase(), x }),
   ];
 }
@@ -47,7 +47,7 @@ function splits({ customers, now, before, from_orders, from_order_size }) {
   return [
     column(
       t('shift.who'),
-      customers.map(part => row(t(`shift.${part.kind}`), num(part.customers), part.change)),
+      customers.map(part => row(t(`shift.${part.kind}`), t('n.customers', { n: part.customers }), part.change)),
     ),
     column(t('shift.how'), [
       row(t('shift.orders'), `${num(before.orders)} → ${num(now.orders)}`, from_orders),
