@@ -4,9 +4,7 @@ import re
 import urllib.parse
 
 import sources
-from customers import NOW, instant
 from periods import TODAY
-from rules import DAY
 from see_periods import response
 from see_risks import Answer, alter, condition, expect_text
 from visit import Place, Visit, expect

@@ -51,7 +51,7 @@ def follow_ups(site: Installation, ledger: Ledger) -> Iterator[str]:
 
 
 def calls(site: Installation, ledger: Ledger) -> Iterator[str]:
-    """Late repeat buyers are listed. Each row belongs to a person who may be contacted, and states their true rhythm."""
+    """Late repeat buyers are listed. Each row belongs to a person who may be contacted, and states their rhythm."""
     paths = [f"/v1/follow-up?limit=1000&reason={reason}" for reason in ("", "near-top")]
     lists = [json.loads(site.cockpit(path)) for path in paths]
     rows = {row["customer_id"]: row for answer in lists for row in answer["rows"]}
