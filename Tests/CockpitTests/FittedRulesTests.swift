@@ -1,4 +1,4 @@
-// Tests what the cockpit says about fitted rules: their present values, and which versions were only refits.
+// Tests what the cockpit says about rules: their fitted values, their labels, and which versions were only refits.
 import Codec
 import Engine
 import Model
@@ -43,6 +43,18 @@ import Worker
         let fitted = try shop(fit).json("/v1/names").object("fitted")
         #expect(fitted.number("horizon") == 60 && fitted.number(statistic) == 1_993.5)
         #expect(try shop(nil).text("/v1/names").contains(#""fitted":{"horizon":null,"\#(statistic)":null"#))
+    }
+
+    @Test(arguments: [(nil, "长期流失"), (#"tier == "lost""#, "流失")] as [(String?, String)])
+    func theLastStageIsShownAsLostOnlyIfItHasTheSameCustomers(rule: String?, label: String) throws {
+        var ladders = Presets.fourTierLadders
+        ladders[1].rungs[4].rule = rule
+        if rule != nil { ladders[1].rungs.append(.init(name: "rest", rule: nil, rank: 6)) }
+        let names = try TestShop(["ann": [(1, 10)]], ladders: ladders).json("/v1/names")
+        let stage = names.objects("ladders")[1].objects("rungs")[4]
+        #expect(stage.object("display_labels").string("zh") == label)
+        #expect(stage.object("display_labels").string("en") != "Churned")
+        #expect(stage.object("labels").string("en") == "Churned")
     }
 
     @Test func aVersionThatChangesOnlyTheFitIsARefit() throws {

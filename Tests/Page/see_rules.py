@@ -184,4 +184,5 @@ def demo_rules_read_as_sentences(place: Place) -> None:
         expect(not re.search("_|model|forecast period|÷", words), f"a rule is not in plain words: {words}")
         visit.page.locator(".about > summary").click()
         expect_text(visit, ".versions li", "Model update")
+        expect("Churned" not in str(visit.page.locator("main").text_content()), "Lost has a second name")
         visit.quiet()

@@ -117,8 +117,10 @@ extension Cockpit {
         json.object {
             json.string("name", rung.name)
             ladder.writeRankAndLostFlag(of: index, to: json)
-            json.object("labels") {
-                for (language, label) in rung.labels.sorted(by: { $0.key < $1.key }) { json.string(language, label) }
+            for (key, labels) in [("labels", rung.labels), ("display_labels", ladder.displayLabels(of: rung))] {
+                json.object(key) {
+                    for (language, label) in labels.sorted(by: { $0.key < $1.key }) { json.string(language, label) }
+                }
             }
             json.string("rule", rung.rule)
         }

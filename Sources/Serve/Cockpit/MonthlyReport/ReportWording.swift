@@ -67,7 +67,8 @@ struct ReportWording {
     func warning(_ name: String) -> String { displayName("warning", name) }
 
     func rung(_ name: String, of ladder: String) -> String {
-        let labels = rules.ladders.first { $0.source.name == ladder }?.source.rungs.first { $0.name == name }?.labels
+        let source = rules.ladders.first { $0.source.name == ladder }?.source
+        let labels = source?.rungs.first { $0.name == name }.flatMap { source?.displayLabels(of: $0) }
         return labels?[language.rawValue] ?? labels?[pick("en", "zh")] ?? displayName("rung", name)
     }
 

@@ -41,6 +41,15 @@ struct TopRung {
 }
 
 extension LadderSource {
+    /// Returns a rung's labels for the page and the report. The presets' "Churned" would be a second word for the tier
+    /// "Lost", and in Chinese the same word for other customers. Its configured label stays, as destinations receive it.
+    func displayLabels(of rung: Rung) -> [String: String] {
+        let lifecycle = Presets.fourTierLadders[1].rungs
+        guard rung.labels == lifecycle.last?.labels else { return rung.labels }
+        if rung.rule == #"tier == "lost""# { return ["en": "Lost", "zh": "流失"] }
+        return rungs.map(\.rule) == lifecycle.map(\.rule) ? ["en": "Long lost", "zh": "长期流失"] : rung.labels
+    }
+
     /// Writes a rung's `rank` and `lost` fields. Rank 1 is the best.
     func writeRankAndLostFlag(of rung: Int, to json: JSONWriter) {
         json.number("rank", ranking.firstIndex(of: rung).map { Int64($0 + 1) })
