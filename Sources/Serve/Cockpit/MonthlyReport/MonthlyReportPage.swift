@@ -19,7 +19,7 @@ struct MonthlyReportPage {
         @page { size: A4; margin: 15mm }
         body { margin: 0; background: #f4f6f4; color: #16201c }
         .page { max-width: 800px; margin: 0 auto; padding: 24px 16px; overflow-wrap: break-word;
-          font: 14px/1.5 Inter, -apple-system, "Segoe UI", Roboto, "PingFang SC",
+          font: 14px/1.5 Inter, system-ui, "Segoe UI", Roboto, "PingFang SC",
             "Microsoft YaHei", "Noto Sans CJK SC", sans-serif }
         section, .summary { margin-top: 16px; padding: 16px 20px; border: 1px solid #e2e7e3; border-radius: 10px;
           background: #fff }
@@ -46,7 +46,7 @@ struct MonthlyReportPage {
         .chart { display: block; width: 100%; margin-top: 8px }
         .bar { display: inline-block; margin-right: 6px; border-top: 9px solid #0b6b5a }
         tr, .block { break-inside: avoid }
-        @media print { body { background: #fff } section { padding: 0; border: 0 }
+        @media print { body { background: #fff } section { padding: 0; border: 0 } table { font-size: 11px }
           .page { max-width: none; padding: 0; font-size: 13px } .wide { overflow: visible } }
         """
 
