@@ -140,6 +140,12 @@ static const rfmd_asset assets[] = {
     {"Page/ui.js", (const unsigned char[]){
 #embed "../../Serve/Cockpit/Page/ui.js"
     , 0}},
+    {"Page/audience.js", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/audience.js"
+    , 0}},
+    {"Page/sentences.js", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/sentences.js"
+    , 0}},
     {"Page/uplift.js", (const unsigned char[]){
 #embed "../../Serve/Cockpit/Page/uplift.js"
     , 0}},
