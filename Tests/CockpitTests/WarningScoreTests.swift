@@ -30,6 +30,12 @@ import Testing
         #expect(["raised", "leavers", "warned_leavers", "recall"].map { combined.number($0) } == [2, 3, 2, 0.8])
     }
 
+    @Test func aSlowBuyerBetweenOrdersIsNoLeaver() throws {
+        let orders: TestShop.Orders = ["slow": [(300, 10), (110, 10)], "fast": [(120, 10), (110, 10)]]
+        let result = try shop(orders, "since_order > 2 * usual_gap").json("/v1/backtest", ["horizon": "10d"])
+        #expect(result.objects("warnings").map { $0.number("recall") } == [1])
+    }
+
     @Test func theBaselineLeavesOutThoseWhomTheRuleCannotReach() throws {
         let orders: TestShop.Orders = [
             "warned": [(104, 500)], "returns": [(100, 500), (82, 500)], "small": [(104, 5)],

@@ -36,7 +36,7 @@ def ladder(name: str) -> Answer:
 
 def backtest(_: Query, state: str) -> Answer:
     """Returns a backtest in which the first warning is an estimate."""
-    score = {"raised": 80, "right": 56, "precision": 0.7, "baseline": 0.41, "better_than_baseline": True, "recall": 0.58}
+    score = {"raised": 80, "precision": 0.7, "baseline": 0.41, "better_than_baseline": True, "recall": 0.58}
     return {
         "cut": "2026-07-01",
         "horizon": 63,

@@ -33,7 +33,7 @@ def own_calibration_chart(place: Place) -> None:
         words = visit.text(".backtest")
         for part in ("better than recency alone", "70%", "41%", "58%", "caught 66%"):
             expect(part in words, f"the card lacks '{part}'")
-        for part in ("0.812", "0.733", "2.7 percentage points", "4.4 points", "7,216", "6,310", "93%", "no past clicks"):
+        for part in ("0.812", "0.733", "2.7 percentage", "4.4 points", "7,216", "6,310", "93%", "no past clicks"):
             expect(part in visit.text(".about") and part not in words, f"'{part}' is not behind the disclosure")
         expect(visit.page.locator(".backtest .tag").count() == 1, "exactly one result should be an estimate")
 

@@ -43,7 +43,8 @@ struct WarningReplay {
         var isRepeatBuyer: Bool
     }
 
-    /// One of last year's buyers who was not lost when the period began, and did not order again.
+    /// One of last year's buyers who was not lost when the period began, and did not order again. Their silence
+    /// must end up half as long again as their usual gap, so that a yearly buyer between orders is no leaver.
     struct Leaver {
         var yearlySpend: Int64
         var isRepeatBuyer: Bool
@@ -102,8 +103,9 @@ struct WarningReplay {
         }
 
         leavers = checkpoints[0].candidates.compactMap { candidate in
+            let silence = candidate.recency + days.upperBound + split.horizon - eve
             guard candidate.recency < RevenueAtRisk.days, let customer = customers[candidate.ordinal],
-                customer.orders.isEmpty
+                customer.orders.isEmpty, 2 * silence >= 3 * (end.usualGap(of: candidate.ordinal) ?? 0)
             else { return nil }
             let raises = customer.raises.filter { $0.at < customer.lostAt }
                 .filter { $0.at > start || $0.lastOrderDay == eve - candidate.recency }
