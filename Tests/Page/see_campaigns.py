@@ -51,7 +51,7 @@ def own_campaigns_say_what_pays(place: Place) -> None:
         expect_text(visit, f"{card('win_back')} tbody", "Holdout\t2,400\t–\t2,000\t20%\t¥40.00", "4,785\t4,000\t30%")
         coupon, reminder = (f"{card('win_back')} .arm:has-text('{name}')" for name in ("coupon", "reminder"))
         expect_text(visit, coupon, "Pays", "+10 points", "+¥13.60 to +¥26.40", "+¥5.00", "+¥20,000", "+167%")
-        expect_text(visit, reminder, "Inconclusive", "−¥5.40 to +¥7.40")
+        expect_text(visit, reminder, "Inconclusive", "ROI\n–", "−¥5.40 to +¥7.40")
         for selector, sides in ((coupon, [1, 1]), (reminder, [-1, 1]), (card("Autumn gift"), [-1, -1])):
             drawn = visit.page.locator(f"{selector} .interval").last.evaluate(
                 "e => { const [range, zero] = [...e.children].map(part => part.getBoundingClientRect());"

@@ -107,6 +107,10 @@ def own_words_of_rules_have_todays_values(place: Place) -> None:
         lost: "No order for at least 113 days and (only one order or no activity for over 9 days)",
         late: "No order for over 1.1 × their usual gap plus 3 days"
         " and the chance of another order has fallen by 75% or more",
+        '!ordered_since("cart") && 3 * orders(90d, hour >= 18) >= 2 * orders(90d)': (
+            'no order since the last "Add to cart"'
+            " and in at least 2 of every 3 orders of the last 90 days, the hour is at least 18"
+        ),
         "recency < 30 || recency < horizon": "Under 45 days since the last order",
         "recency <= mean(recency)": "At most 61.5 days since the last order (the shop's average)",
         "fitted && !(!fitted || spend_total > 9.5)": "not (total spend is over ¥9.50)",

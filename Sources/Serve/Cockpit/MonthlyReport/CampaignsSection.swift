@@ -79,7 +79,8 @@ struct CampaignsSection {
             let name = result.arms.count == 1 ? words.pick("Contacted", "触达组") : arm.group.name
             let hasValidComparison = hasHoldout && arm.verdict != .broken
             let profit: Markup? = hasValidComparison ? self.profit(arm) : nil
-            let roi: Markup? = hasValidComparison ? arm.roi.map { .text(words.percent($0)) } : nil
+            let isProven = arm.verdict == .pays || arm.verdict == .costs
+            let roi: Markup? = isProven ? arm.roi.map { .text(words.percent($0)) } : nil
             let verdict: Markup? = hasHoldout && result.arms.count > 1 ? label(arm.verdict, arm.outlook) : nil
             rows.append(cells(name, arm.group) + [profit, roi, verdict])
         }

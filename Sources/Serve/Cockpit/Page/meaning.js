@@ -10,6 +10,7 @@ import {
   lowered,
   portraitCondition,
   ruleDate,
+  shareOfOrders,
   threshold,
 } from './terms.js';
 
@@ -113,7 +114,7 @@ export function meaning(rule, field, { isSentence = false, isInForce = false } =
     filter: (from, to) => h('span', { class: 'part group' }, told(parse(rule, [from, to]), true)),
   };
   function comparison([from, to], isFilter, isFirst) {
-    const filtered = anyOrder(rule, from, to, tools);
+    const filtered = anyOrder(rule, from, to, tools) ?? (isSentence && shareOfOrders(rule, from, to, tools));
     // The sentence ends with its filter, so parentheses separate it from the conditions that follow.
     if (filtered) return /^\s*(&&|\|\|)/.test(rule.slice(to)) ? [spoken('('), filtered, spoken(')')] : filtered;
     const portrait = portraitCondition(rule, from, to, { ...tools, isFilter });

@@ -345,7 +345,6 @@ export default {
           one?.button,
           h('a', { class: 'text', href: behind(rule) }, t('n.customers', { n: rule.customers })),
         ),
-        rule.prospects ? h('p', { class: 'small' }, t('rules.prospects', { n: rule.prospects })) : null,
         warning,
         one ? one.node : h('p', { class: 'sentence' }, t('rules.rest')),
       );
@@ -417,11 +416,11 @@ export default {
             ),
           ),
         ),
-        h('div', { class: 'column beside' }, panel, fitCard(x)),
+        h('div', { class: 'column beside' }, panel, fitCard(x), backtest.card),
       ),
-      backtest.card,
       about(
         x.ladders.map(delays),
+        rules.map(r => r.prospects && t('rules.prospects', { n: r.prospects, tier: rungName(r.ladder, r.rung) })),
         warnings.length && t('warnings.note'),
         tags.length && t('tags.note'),
         fitNotes(x),

@@ -121,7 +121,8 @@ function side(rule, from, to, tools, isRight) {
 /** @type {(text: string, tools: Tools) => ?string} Words for a condition such as `!has(coupon)`. */
 function statement(text, { isFilter }) {
   const [, not, attribute, present, kind, name] =
-    text.match(/^(!?)\s*(?:customer\.(\w+)|has\(\s*([\w.]+)\s*\)|(tagged|warned)\(\s*["'](\w+)["']\s*\))$/) ?? [];
+    text.match(/^(!?)\s*(?:customer\.(\w+)|has\(\s*([\w.]+)\s*\)|(tagged|warned|ordered_since)\(\s*["'](\w+)["']\s*\))$/) ?? [];
+  if (kind === 'ordered_since') return t(not ? 'term.unordered' : 'term.ordered', { what: actionName(name) });
   if (kind === 'tagged') return t(not ? 'text.!=' : 'text.==', { what: t('tag'), x: tagName(name) });
   if (kind === 'warned') return t(not ? 'text.!=' : 'text.==', { what: t('warning'), x: warningName(name) });
   if (present && isFilter) return t(not ? 'clause.lacks' : 'clause.has', { what: lowered(fieldName(present)) });
@@ -147,6 +148,20 @@ export function anyOrder(rule, from, to, tools) {
     n: tools.number(from, ''),
     x: tools.filter(from + comma + 1, from + call.length - 1),
   });
+}
+
+/**
+ * Words `3 * orders(365d, FILTER) >= 2 * orders(365d)` as a share of the orders. Returns null for anything else.
+ * @type {(rule: string, from: number, to: number, tools: Tools) => ?Array}
+ */
+export function shareOfOrders(rule, from, to, tools) {
+  const flat = masked(rule).slice(from, to),
+    [, head, all, n, filter, sign, some = 1] =
+      flat.match(/^((\d+) \* orders\((\d+)d,)(.+)\) ([<>]=?) (?:(\d+) \* )?orders\(\3d\)$/) ?? [];
+  if (!head || !/^\d+ \* orders\( +\) [<>]/.test(outermost(flat))) return null;
+  const start = from + head.length,
+    share = t(`bound.${sign}`, { x: t('filtered.fraction', { a: some, b: all }) });
+  return rich('filtered.share', { n, share, x: tools.filter(start, start + filter.length) });
 }
 
 /**

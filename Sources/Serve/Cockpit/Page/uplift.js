@@ -104,7 +104,8 @@ export const figure = (label, ...value) => h('div', {}, h('dt', {}, label), h('d
 /** @type {(campaign: Campaign, arm: Arm) => HTMLElement} A comparison without a holdout shows no profit or interval. */
 export function armFigures({ comparison, arms }, arm) {
   const isEffect = comparison === 'holdout',
-    roi = arm.roi === null ? '–' : signed(x => `${num(x * 100)}%`)(arm.roi);
+    // Small costs would turn a profit that may be chance into a huge ROI.
+    roi = arm.roi === null || !['pays', 'costs'].includes(arm.verdict) ? '–' : signed(x => `${num(x * 100)}%`)(arm.roi);
   const figures = isEffect
     ? [
         Object.keys(MEASURES).map(key => figure(t(`uplift.${key}`), intervalFigure(arm[key], key, extent(arms, key)))),
