@@ -228,5 +228,9 @@ import Testing
         let error: Double = results.map { $0.calibrationError ?? 1 }.reduce(0, +) / 3
         #expect(auc >= minAUC && error <= maxError)
         #expect(results.allSatisfy { $0.betterThanRecency == true })
+        for result in results {
+            let ratio: Double = (result.expectedLoss ?? 0) / (result.actualLoss ?? 1)
+            #expect((0.65...1.15).contains(ratio))
+        }
     }
 }
