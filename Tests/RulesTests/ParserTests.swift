@@ -84,7 +84,7 @@ func expectProblem(_ marked: String, _ message: String, sourceLocation: SourceLo
             "the ladder 'lifecycle' cannot be used here: a rule may only use ladders that come before its own")
         expectProblem(
             "§rcency < 3",
-            "unknown feature 'rcency'; did you mean 'recency'? Known names: orders, spend, average_order, orders_total, spend_total, recency, idle, since_order, typical_gap, activity, activity_trend, churn_risk, base_risk, p_alive, expected_orders, expected_spend, r_score, f_score, m_score, value_score, today, horizon, fitted, percentile, mean, tier"
+            "unknown feature 'rcency'; did you mean 'recency'? Known names: orders, spend, average_order, orders_total, spend_total, recency, idle, since_order, typical_gap, usual_gap, activity, activity_trend, churn_risk, base_risk, p_alive, expected_orders, expected_spend, r_score, f_score, m_score, value_score, today, horizon, fitted, percentile, mean, tier"
         )
         expectProblem(
             String(repeating: "(", count: 64) + "§(true", "the rule is nested more than 64 levels deep")
