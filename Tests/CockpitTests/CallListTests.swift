@@ -79,6 +79,20 @@ import Worker
         #expect(try shop.text("/v1/customers/\(id)", ["as": "text"]).contains("\n\(line)\n"))
     }
 
+    @Test(arguments: [TestShop.fit, nil]) func aLateYearlyBuyerRanksByTheirUsualOrder(fit: Fit?) throws {
+        let orders: TestShop.Orders = [
+            "yearly": TestShop.regular(3, gap: 365, silence: 410, amount: 5_000), "small": [(100, 20)],
+            "gone": TestShop.regular(3, gap: 30, silence: 410, amount: 9_000),
+        ]
+        let quiet = WarningSource(name: "quiet", severity: .low, rule: "recency >= 90")
+        let shop = try TestShop(orders, ladders: [Self.ladder], warnings: [quiet], fit: fit, followUp: "recency >= 7")
+        let rows = try shop.json("/v1/follow-up").objects("rows")
+        #expect(rows.map { $0.string("customer_id") } == ["yearly", "small", "gone"])
+        #expect(rows.map { $0.number("usual_order") } == [5_000, nil, nil] && rows[0].number("yearly_spend") == 0)
+        let byValue = try shop.json("/v1/follow-up", ["sort": "value"]).objects("rows")
+        #expect(byValue.first?.string("customer_id") == "small")
+    }
+
     @Test func aRisingCustomerIsOneOrderFromTheTop() throws {
         #expect(try ids("near-top") == ["rising"])
         #expect(post("rising", #"{"done":true}"#) == 204)

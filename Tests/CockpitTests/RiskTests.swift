@@ -78,7 +78,7 @@ import Testing
 
     @Test(arguments: [
         "scores", "fit", "incomplete_customers", "risk_over_time", "r_score", "churn_risk", "yearly_spend",
-        "risk_weighted_spend", "expected_loss", "usual_gap_days", "purchase_days", "urgency", "put_off",
+        "risk_weighted_spend", "expected_loss", "usual_gap_days", "purchase_days", "urgency", "put_off", "usual_order",
     ])
     func aLadderReplacesAFieldOfTheSameName(name: String) throws {
         let ladder = LadderSource(name: name, rungs: [LadderSource.Rung(name: "everyone", rule: nil)])

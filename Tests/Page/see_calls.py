@@ -29,12 +29,13 @@ def own_calls_give_true_reasons(place: Place) -> None:
         (1, 1, None): "Ordered only once",
     }
     fields = ("orders_total", "purchase_days", "usual_gap_days")
-    urgent = {"urgency": "today", "due": "2040-04-08T00:00:00.000Z"}
+    urgent = {"urgency": "today", "due": "2040-04-08T00:00:00.000Z", "usual_order": "5000.00"}
     with Visit(place) as visit:
         change_rows(visit, [dict(zip(fields, case, strict=True)) | urgent for case in cases])
         visit.open("follow-up")
         for index, sentence in enumerate(cases.values()):
             expect_text(visit, f"tbody tr >> nth={index}", f"{sentence}; no order for 40 days", "Today")
+        expect_text(visit, "tbody tr", "usually ¥5,000")
         expect("2040" not in visit.text(), "the list names the day of the downgrade")
         expect_text(visit, ".rising", "average of ¥300 would make them High value")
         visit.quiet()

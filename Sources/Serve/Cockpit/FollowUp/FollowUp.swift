@@ -16,8 +16,9 @@ struct FollowUpQuery: Sendable, Hashable {
     var isDueThisWeek: Bool
     /// Whether to sort by the time of the move instead of by risk and spend.
     var sortsByDue: Bool
-    /// Whether follow-ups that were put off come first, by their day. They do unless the request names a sort order.
-    var putsCallBacksFirst: Bool
+    /// Whether the request names no sort order. Follow-ups that were put off then come first, by their day, and late
+    /// yearly buyers are ranked by their usual order.
+    var usesDefaultOrder: Bool
     /// A filter that applies to the list and all of its totals. It also determines whether rows include contact details
     /// and users' notes.
     var selection: CustomerQuery
@@ -33,7 +34,7 @@ struct FollowUpQuery: Sendable, Hashable {
         case "week": isDueThisWeek = true
         case let other: throw .invalidParameter("due", other, "expected week, or omit the parameter")
         }
-        putsCallBacksFirst = parameters["sort", default: ""].isEmpty
+        usesDefaultOrder = parameters["sort", default: ""].isEmpty
         switch parameters["sort"] ?? "value" {
         case "", "value": sortsByDue = false
         case "due": sortsByDue = true
@@ -196,10 +197,11 @@ final class FollowUpSearch: @unchecked Sendable {
     /// Returns the key by which an entry is sorted, smallest first.
     private func sortKey(_ entry: FollowUpEntry, spendTotal: Int64) -> Int64 {
         if criteria.sortsByDue { return entry.due?.at ?? .max }
-        if criteria.putsCallBacksFirst, let day = entry.mark?.putOffUntil { return .min + day }
+        if criteria.usesDefaultOrder, let day = entry.mark?.putOffUntil { return .min + day }
         if criteria.wantsRising { return -entry.spend.amount }
-        // A yearly buyer who is late has spent nothing within a year. Their total spend breaks the tie.
-        return entry.spend.priority > 0 ? -entry.spend.priority : .max - max(0, spendTotal)
+        let stake = criteria.usesDefaultOrder ? entry.usualOrder ?? entry.spend : entry.spend
+        // The total spend breaks the tie among those with nothing at stake.
+        return stake.priority > 0 ? -stake.priority : .max - max(0, spendTotal)
     }
 
     private func add(_ partial: FollowUpList) {
@@ -266,6 +268,9 @@ final class FollowUpSearch: @unchecked Sendable {
                 json.string("then", nextRung)
                 metrics.write(to: json, rules)
                 for field in spend { json.money(field.name, field.amount, exponent: exponent) }
+                if !rules.hasLadder(named: "usual_order") {
+                    json.money("usual_order", entry.usualOrder?.amount, exponent: exponent)
+                }
                 if !rules.hasLadder(named: "urgency") {
                     let urgency = entries.isUrgent(ordinal, entry) ? "today" : "this_week"
                     json.string("urgency", entry.status == .open ? urgency : nil)

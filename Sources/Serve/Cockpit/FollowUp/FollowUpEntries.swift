@@ -95,6 +95,7 @@ struct FollowUpEntries {
         var entry = FollowUpEntry(
             reason: reason, episode: episode, due: nextDowngrade(ordinal, from: rung, within: lookahead),
             valueAtRisk: CustomerMetrics.valueAtRisk(features) ?? 0, spend: spend)
+        entry.usualOrder = usualOrder(ifYearlyBuyer: ordinal, features)
         entry.marks = marks.applying(to: reason, named: name(of: reason), episode: episode, now: now)
         if let mark = entry.mark { entry.status = mark.putOffUntil.map { $0 > today ? .putOff : .open } ?? .done }
         // A lost customer is listed only for the call that was promised.
@@ -147,6 +148,15 @@ struct FollowUpEntries {
         let (features, query) = (scored.features(ordinal), scored.query)
         guard query.matches(features) else { return nil }
         return YearlySpend(query.values[0].measure(features, query.constants) ?? 0, scores: features)
+    }
+
+    /// Returns the average spend per purchase day of a customer who is in their second year of silence, but has missed
+    /// only one order.
+    private func usualOrder(ifYearlyBuyer ordinal: Int, _ features: Features) -> YearlySpend? {
+        guard features.recency >= YearlySpend.days, features.recency < 2 * min(expectedGap(ordinal), YearlySpend.days)
+        else { return nil }
+        let days = max(1, reader.purchases(of: ordinal, features).days)
+        return YearlySpend(features.spendTotal / days, scores: scored.features(ordinal))
     }
 
     /// Returns the customer's next move on the first ladder, but only if it is a downgrade. The passage of time can

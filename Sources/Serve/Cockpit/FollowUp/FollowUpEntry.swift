@@ -46,6 +46,8 @@ struct FollowUpEntry {
     /// The customer's estimated spend in 90 days at their usual rate, in minor units.
     var valueAtRisk: Int64
     var spend: YearlySpend
+    /// What is at stake with a yearly buyer who is late, and so has no spend within a year. It is nil for others.
+    var usualOrder: YearlySpend?
     /// The marks that apply to this entry, oldest first.
     var marks: [CustomerMarks.Stored] = []
     var status = Status.open

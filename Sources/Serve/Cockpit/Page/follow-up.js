@@ -34,9 +34,12 @@ export function reason(row) {
   return t('reason.silent', { fact: isAboutSilence ? rhythm(row) : warningName(row.reason), n });
 }
 
+// A yearly buyer who is late has no spend within a year, so their usual order is what is at stake.
+const atStake = row => (row.usual_order > 0 ? t('call.usual', { x: money(row.usual_order) }) : money(row.yearly_spend));
+
 // The two factors by which the list is sorted.
 export const stake = row =>
-  (row.risk_weighted_spend === null ? '' : `${riskText(row.scores.churn_risk)} × `) + money(row.yearly_spend);
+  (row.risk_weighted_spend === null ? '' : `${riskText(row.scores.churn_risk)} × `) + atStake(row);
 
 // When to get in touch. Files may be old, so their words name no day.
 function when({ urgency, put_off: later }) {
@@ -115,7 +118,7 @@ function headline(x, q) {
     spend = x.rows.reduce((sum, row) => sum + +row.yearly_spend, 0);
   return header(
     rich('follow.first', { id: person(first.customer_id, false, nameOf(first)), n: shown }),
-    t('follow.day', { x: money(spend) }),
+    spend ? t('follow.day', { x: money(spend) }) : null,
     n > shown ? t('follow.behind', { n: n - shown }) : null,
   );
 }
@@ -164,14 +167,14 @@ function calls(x, isRising) {
       class: 'm-b',
       cell: r => [
         h('b', {}, riskText(r.scores.churn_risk)),
-        h('span', { class: 'only-s' }, ` × ${money(r.yearly_spend)}`),
+        h('span', { class: 'only-s' }, ` × ${atStake(r)}`),
       ],
     },
     {
       head: t('spend.in', { n: 365 }),
       num: true,
       class: hasRisk ? 'hide-s' : 'm-b',
-      cell: r => h('b', {}, money(r.yearly_spend)),
+      cell: r => h('b', {}, atStake(r)),
     },
     !isRising && { head: t('call.when'), class: 'm-d', cell: when },
     (names.customer_link || isTicking()) && {
