@@ -93,6 +93,23 @@ import Worker
         #expect(byValue.first?.string("customer_id") == "small")
     }
 
+    @Test func theExpectedLossIsStoredDailyAndComparedOnlyWithinOneHorizon() throws {
+        let shop = try TestShop(["late": [(50, 900)], "old": [(398, 1)]], ladders: [Self.ladder], fit: TestShop.fit)
+        let store = try HistoryStore(":memory:", .init(days: 10_000, bytes: 1 << 30))
+        let history = HistoryQueries(store, nil) { _ in }
+        let aggregates = try shop.cockpit.aggregatesCache.current()
+        let (day, key) = (aggregates.today, "expected loss 60d USD")
+        try history.saveOrderAggregates(aggregates, rewritesAllDays: false)
+        let stored = try #require(try store.dailyValues(key, from: day, to: day)[day])
+        #expect(try stored > 0 && shop.json("/v1/customers/late").number("expected_loss") == Double(stored) / 100)
+
+        try store.setDailyValues(key, [day - 31: 700])
+        #expect(try DailyAggregates(aggregates, history).expectedLoss(day - 31, horizon: 90) == nil)
+        shop.cockpit.history = history
+        let kpi = try shop.json("/v1/overview").objects("kpis").first { $0.string("id") == "expected_loss" }
+        #expect(kpi?.number("previous") == 7)
+    }
+
     @Test func aRisingCustomerIsOneOrderFromTheTop() throws {
         #expect(try ids("near-top") == ["rising"])
         #expect(post("rising", #"{"done":true}"#) == 204)
