@@ -190,8 +190,6 @@ import Worker
 }
 
 extension TestShop {
-    private init(_ cockpit: Cockpit) { self.cockpit = cockpit }
-
     fileprivate func storing(_ marks: FollowUpStore) -> TestShop {
         TestShop(Cockpit(cockpit.shards, cockpit.options, followUpStore: marks))
     }

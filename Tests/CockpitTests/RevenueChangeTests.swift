@@ -55,6 +55,19 @@ import Testing
         #expect(others.objects("causes").isEmpty)
     }
 
+    @Test func theReportStatesAFallOnceAndLinksItsCauseIfItHasAnAddress() throws {
+        let shop = try shop(seed: 1) { region, _, daysAgo in daysAgo > 55 ? 1 : region == 2 ? 0.1 : 0.7 }
+        let html = try shop.text("/v1/report")
+        #expect(html.contains("<li>Revenue fell ") && !html.contains("less than in December"))
+        #expect(!html.contains("href="))
+        var options = shop.cockpit.options
+        options.publicURL = "https://rfm.example/shop"
+        let linked = try TestShop(Cockpit(shop.cockpit.shards, options)).text("/v1/report")
+        let link = try #require(linked.firstMatch(of: /<a href="([^"]*)">&lt;r2&gt;/)).1
+        let query = "ordered=2025-12-01..2025-12-31&amp;rule=customer.region%20"
+        #expect(link.hasPrefix("https://rfm.example/shop/#/customers?" + query) && link.contains("%22%3Cr2%3E%22"))
+    }
+
     @Test func steadyShopsRarelyHaveACause() throws {
         let changes = try (1...40).map { try change(try shop(seed: $0, days: 61)) }
         #expect(changes.count { !$0.objects("causes").isEmpty } <= 2)

@@ -25,6 +25,8 @@ struct TestShop {
 
     let cockpit: Cockpit
 
+    init(_ cockpit: Cockpit) { self.cockpit = cockpit }
+
     /// `fit` holds a churn model and statistics. It is installed after the last order, like a shop's first fit. If it
     /// is nil, the cockpit computes its own fit for display only.
     init(

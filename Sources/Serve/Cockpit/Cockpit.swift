@@ -23,6 +23,8 @@ package final class Cockpit: Sendable {
         package var fitsOnDemand = false
         /// The name at the top of the monthly report.
         package var shopName: String?
+        /// The URL at which users open the cockpit, for the links in the monthly report.
+        package var publicURL: String?
         package var source = DataSource.daemon
         package var version: String
         /// When the cockpit started, in milliseconds.

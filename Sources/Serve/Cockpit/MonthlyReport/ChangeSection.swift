@@ -21,7 +21,8 @@ struct ChangeSection {
         return total + words.pageText(key, ["causes": causes]) + stop
     }
 
-    var content: [Markup] {
+    /// Returns the section. If the cockpit's URL is known, each cause links to its customers.
+    func content(cockpitURL: String?) -> [Markup] {
         func table(_ key: String, _ parts: [(name: String, change: Int128)]) -> Markup {
             let rows = parts.map { name, change -> [Markup?] in
                 [.text(words.pageText("shift.\(name)")), .text(words.amount(Double(change), isSigned: true))]
@@ -32,7 +33,8 @@ struct ChangeSection {
             let values = [cause.before, cause.now].map {
                 cause.measure == .revenue ? words.amount(Double($0)) : words.count($0)
             }
-            return ([name(cause)] + values).map(Markup.text)
+            let link: Markup? = cockpitURL.map { "<a href=\"\(address(of: cause, at: $0))\">\(name(cause))</a>" }
+            return [link ?? .text(name(cause))] + values.map(Markup.text)
         }
         let headings = [
             words.pageText("shift.where"), words.pick("Previous month", "上月"), words.pick("This month", "本月"),
@@ -46,6 +48,13 @@ struct ChangeSection {
             table("shift.how", [("orders", change.fromOrders), ("size", change.fromOrderSize)]),
             .note(words.pageText("shift.kinds")),
         ]
+    }
+
+    /// Returns the address of the Customers view, which calls the API's `where` parameter `rule`.
+    private func address(of cause: RevenueChange.Cause, at url: String) -> String {
+        let query = cause.link.map { "\($0.name == "where" ? "rule" : $0.name)=\($0.value.percentEncoded)" }
+        let base = url.prefix { $0 != "#" && $0 != "?" }
+        return "\(base)\(base.hasSuffix("/") ? "" : "/")#/customers?\(query.joined(separator: "&"))"
     }
 
     private func name(_ cause: RevenueChange.Cause) -> String {

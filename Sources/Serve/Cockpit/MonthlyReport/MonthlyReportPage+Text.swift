@@ -25,7 +25,9 @@ extension MonthlyReportPage {
         guard let revenue = report.value(.revenue, in: days) else {
             return words.pick("Revenue data for this month is incomplete.", "本月的收入数据不完整。")
         }
-        let comparisons = [report.previous, report.yearBefore].compactMap { other -> String? in
+        // The opening sentence has already stated a real change from the previous month.
+        let months = change?.isReal == true ? [report.yearBefore] : [report.previous, report.yearBefore]
+        let comparisons = months.compactMap { other -> String? in
             guard let earlier = report.value(.revenue, in: other), earlier > 0 else { return nil }
             let (change, month) = (revenue / earlier - 1, words.month(of: other.lowerBound))
             if abs(change) < 0.0005 { return words.pick("the same as in \(month)", "与 \(month)持平") }

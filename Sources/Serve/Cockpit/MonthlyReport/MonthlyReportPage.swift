@@ -11,6 +11,7 @@ struct MonthlyReportPage {
     let words: ReportWording
     var change: RevenueChange?
     var shop: String?
+    var cockpitURL: String?
     /// The month's revenue by rung, by the name of each ladder for which it is known.
     var revenueByRung: [String: RevenueByRung] = [:]
 
@@ -34,7 +35,7 @@ struct MonthlyReportPage {
         .summary { padding: 8px 20px; background: #e2f1ec; font-size: 15px }
         .caution { padding: 6px 12px; border-radius: 6px; background: #fbf1da; color: #7d5100 }
         .note, .terms, small { color: #616e68; font-size: 12px }
-        .good { color: #0b6b5a }
+        a, .good { color: #0b6b5a }
         .bad { color: #b23c17 }
         .wide { overflow-x: auto }
         table { width: 100%; border-collapse: collapse; font-variant-numeric: tabular-nums }
@@ -55,7 +56,7 @@ struct MonthlyReportPage {
     var html: String {
         let heading = words.pick("Monthly report", "月报")
         let sections: [Markup] = [
-            .section(words.pageText("shift"), ChangeSection(change, words)?.content ?? []),
+            .section(words.pageText("shift"), ChangeSection(change, words)?.content(cockpitURL: cockpitURL) ?? []),
             .section(words.pick("Revenue", "收入"), revenue), .section(words.pick("Key metrics", "关键指标"), metrics),
             .section(words.pick("Tier sizes and moves", "分层与变动"), report.ladders.map(ladder) + nonBuyers),
             .section(words.pick("Warning accuracy", "预警的准确率"), warnings),

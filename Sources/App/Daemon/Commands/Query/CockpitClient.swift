@@ -56,9 +56,9 @@ struct CockpitClient {
         (options.socket, options.timeoutMilliseconds) = (socket, CockpitClient.timeoutMilliseconds)
         if request.method == "DELETE" { options.method = request.method }
         let parameters = request.parameters.sorted { $0.key < $1.key }.map {
-            "\(CockpitClient.encoded($0.key))=\(CockpitClient.encoded($0.value))"
+            "\($0.key.percentEncoded)=\($0.value.percentEncoded)"
         }
-        let path = request.path.split(separator: "/").map { CockpitClient.encoded(String($0)) }.joined(separator: "/")
+        let path = request.path.split(separator: "/").map { String($0).percentEncoded }.joined(separator: "/")
         let url = "http://localhost/\(path)?\(parameters.joined(separator: "&"))"
         do throws(WebClient.Failure) {
             let response = try WebClient.response(
@@ -66,14 +66,5 @@ struct CockpitClient {
                 clock: TrustedClock.monotonic)
             return Response(status: response.status, body: response.body, caveats: response.headerValues)
         } catch { throw CockpitFailure(text: "the request to the cockpit at \(socket) failed: \(error.text)") }
-    }
-
-    private static func encoded(_ text: String) -> String {
-        let unreserved = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~".utf8)
-        let digits = Array("0123456789ABCDEF")
-        return text.utf8.map { byte in
-            unreserved.contains(byte)
-                ? String(UnicodeScalar(byte)) : "%\(digits[Int(byte >> 4)])\(digits[Int(byte & 15)])"
-        }.joined()
     }
 }

@@ -131,6 +131,7 @@ extension Cockpit.Options {
         }
         fitHorizon = configuration.fitHorizon
         shopName = settings.report.shop
+        publicURL = configuration.settings.deliver.cockpitURL?.value
     }
 
     init(
