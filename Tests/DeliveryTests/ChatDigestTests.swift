@@ -24,7 +24,7 @@ private typealias S = ChatSamples
             Alerts
             • 42 customers left High value since 2026-01-12 (usually about 11)
             • Churn rate rose to 8.1% since 2025-12-20 (usually about 5%)
-            • A refit would move 30% of customers, so it is held back
+            • A model update would move 30% of customers, so it is held back
             • Resolved: unusually many rejected records
 
             Changes
@@ -34,7 +34,7 @@ private typealias S = ChatSamples
             • Warning “Overdue” resolved: 1
             • Pending downgrade gold → member (club): 1
             • Downgrade from gold withdrawn (club): 1
-            • Changes caused by new rules or a new fit: 2
+            • Changes caused by new rules or a model update: 2
 
             Customers who need attention
             1. c1: High value → Potential, Warning “Overdue” raised · 1,350.00 USD in 90 days · risk 72%
@@ -52,7 +52,7 @@ private typealias S = ChatSamples
             提醒
             • 2026-01-12 以来有 42 位客户离开“高价值”（平时约 11）
             • 2025-12-20 以来流失率升到 8.1%（平时约 5%）
-            • 重新拟合会使 30% 的客户变动，已暂缓生效
+            • 模型更新会使 30% 的客户变动，已暂缓生效
             • 已解除：没有计入的记录偏多
 
             变动
@@ -62,7 +62,7 @@ private typealias S = ChatSamples
             • 预警解除“久未下单”：1
             • gold将降为member（club）：1
             • gold不再降级（club）：1
-            • 新规则或重新拟合带来的变动：2
+            • 新规则或模型更新带来的变动：2
 
             需要跟进的客户
             1. c1：高价值 → 潜力，触发预警“久未下单” · 近 90 天消费 1,350.00 USD · 流失风险 72%

@@ -63,7 +63,7 @@ extension ChatDigest {
         }
         if others > 0 { lines.append(words.counted(words.pick("Other changes", "其他变动"), others)) }
         if versionChanges > 0 {
-            let cause = words.pick("Changes caused by new rules or a new fit", "新规则或重新拟合带来的变动")
+            let cause = words.pick("Changes caused by new rules or a model update", "新规则或模型更新带来的变动")
             lines.append(words.counted(cause, versionChanges))
         }
         return lines

@@ -40,7 +40,7 @@ struct ChatWording {
                 case "left_best": pick("unusually many customers leaving \(tier)", "离开“\(tier)”的客户偏多")
                 case "churn": pick("an unusually high churn rate", "流失率偏高")
                 case "rejected": pick("unusually many rejected records", "没有计入的记录偏多")
-                case "refit_held_back": pick("a refit that was held back", "重新拟合暂缓生效")
+                case "refit_held_back": pick("a model update that was held back", "模型更新暂缓生效")
                 case "clicks_without_orders": pick("more clicks but fewer orders in \(tier)", "“\(tier)”客户点击增多但下单减少")
                 case "region_orders_fell": pick("unusually few orders from \(region)", "“\(region)”的订单偏少")
                 default: name.chatLabel
@@ -64,7 +64,8 @@ struct ChatWording {
                     "24 小时内有 \(value) 条记录没有计入")
             case "refit_held_back":
                 pick(
-                    "A refit would move \(value) of customers, so it is held back", "重新拟合会使 \(value) 的客户变动，已暂缓生效")
+                    "A model update would move \(value) of customers, so it is held back", "模型更新会使 \(value) 的客户变动，已暂缓生效"
+                )
             case "clicks_without_orders":
                 pick(
                     "Customers in \(tier) are clicking more but ordering less: \(orders)",
