@@ -43,7 +43,7 @@ import Testing
         let list = "customer id,group\nc1,mail\nc2,mail\nc8,mail\nc9,mail\nc3,control\nc7,control\n"
         let costs = ["--margin", "50%", "--cost", "0.25", "--cost-per-order", "2"]
         let text = words(try measure(list, orders: orders, twoWeeks + costs))
-        #expect(text.hasPrefix("list.csv (external): too early"))
+        #expect(text.hasPrefix("list.csv (external): inconclusive"))
         #expect(text.contains("holdout 2 - 2 1 50% 10.0000 mail 4 - 4 2 50% 20.0000"), "\(text)")
         #expect(text.contains("total profit +15.00 after costs of 5.00, an ROI of 300%"), "\(text)")
     }
@@ -119,11 +119,13 @@ import Testing
             }
             let old = #"{"name":"old","verdict":"too_early","entered":2,"measured":0,"unmeasurable":2,"arms":[]}"#
             let due = #"{"name":"due","entered":2,"measured":0,"next_result_at":"2021-05-05T12:00:00Z","arms":[]}"#
-            return HTTPResponse(200, #"{"campaigns":[\#(old),\#(due)]}"#)
+            let weak = #"{"name":"weak","verdict":"too_early","outlook":"no_useful_effect","entered":2,"arms":[]}"#
+            return HTTPResponse(200, #"{"campaigns":[\#(old),\#(due),\#(weak)]}"#)
         }
         defer { withExtendedLifetime(server) {} }
         let config = ["-c", try runs.configuration("cockpit: { socket: \(socket) }")]
         let text = words(try runs.rfmd(["campaigns"] + config))
+        #expect(text.contains("): no useful effect") && !text.contains("too early"), "\(text)")
         #expect(
             text.contains("cannot be measured from the stored orders") && text.contains("are being measured now"),
             "\(text)")
@@ -214,7 +216,7 @@ import Testing
             try measure(list, orders: orders, ["--sent", "2008-03-10", "--for", "14d", "--control", "No E-Mail"]))
         #expect(text.hasPrefix("list.csv (external): pays"))
         #expect(text.contains("revenue per customer +0.7698 (+0.2681 to +1.2715)"), "\(text)")
-        #expect(text.contains("Womens E-Mail compared with the holdout: too early"))
+        #expect(text.contains("Womens E-Mail compared with the holdout: inconclusive"))
         #expect(text.contains("revenue per customer +0.4244 (-0.0260 to +0.8748)"), "\(text)")
     }
 }

@@ -69,10 +69,17 @@ struct CampaignText {
             }
     }
 
-    private func verdict(_ node: Node) -> String? { node["verdict"]?.replacing("_", with: " ") }
+    /// Returns the verdict, but not "too early" if waiting will not help.
+    private func verdict(_ node: Node) -> String? {
+        isUnmeasurable(node) ? "cannot be measured" : (node["outlook"] ?? node["verdict"])?.replacing("_", with: " ")
+    }
+
+    private func isUnmeasurable(_ node: Node) -> Bool {
+        node["unmeasurable"].map { $0 != "0" && $0 == node["entered"] } ?? false
+    }
 
     private func explanation(_ campaign: Node) -> String {
-        if campaign["entered"] != "0", campaign["unmeasurable"] == campaign["entered"] {
+        if isUnmeasurable(campaign) {
             return
                 "This campaign cannot be measured from the stored orders. Measure it from an order export with 'rfmd campaigns measure'."
         }
