@@ -242,6 +242,18 @@ import Testing
 
     // MARK: Campaigns
 
+    @Test(arguments: [(123_497, "1.2349"), (123_500, "1.2350"), (123_487, "1.2349")] as [(Int64, String)])
+    func anAmountPerCustomerIsNotRoundedUpTwice(spend: Int64, text: String) {
+        var campaign = Campaign(name: "spring", kind: .external, phase: nil, window: TestShop.day)
+        var group = CampaignGroup()
+        for index in 0..<1_000 {
+            group.outcomes["", default: OutcomeSums()].add(orders: 1, spend: index == 0 ? spend : 0, limit: nil)
+        }
+        campaign.groups = ["mail": group]
+        let json = String(decoding: CampaignResult.json([CampaignResult(campaign)], exponent: 2), as: UTF8.self)
+        #expect(json.contains(#""revenue_per_customer":"\#(text)""#))
+    }
+
     private func campaign(_ name: String, on date: String, buyers: [String: Int]) -> Campaign {
         var campaign = Campaign(name: name, kind: .oneOff, window: 10 * TestShop.day)
         (campaign.firstEntryAt, campaign.lastEntryAt) = (day(date) * TestShop.day, day(date) * TestShop.day)

@@ -102,8 +102,13 @@ private struct GroupWriter {
         json.money(key, minorUnits.flatMap { Int64(exactly: $0.rounded()) }, exponent: exponent)
     }
 
-    /// Writes an amount with two more decimal places than the currency has.
+    /// Writes an amount with two more decimal places than the currency has. It never rounds up to half a minor unit,
+    /// because a reader would then round up again: 1.23497 would become 1.2350, and then 1.24.
     private func perCustomer(_ key: String, _ minorUnits: Double?) {
-        json.money(key, minorUnits.flatMap { Int64(exactly: ($0 * 100).rounded()) }, exponent: exponent + 2)
+        let hundredths = minorUnits.flatMap { amount in
+            let isNearHalf = abs(amount * 100).rounded().truncatingRemainder(dividingBy: 100) == 50
+            return Int64(exactly: (amount * 100).rounded(isNearHalf ? .towardZero : .toNearestOrAwayFromZero))
+        }
+        json.money(key, hundredths, exponent: exponent + 2)
     }
 }
