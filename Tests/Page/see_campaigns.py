@@ -60,6 +60,8 @@ def own_campaigns_say_what_pays(place: Place) -> None:
             expect(drawn == sides, f"the ends of the profit of {selector} lie at {drawn}")
         expect_text(visit, card("call"), "Too early", "5,200 more customers")
         expect_text(visit, f"{card('win_back')} .audience", 'the warning "Overdue"', "Total spend is at least ¥100")
+        expect_text(visit, card("newsletter"), "Who: Recipients chosen in the other system")
+        expect_text(visit, card("Autumn gift"), "Who: The selection was not recorded")
         expect("assumes a margin" not in visit.text(), "the assumptions are in the open")
         visit.page.locator(".about > summary").click()
         expect_text(visit, ".about", "assumes a margin of 40%", "conversion of 95%")

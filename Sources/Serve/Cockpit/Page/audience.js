@@ -13,9 +13,11 @@ function triggered({ warning, tag, ladder, from, to }) {
   return t('audience.move', { ladder: ladderName(ladder), from: rungs(from), to: rungs(to) });
 }
 
-/** @type {(selection: ?Object) => ?HTMLElement} `selection` is that of a campaign in /v1/campaigns. */
-export function audience(selection) {
-  if (!selection) return null;
+const line = words => h('p', { class: 'audience' }, h('b', {}, t('audience'), t('colon')), words);
+
+/** @type {(campaign: {kind: string, selection: ?Object}) => HTMLElement} */
+export function audience({ kind, selection }) {
+  if (!selection) return line(t(kind === 'external' ? 'audience.external' : 'audience.unknown'));
   const { trigger, list, reason, due, where, moved, ordered, first_ordered: first } = selection;
   const parts = [
     trigger && triggered(trigger),
@@ -27,6 +29,5 @@ export function audience(selection) {
     first && t('cohorts.first') + t('colon') + daysName(first),
     'q' in selection && t('audience.search'),
   ].filter(Boolean);
-  const words = parts.length ? parts.map((part, i) => [i ? ' · ' : '', part]) : t('audience.all');
-  return h('p', { class: 'audience' }, h('b', {}, t('audience'), t('colon')), words);
+  return line(parts.length ? parts.map((part, i) => [i ? ' · ' : '', part]) : t('audience.all'));
 }

@@ -178,7 +178,7 @@ function campaignCard([current, ...earlier], version) {
       note: [t(`kind.${kind}`), entryDates(current)].filter(Boolean).join(' · '),
       more: verdictTag(verdictOf(current)) ?? h('span', { class: 'tag' }, t('difference.tag')),
     },
-    audience(current.selection),
+    audience(current),
     results(current, name, true),
     kind === 'playbook' && !current.measured && reach(name, version),
     earlier.map(phase),
