@@ -2,6 +2,7 @@
 
 import re
 
+from see_risks import alter
 from visit import Place, Visit, expect
 
 
@@ -61,8 +62,9 @@ def own_overview_opens_with_the_change(place: Place) -> None:
     ]
     kinds = [{"kind": kind, "customers": 5, "change": -60} for kind in ("new", "returning", "won_back", "lapsed")]
     change = {"before": {"revenue": 1000, "orders": 200}, "customers": kinds, "from_orders": -300, "from_order_size": 50}
+    prospects = {"customers": 12, "where": "orders_total == 0"}
     with Visit(place, state="imported") as visit:
-        visit.page.route("**/v1/overview*", lambda route: route.fulfill(json=route.fetch().json() | {"change": change}))
+        alter(visit, "overview", lambda x: x.update(change=change, alerts=x["alerts"] * 3, prospects=prospects))
         for index, (significant, revenue, causes, headline) in enumerate(cases):
             change.update(significant=significant, now={"revenue": revenue, "orders": 140}, causes=causes)
             visit.open(f"overview?case={index}").answered(f"case={index}")
@@ -70,6 +72,20 @@ def own_overview_opens_with_the_change(place: Place) -> None:
             expect(visit.text("h1").startswith(headline), f"it is headed {visit.text('h1')!r}")
             expect(visit.page.locator(".shift").count() == bool(significant or causes), "the split is misplaced")
             fits_two_screens(visit)
+        visit.quiet()
+        visit.page.unroute_all(behavior="ignoreErrors")
+
+
+def own_overview_has_one_row_of_alerts(place: Place) -> None:
+    """The most serious alert comes first, and the others are one click away."""
+    alert = {"id": "region_orders_fell", "severity": "medium", "unit": "count", "value": 3, "view": "portraits"}
+    alerts = [alert | {"region": "Kent"}] * 6 + [alert | {"region": "Fife", "severity": "high"}]
+    with Visit(place) as visit:
+        alter(visit, "overview", lambda x: x.update(alerts=alerts))
+        rows = visit.open("overview").page.locator(".alerts li")
+        expect(rows.count() == 3 and "Fife" in rows.first.inner_text(), "the row has the wrong alerts")
+        visit.page.get_by_text("View all 7 alerts").click()
+        rows.nth(6).wait_for()
         visit.quiet()
         visit.page.unroute_all(behavior="ignoreErrors")
 
@@ -82,7 +98,10 @@ def see_prospects_and_visitors_apart(place: Place) -> None:
             re.compile("/v1/(overview|tiers)"), lambda route: route.fulfill(json=route.fetch().json() | added)
         )
         for view in ("overview", "tiers"):
-            visit.open(view, ".non-buyers a[href*=orders_total]")
+            visit.open(view).answered(view)
+            expect(visit.page.is_visible(".non-buyers") == (view == "overview"), f"{view} misplaces the numbers")
+            visit.page.locator(".about > summary").click()
+            visit.page.wait_for_selector(".non-buyers a[href*=orders_total]")
             expect("1,200 prospects, 1 visitor." in visit.text(".non-buyers"), f"{view} lacks the numbers")
         visit.quiet()
         visit.page.unroute_all(behavior="ignoreErrors")

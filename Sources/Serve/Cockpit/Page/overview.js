@@ -144,8 +144,16 @@ const queue = x =>
     ),
   );
 
-function alerts(x) {
-  const tier = bestName();
+const ALERTS_SHOWN = 3,
+  SEVERITIES = ['high', 'medium', 'opportunity'];
+
+// One row holds the most serious alerts, and a button opens the others.
+function alerts(x, q) {
+  const tier = bestName(),
+    all = x.alerts.toSorted((a, b) => SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity)),
+    shown = q.alerts === 'all' ? all : all.slice(0, ALERTS_SHOWN),
+    toAll = href('overview', { ...q, alerts: 'all' }),
+    more = shown.length < all.length && h('a', { class: 'button', href: toAll }, t('alerts.all', { n: all.length }));
   const row = a => {
     const days = during(a.moved?.moved ?? '7d'),
       words = {
@@ -171,8 +179,8 @@ function alerts(x) {
     );
   };
   return card(
-    { title: t('alerts'), note: t('alerts.note', { day: day(x.as_of) }) },
-    h('ul', { class: 'lines alerts across' }, x.alerts.map(row)),
+    { title: t('alerts'), note: t('alerts.note', { day: day(x.as_of) }), more },
+    h('ul', { class: 'lines alerts across' }, shown.map(row)),
   );
 }
 
@@ -297,7 +305,7 @@ export default {
       runningNotice(x.reconstruction),
       figures(x, q),
       shiftCard(x.change),
-      x.alerts.length ? alerts(x) : null,
+      x.alerts.length ? alerts(x, q) : null,
       cards('half', [x.rows.length ? queue(x) : null, main && tierShares(main, x)]),
       x.filter && main && session.history ? noHistoryCard(t('scope.trend')) : null,
       cards('even', [chart, x.changes && changes(x.changes, x.as_of, { title: t('changes'), most: 3 })]),

@@ -295,7 +295,6 @@ export default {
       runningNotice(x.reconstruction),
       revenue(x, days),
       rungs(x, days),
-      nonBuyersNote(x),
       h(
         'div',
         { class: 'columns half' },
@@ -304,6 +303,7 @@ export default {
       ),
       funnel(x),
       about(
+        nonBuyersNote(x),
         t('revenue.no.guests'),
         !x.at_start && t('tiers.no.start'),
         originDetails(x.reconstruction, [origin(x)]),
