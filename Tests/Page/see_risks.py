@@ -1,5 +1,6 @@
 """Checks how the page shows risks, scores, fits, ranks, pending downgrades and holds."""
 
+import json
 import re
 import typing
 import urllib.parse
@@ -54,7 +55,7 @@ def see_the_risk_of_the_first_follow_up(place: Place) -> None:
 def own_no_text_promises_to_save_money(place: Place) -> None:
     """No data shows that a call changes anything."""
     for language in ("en", "zh-CN"):
-        text = (server.PAGE / f"{language}.json").read_text()
+        text = str(list(json.loads((server.PAGE / f"{language}.json").read_text()).values()))
         found = re.findall(r"\bprotect\w*|\bsaves?\b|守住|挽回|保住|节省", text)
         expect(not found, f"{language} says {found}")
 
