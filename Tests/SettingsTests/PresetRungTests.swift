@@ -37,6 +37,15 @@ import Testing
         #expect(try rungs("preset: \(preset)", events) == ["buyer": buyer, "visitor": visitor])
     }
 
+    @Test func adaptiveLoadsBesideOwnRulesThatTakeEveryWindow() throws {
+        let rule = (1...Limits.windows).map { "orders(\($0)d) > 0" }.joined(separator: " || ")
+        let settings = """
+            preset: adaptive
+            ladders: [{ name: tier, rungs: [{ name: potential, when: \(rule) }, { name: lost }] }]
+            """
+        expectRungsMatchIDs(try rungs(settings, [orders("potential", daysAgo: [1])]), count: 1)
+    }
+
     @Test func cn8GroupsCustomersByBeingAboveOrBelowThreeMeans() throws {
         var events = [clicks("unrated", daysAgo: [1])]
         for (value, spend) in [("key", Int64(90_000)), ("general", 3_000)] {

@@ -68,7 +68,8 @@ package struct Configuration {
         let validator = ConfigurationValidator(problems: problems)
         let zone = validator.zone(settings.time.zone)
         let money = validator.money(settings.money)
-        let (ladders, warnings) = (settings.ladders.map(LadderSource.init), settings.warnings.map(WarningSource.init))
+        var settings = settings
+        let ladders = settings.ladders.map(LadderSource.init)
         let scores = settings.scores.map { ScoreSettings($0, exponent: money.exponent, problems) }
         validator.topics(settings, ladders)
         if let listen = settings.listen, ListenAddress(listen.value) == nil {
@@ -102,13 +103,13 @@ package struct Configuration {
             environment.folder(settings.snapshots.folder)
         }
         validator.names(settings)
+        validator.rules(&settings, scores, money)
         DestinationCheck(settings: settings, problems: problems).run()
         PlaybookCheck(settings: settings, exponent: money.exponent, problems: problems).run()
-        validator.rules(ladders, warnings, scores, money, settings)
         let emitFrom = validator.emitFrom(settings)
         guard problems.list.isEmpty else { return nil }
         var version = Version(
-            engineNumber: Engine.revision, ladders: ladders, warnings: warnings,
+            engineNumber: Engine.revision, ladders: ladders, warnings: settings.warnings.map(WarningSource.init),
             halfLives: settings.halfLives,
             zone: zone, clockMode: settings.time.usesEventClock ? .event : .wall, maxFuture: settings.time.maxFuture,
             limits: StateLimits(

@@ -206,22 +206,30 @@ struct ConfigurationValidator {
         }
     }
 
-    func rules(
-        _ ladders: [LadderSource], _ warnings: [WarningSource], _ scores: ScoreSettings?, _ money: MoneyRules,
-        _ settings: Settings
-    ) {
-        let found = Ruleset.problems(
-            ladders: ladders, warnings: warnings, currencyExponent: money.exponent, halfLives: settings.halfLives,
-            scores: scores, schema: settings.schema, tags: settings.tags.map(TagSource.init),
-            playbooks: settings.playbooks.map(PlaybookSource.init))
+    func rules(_ settings: inout Settings, _ scores: ScoreSettings?, _ money: MoneyRules) {
+        func problems(_ warnings: [WarningSettings]) -> [RulesetProblem] {
+            Ruleset.problems(
+                ladders: settings.ladders.map(LadderSource.init), warnings: warnings.map(WarningSource.init),
+                currencyExponent: money.exponent, halfLives: settings.halfLives, scores: scores,
+                schema: settings.schema, tags: settings.tags.map(TagSource.init),
+                playbooks: settings.playbooks.map(PlaybookSource.init))
+        }
+        let found = problems(settings.warnings)
+        if found.isEmpty { return }
+        // A file written for 0.3.0 may leave no room for this warning's window or statistic, and must still load.
+        let older = settings.warnings.filter { $0.name.value != "no_second_order" || $0.name.location.file == 0 }
+        if problems(older).isEmpty {
+            settings.warnings = older
+            return
+        }
         for problem in found {
             switch problem {
             case .shape: preconditionFailure("Ruleset.problems does not check the shape of ladders")
             case .rung(let ladder, let rung, let problem):
                 guard let when = settings.ladders[ladder].rungs[rung].when else { continue }
-                add(when, problem, of: "ladder '\(ladders[ladder].name)'")
+                add(when, problem, of: "ladder '\(settings.ladders[ladder].name.value)'")
             case .warning(let index, let problem):
-                add(settings.warnings[index].when, problem, of: "warning '\(warnings[index].name)'")
+                add(settings.warnings[index].when, problem, of: "warning '\(settings.warnings[index].name.value)'")
             case .tag(let index, let problem):
                 add(settings.tags[index].when, problem, of: "tag '\(settings.tags[index].name.value)'")
             case .playbook(let index, let problem):
