@@ -8,6 +8,7 @@ import Model
 import Rules
 import Synchronization
 import Testing
+import Worker
 
 @testable import Cockpit
 
@@ -52,6 +53,33 @@ import Testing
     @Test func aShardWithOtherRulesCountsAsUnavailable() throws {
         let result = try aggregates([shard(0, customers: 2), shard(1, customers: 2, warning: "silent")])
         #expect(result.customers == 2 && result.metadata.respondingShards == 1 && result.metadata.shardCount == 2)
+    }
+
+    private final class InterruptedShard: ShardProvider {
+        let isAvailable = Mutex(true)
+        let shard: StaticShard
+        let shardCount = 1
+        let status = FollowerStatus()
+        init(_ shard: StaticShard) { self.shard = shard }
+        func start() {}
+        func stop() {}
+        func queryShards(
+            _ visit: @escaping @Sendable (ShardView) -> Void, finally: @escaping @Sendable ([Int32]) -> Void
+        ) {
+            if isAvailable.withLock({ $0 }) { shard.queryShards(visit, finally: finally) } else { finally([1]) }
+        }
+    }
+
+    @Test func theChangeInRevenueReturnsAsSoonAsAShardDoes() throws {
+        let second = InterruptedShard(try shard(1, customers: 3))
+        let cockpit = try TestShop(shards: [shard(0, customers: 2), second]).cockpit
+        let scan = try AggregateScan(followUp: nil, try cockpit.displayFit()).run(cockpit.shards)
+        let earlier = DayRange(length: 5, until: scan.today - 6)
+        for isAvailable in [false, true] {
+            second.isAvailable.withLock { $0 = isAvailable }
+            let change = try cockpit.revenueChange(scan, DayRange(length: 5, until: scan.today - 1), earlier: earlier)
+            #expect(change?.total.before.orders == (isAvailable ? 5 : nil))
+        }
     }
 
     /// A scan checks for a disconnected client after every 8,192 customers, so only the small shard finishes.

@@ -15,8 +15,12 @@ final class ResultCache<Value: Sendable>: Sendable {
     private static var retention: Int64 { 300_000 }
     /// The maximum age of a result that still counts as fresh, in milliseconds.
     private let freshAge: Int64
+    /// Decides whether a result is cached. One that a missing shard spoiled should be computed again.
+    private let keeps: @Sendable (Value) -> Bool
 
-    init(freshAge: Int64 = 2_000) { self.freshAge = freshAge }
+    init(freshAge: Int64 = 2_000, keeps: @escaping @Sendable (Value) -> Bool = { _ in true }) {
+        (self.freshAge, self.keeps) = (freshAge, keeps)
+    }
 
     func removeAll() { entries.withLock { $0 = [] } }
 
@@ -34,6 +38,7 @@ final class ResultCache<Value: Sendable>: Sendable {
             return cached
         }
         let value = try compute()
+        guard keeps(value) else { return value }
         entries.withLock { entries in
             entries.removeAll { $0.key == key || $0.createdAt < now - max(freshAge, ResultCache.retention) }
             if entries.count >= ResultCache.capacity { entries.removeFirst() }

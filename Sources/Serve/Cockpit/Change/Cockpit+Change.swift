@@ -10,7 +10,7 @@ extension Cockpit {
     func revenueChange(_ aggregates: CustomerAggregates, _ days: DayRange, earlier: DayRange) throws(Problem)
         -> RevenueChange?
     {
-        guard let now = aggregates.days.totals(days), let before = aggregates.days.totals(earlier),
+        guard let now = aggregates.days.totals(days), let before = aggregates.days.totals(earlier), before.revenue > 0,
             aggregates.metadata.respondingShards == aggregates.metadata.shardCount
         else { return nil }
         // Both periods are over, so a new scan is needed at once only if a late order or a refund changed their totals.

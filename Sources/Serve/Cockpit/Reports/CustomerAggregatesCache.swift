@@ -25,8 +25,8 @@ final class CustomerAggregatesCache: Sendable {
     /// Recent responses of the portraits report, which breaks customers down by their attributes. They are stored as
     /// JSON object members without the enclosing braces.
     let portraits = ResultCache<[UInt8]>()
-    let changes = ResultCache<RevenueChange?>()
-    let revenueByRung = ResultCache<RevenueByRung?>(freshAge: 120_000)
+    let changes = ResultCache<RevenueChange?>(keeps: { $0 != nil })
+    let revenueByRung = ResultCache<RevenueByRung?>(freshAge: 120_000, keeps: { $0 != nil })
     /// The minimum interval between scans, in milliseconds.
     private static let minInterval: Int64 = 1_000
     /// How long a request waits for a new scan if older aggregates are available, in milliseconds.
