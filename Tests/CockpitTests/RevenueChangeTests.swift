@@ -79,6 +79,19 @@ import Testing
         #expect(change["significant"] as? Bool == true && change.objects("causes").isEmpty)
     }
 
+    @Test func aLargerRiseDoesNotHideWhatExplainsAFall() throws {
+        let shop = try PortraitShop(fit: TestShop.fit)
+        for (daysAgo, amounts): (Int64, [Int64]) in [(60, [100, 100, 100, 100]), (10, [200, 10, 20, 25])] {
+            for customer in 0..<800 {
+                shop.send(
+                    .purchase, customer, at: TestShop.now - daysAgo * TestShop.day, amount: amounts[customer % 4],
+                    [.text("region", "r\(customer % 4)")])
+            }
+        }
+        let causes = try change(shop.open()).objects("causes")
+        #expect(causes.map { $0.string("value") } == ["r1", "r2", "r3", "r0"])
+    }
+
     @Test func aNewlyCollectedDimensionIsNoCause() throws {
         #expect(try change(try shop(seed: 1, categoriesSince: 34)).objects("causes").isEmpty)
     }

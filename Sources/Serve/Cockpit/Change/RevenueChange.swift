@@ -34,7 +34,7 @@ struct RevenueChange: Sendable {
     let kinds: [(kind: OrderBreakdown.CustomerKind, change: OrderChange)]
     /// Whether the total changed by more than the usual noise.
     let isReal: Bool
-    /// The causes, the largest impact first.
+    /// The causes, the largest impact first. Those that run against a real change do not explain it, and come last.
     private(set) var causes: [Cause] = []
 
     /// The causes that the opening sentence names. They all point the same way.
@@ -96,7 +96,9 @@ struct RevenueChange: Sendable {
                         link: OrderFilter(ordered: days).link + [("where", aggregates.narrowed(condition))]))
             }
         }
-        return causes.sorted { (abs($0.impact), $1.value) > (abs($1.impact), $0.value) }
+        causes.sort { (abs($0.impact), $1.value) > (abs($1.impact), $0.value) }
+        func runsAgainst(_ cause: Cause) -> Bool { isReal && cause.fell != (total.difference < 0) }
+        return causes.filter { !runsAgainst($0) } + causes.filter(runsAgainst)
     }
 
     func write(digits: Int, to json: JSONWriter) {
