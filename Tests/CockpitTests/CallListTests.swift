@@ -116,6 +116,21 @@ import Worker
         #expect(try ids("near-top").isEmpty && ids("done") == ["rising"])
     }
 
+    @Test func aWeeklyBuyerCanBeRisingFromTheDayAfterAnOrder() throws {
+        let orders: TestShop.Orders = [
+            "weekly": TestShop.regular(9, gap: 6, silence: 2, amount: 105),
+            "today": TestShop.regular(9, gap: 6, silence: 0, amount: 105),
+            "daily": TestShop.regular(9, gap: 1, silence: 6, amount: 1),
+        ]
+        let shop = try TestShop(orders, ladders: [Self.ladder], fit: TestShop.fit).storing(store)
+        func listed(_ reason: String) throws -> [String?] {
+            try shop.json("/v1/follow-up", ["reason": reason]).objects("rows").map { $0.string("customer_id") }
+        }
+        #expect(try listed("near-top") == ["weekly"])
+        try mark("weekly", FollowUpMark.putOff, episode: today, at: TestShop.now)
+        #expect(try listed("") == ["weekly"])
+    }
+
     @Test func aFollowUpIsPutOffAndPutBack() throws {
         #expect(putOff("late", days: 9) == 204 && putOff("late", days: 5) == 204)
         #expect(try !ids().contains("late") && ids("done").isEmpty)

@@ -35,11 +35,13 @@ struct FollowUpEntries {
     /// The wall clock's time and day. Users plan their calls by it, even if the shard's clock is far behind.
     private let now = TrustedClock.systemClocks().real
     let today: Int64
+    /// Whether a recent order keeps a customer off the list. A configured condition replaces that rule.
+    private let restsAfterOrder: Bool
     /// The rungs whose customers are excluded from the list, as a ladder index and rung string ids.
     private let excluded: (ladder: Int, rungs: [Int32])?
 
     /// `condition` is the rule that decides who may appear on the list. If it is nil, the list excludes lost customers
-    /// and customers who ordered in the last week. Rising customers without a mark get an entry only if `findsRising` is
+    /// and customers who have just ordered. Rising customers without a mark get an entry only if `findsRising` is
     /// true.
     init(
         _ shard: ShardView, _ condition: String?, _ display: DisplayFit, marks: [[UInt8]: [FollowUpMark]] = [:],
@@ -47,7 +49,7 @@ struct FollowUpEntries {
     ) throws(Problem) {
         let rules = shard.engine.rules
         do throws(Query.Problem) {
-            let source = Query.Source(condition: condition ?? "recency >= 7", values: ["spend(\(YearlySpend.days)d)"])
+            let source = Query.Source(condition: condition, values: ["spend(\(YearlySpend.days)d)"])
             scored = CustomerReader(shard, try Query(source, against: display.rules(for: shard)))
             reader = CustomerReader(shard, try Query(.init(values: CustomerMetrics.values), against: rules))
         } catch {
@@ -56,6 +58,7 @@ struct FollowUpEntries {
         consent = ContactConsent(shard)
         reasons = FollowUpReason.names(rules)
         storedMarks = marks
+        restsAfterOrder = condition == nil
         self.findsRising = findsRising
         today = rules.zone.day(of: now)
         riskDays = display.model?.horizon ?? FollowUpEntries.defaultRiskDays
@@ -88,8 +91,10 @@ struct FollowUpEntries {
         let isExcluded = excluded.map { $0.rungs.contains(features.rungStringIDs[$0.ladder]) } ?? false
         guard !isExcluded || marks.hasCallBack else { return nil }
         let rung = features.rungStringIDs[0]
-        guard let (reason, episode) = reason(ordinal, features, marks), let spend = yearlySpend(ifEligible: ordinal)
-        else { return nil }
+        guard let (reason, episode) = reason(ordinal, features, marks) else { return nil }
+        // Rising customers order often, so a week's rest would hide most of them, and the calls promised to them.
+        let restDays: Int64 = !restsAfterOrder ? 0 : reason == .nearTop || marks.hasCallBack ? 1 : 7
+        guard features.recency >= restDays, let spend = yearlySpend(ifEligible: ordinal) else { return nil }
 
         let lookahead = usesFullHorizon ? FollowUpEntries.horizon : FollowUpEntries.week
         var entry = FollowUpEntry(
