@@ -12,6 +12,12 @@ import Testing
     /// The probabilities that a customer orders and clicks on a given day.
     private typealias Rates = (_ customer: Int, _ daysAgo: Int64) -> (order: Double, click: Double)
 
+    @Test func aLargeCountStaysAWholeNumber() {
+        let json = JSONWriter()
+        Alerts.Alert(id: "rejected", severity: .high, value: 36_893_489).write(to: json)
+        #expect(String(decoding: json.out.array, as: UTF8.self).contains(#""value":36893489,"#))
+    }
+
     /// Simulates 600 customers in five regions for 120 days, and saves a scan on each of the last 80 days. Returns the
     /// alerts for each of those days, and the shop in its final state.
     private func simulate(_ rates: Rates) throws -> (alerts: [[Alerts.Alert]], shop: TestShop) {

@@ -56,7 +56,8 @@ struct Alerts {
         /// Writes the fields that appear both in the overview and in the alert's events.
         func writeMeasurement(to json: JSONWriter) {
             func write(_ key: String, _ value: Double?) {
-                json.ratio(key, isShare ? value : value?.rounded())
+                if isShare { return json.ratio(key, value) }
+                json.decimal(key, value.map { Int128($0.rounded()) }, digits: 0)
             }
             json.string("severity", severity.rawValue)
             json.string("since", since.map(dayText))
