@@ -131,6 +131,16 @@ import Worker
         #expect(try listed("") == ["weekly"])
     }
 
+    @Test func aSteadyYearlyBuyerIsNotRising() throws {
+        let orders: TestShop.Orders = [
+            "yearly": TestShop.regular(2, gap: 365, silence: 10, amount: 900),
+            "monthly": TestShop.regular(2, gap: 30, silence: 10, amount: 450),
+        ]
+        let shop = try TestShop(orders, ladders: [Self.ladder], fit: TestShop.fit)
+        let rows = try shop.json("/v1/follow-up", ["reason": "near-top"]).objects("rows")
+        #expect(rows.map { $0.string("customer_id") } == ["monthly"])
+    }
+
     @Test func aFollowUpIsPutOffAndPutBack() throws {
         #expect(putOff("late", days: 9) == 204 && putOff("late", days: 5) == 204)
         #expect(try !ids().contains("late") && ids("done").isEmpty)

@@ -18,7 +18,8 @@ extension TopRung {
             let periodsAgo = (features.day - day) / TopRung.growthDays
             if periodsAgo < 2 { growth += periodsAgo == 0 ? net : -net }
         }
-        guard growth > 0 else { return false }
+        // Somebody who usually skips a whole period would seem to grow with every order.
+        guard growth > 0, (reader.usualGap(of: ordinal) ?? 0) <= TopRung.growthDays else { return false }
 
         let amount = features.spendTotal / features.ordersTotal
         features.ordersTotal += 1
