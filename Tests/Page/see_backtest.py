@@ -62,3 +62,16 @@ def own_backtest_that_long_lost_customers_flatter(place: Place) -> None:
         for part in ("no better than guessing", "too late or not at all", "no better than picking"):
             expect(words.count(part) == 1, f"the card should say '{part}' once")
         expect("better than recency" not in words, "the card praises the model")
+
+
+def own_backtest_may_take_a_minute(place: Place) -> None:
+    """The page waits longer for a backtest than for other responses."""
+    with Visit(place) as visit:
+        visit.page.add_init_script("""
+            const send = fetch;
+            AbortSignal.timeout = ms => Object.assign(new AbortController().signal, { ms });
+            window.fetch = (url, options) =>
+              url === 'v1/backtest' && options.signal.ms < 60000 ? Promise.reject('timed out') : send(url, options);
+        """)
+        visit.open("rules", ".backtest [aria-busy=false]")
+        expect("Precision" in visit.text(".backtest"), "the page gave up on the backtest")

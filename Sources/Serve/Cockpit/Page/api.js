@@ -65,7 +65,8 @@ export async function ask(path, query, told, method = told === undefined ? 'GET'
       method,
       headers: { Accept: 'application/json', ...(told === undefined ? {} : { 'Content-Type': 'application/json' }) },
       body: told === undefined ? undefined : JSON.stringify(told),
-      signal: AbortSignal.timeout?.(30000),
+      // A backtest replays the shop's history, which can take minutes on a busy machine.
+      signal: AbortSignal.timeout?.(path === 'backtest' ? 300000 : 30000),
     });
     if (response.status === 204) return null;
     if (response.ok) return await response.json();
