@@ -23,12 +23,13 @@ def change_rows(visit: Visit, changes: list[Answer]) -> None:
 def own_calls_give_true_reasons(place: Place) -> None:
     """Two orders are no habit, several baskets a day are, and a distant downgrade is no reason to wait."""
     cases = {
-        (491, 300, 1): "Usually orders every day",
-        (2, 2, 1): "Ordered on only two days, 1 day apart",
-        (9, 9, 30): "Usually orders every 30 days",
-        (1, 1, None): "Ordered only once",
+        (491, 300, 1, 0.7): "Usually orders every day",
+        (2, 2, 1, 1): "Ordered on only two days, 1 day apart",
+        (9, 9, 30, 95): "Usually orders every 30 days",
+        (17, 16, 2, 24.4): "Orders irregularly, every 24 days on average",
+        (1, 1, None, None): "Ordered only once",
     }
-    fields = ("orders_total", "purchase_days", "usual_gap_days")
+    fields = ("orders_total", "purchase_days", "usual_gap_days", "typical_gap_days")
     urgent = {"urgency": "today", "due": "2040-04-08T00:00:00.000Z", "usual_order": "5000.00"}
     with Visit(place) as visit:
         change_rows(visit, [dict(zip(fields, case, strict=True)) | urgent for case in cases])
@@ -116,3 +117,10 @@ def own_calls_customer_shows_the_worst_warning(place: Place) -> None:
         page.click(".about > summary")
         expect_text(visit, ".about", "Slipping")
         visit.quiet()
+
+
+def own_calls_revenue_at_risk_names_its_days(place: Place) -> None:
+    """It stands beside the revenue of a period, but covers another number of days."""
+    with Visit(place) as visit:
+        alter(visit, "overview", lambda answer: answer.update(risk_horizon_days=175))
+        expect_text(visit.open("overview"), ".figure:has-text('Revenue at risk')", "For the 175 days after")

@@ -62,6 +62,7 @@ function figures(x, q) {
     const isListed = k.value !== null && (x.period.current || !k.at),
       to = !isListed ? null : k.id === 'expected_loss' ? href('follow-up') : behind(k),
       since = x.since?.[isOfOrders(k) ? 'orders' : 'changes'],
+      when = k.id === 'expected_loss' && x.risk_horizon_days ? 'after.day' : 'on.day',
       // Files have no earlier follow-up list, and will never get one.
       isComparable = !(isFiles() && k.id === 'expected_loss');
     return h(
@@ -82,7 +83,7 @@ function figures(x, q) {
                 ? begun(since)
                 : t(k.withheld ? 'was.withheld' : 'was.unknown'),
       ),
-      k.at && h('span', { class: 'figure-note' }, t('on.day', { day: dated(k.at) })),
+      k.at && h('span', { class: 'figure-note' }, t(when, { day: dated(k.at), n: x.risk_horizon_days })),
     );
   };
   const shown = x.kpis.filter(k => k.id !== 'value_at_risk' && (best || !['best', 'churn_rate'].includes(k.id)));

@@ -8,11 +8,12 @@ import { noModel, provisionalTag } from './fit.js';
 export const riskText = x =>
   x === undefined ? '–' : x < 0.005 ? `<${pct(0.01)}` : x >= 0.995 ? `>${pct(0.99)}` : pct(x);
 
-// Says how often a customer orders. One or two gaps are too few to call anything usual.
-export function rhythm({ usual_gap_days: gap, purchase_days: days, orders_total: orders }) {
+// Says how often a customer orders. One or two gaps are too few to call anything usual, and so is a burst of orders.
+export function rhythm({ usual_gap_days: gap, typical_gap_days: mean, purchase_days: days, orders_total: orders }) {
   if (!gap) return orders === 1 ? t('rhythm.once') : t('rhythm.one.day', { n: orders });
   if (days <= 2) return t('rhythm.two.days', { n: gap });
   if (days === 3) return t('rhythm.three.days');
+  if (gap < 7 && mean > 3 * gap) return t('rhythm.irregular', { n: Math.round(mean) });
   return t(gap === 1 ? 'rhythm.daily' : 'rhythm.usual', { n: gap });
 }
 
