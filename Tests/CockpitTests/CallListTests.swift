@@ -131,6 +131,12 @@ import Worker
         #expect(try listed("") == ["weekly"])
     }
 
+    @Test func aBurstOfOrdersIsNoHabit() throws {
+        let orders: TestShop.Orders = ["burst": TestShop.regular(4, gap: 2, silence: 10, amount: 9) + [(210, 9)]]
+        let shop = try TestShop(orders, ladders: [Self.ladder], fit: TestShop.fit)
+        #expect(try shop.text("/v1/customers/burst", ["as": "text"]).contains("irregularly, every 50 days on average"))
+    }
+
     @Test func aSteadyYearlyBuyerIsNotRising() throws {
         let orders: TestShop.Orders = [
             "yearly": TestShop.regular(2, gap: 365, silence: 10, amount: 900),

@@ -78,13 +78,16 @@ extension CustomerDetails {
             String.UnicodeScalarView(text.unicodeScalars.map { $0.properties.generalCategory == .control ? " " : $0 }))
     }
 
-    /// Describes how often a repeat buyer orders. One or two gaps are too few to call anything usual.
+    /// Describes how often a repeat buyer orders. One or two gaps are too few to call usual, and so is a burst.
     private func rhythmLine() -> String {
         let metrics = metrics
         guard let gap = metrics.usualGap else { return "all orders were placed on one day" }
+        let meanTenths = metrics.typicalGapTenths ?? 0
         switch metrics.purchaseDays {
         case ...2: return "ordered on only 2 days, \(gap.counted("day")) apart"
         case 3: return "ordered on only 3 days"
+        case _ where gap < 7 && meanTenths > 30 * gap:
+            return "orders irregularly, every \((meanTenths + 5) / 10) days on average"
         default: return gap == 1 ? "usually orders every day" : "usually orders every \(gap) days"
         }
     }
