@@ -82,6 +82,18 @@ import Testing
         ).html
     }
 
+    @Test(arguments: [(195, true), (50, false)])
+    func theRevenueViewAgreesOnWhatIsNoise(januaryBuyers: Int, isNoise: Bool) throws {
+        var orders: TestShop.Orders = [:]
+        for index in 0..<200 {
+            let months = ["2025-10-01", "2025-12-01"] + (index < januaryBuyers ? ["2026-01-01"] : [])
+            orders["c\(index)"] = months.map { (Self.today - day($0) - Int64(index % 31), 10) }
+        }
+        let shop = try TestShop(orders, ladders: [Self.ladder])
+        #expect(try shop.text("/v1/report").contains("previous month is within the usual variation") == isNoise)
+        #expect(try shop.text("/v1/revenue").contains("\"within_noise\":\(isNoise)"))
+    }
+
     @Test func theDefaultIsTheLastWholeMonth() throws {
         let html = try smallShop().text("/v1/report")
         #expect(html.contains("<title>Monthly report 2026-01</title>") && !html.contains("class=\"caution\""))
@@ -298,7 +310,7 @@ import Testing
     /// A rung is a customer segment. It flaps if customers often leave it and return within a week.
     @Test func emptyCrowdedAndFlappingRungsNeedReview() throws {
         var orders: TestShop.Orders = [:]
-        for index in 0..<100 { orders["c\(index)"] = [(60, index < 5 ? 500 : 10)] }
+        for index in 0..<100 { orders["c\(index)"] = [(380, 10), (60, index < 5 ? 500 : 10)] }
         let shop = try TestShop(orders, ladders: [Self.ladder])
         // Twelve customers return after five days, and the other four after twenty.
         let changes = (0..<16).flatMap { index in
@@ -313,6 +325,16 @@ import Testing
         #expect(html.contains("“Lost” (Tier) has no customers") && html.contains("“Other” (Tier) holds 95.0% of"))
         #expect(html.contains("customers left it 16 times, and in 12 of those cases returned within 7 days"))
         #expect(try smallShop().text("/v1/report").contains("The checks found no rule that needs review."))
+    }
+
+    @Test(arguments: [(Int64(60), false), (10, true)])
+    func aRungThatNobodyCanBeOnNeedsNoReview(age: Int64, hasNewCustomers: Bool) throws {
+        var orders: TestShop.Orders = [:]
+        for index in 0..<100 { orders["c\(index)"] = [(age, 10)] }
+        let ladder = LadderSource(name: "tier", rungs: [.init(name: "new", rule: "recency < 2")] + Self.ladder.rungs)
+        let html = try TestShop(orders, ladders: [ladder]).text("/v1/report")
+        #expect(html.contains("has no customers") && !html.contains("“Lost” (Tier) has no customers"))
+        #expect(html.contains("“New” (Tier) has no customers") == hasNewCustomers)
     }
 
     /// A fit is the churn model learned from the shop. A refit is held back if it would move too many customers.

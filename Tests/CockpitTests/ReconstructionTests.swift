@@ -254,6 +254,7 @@ import Testing
             #expect(kpi["withheld"] as? Bool == isWithheld && (kpi.number("previous") == nil) == isWithheld, "\(id)")
         }
         #expect((overview.objects("ladders")[0].objects("rungs")[0].number("customers_before") == nil) == isWithheld)
+        #expect(try shop.json("/v1/tiers", [:])["filling"] as? Bool == isWithheld)
     }
 
     @Test func aRefundEventMarksThePastAsEstimated() throws {

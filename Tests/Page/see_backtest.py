@@ -38,6 +38,14 @@ def own_calibration_chart(place: Place) -> None:
         expect(visit.page.locator(".backtest .tag").count() == 1, "exactly one result should be an estimate")
 
 
+def own_backtest_explains_recall_without_raises(place: Place) -> None:
+    """A warning can reach those who left without being raised in the tested period."""
+    with Visit(place) as visit:
+        alter(visit, "backtest", lambda x: x["warnings"][0].update(raised=0, recall=0.2))
+        visit.open("rules", ".backtest [aria-busy=false]")
+        expect("before or after the tested period" in visit.text(".backtest"), "the recall is not explained")
+
+
 def own_backtest_without_good_news(place: Place) -> None:
     """The card says when the model is no better than recency, and when the history is too short."""
     for state, sentence in (("ill", "no better than recency"), ("young", "too short")):

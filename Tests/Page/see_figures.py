@@ -76,6 +76,18 @@ def own_overview_opens_with_the_change(place: Place) -> None:
         visit.page.unroute_all(behavior="ignoreErrors")
 
 
+def own_headlines_claim_no_more_than_the_overview(place: Place) -> None:
+    """Neither noise nor the moves of a window that is still filling open a view."""
+    with Visit(place) as visit:
+        alter(visit, "revenue", lambda x: x.update(within_noise=True))
+        alter(visit, "tiers", lambda x: x.update(filling=True))
+        words = visit.open("revenue", ".month").text("main header")
+        expect(words.startswith("Revenue was") and "usual variation" in words, f"it is headed {words!r}")
+        words = visit.open("tiers", ".rungs").text("main header")
+        expect("still short" in words and "joined" not in words, f"it is headed {words!r}")
+        visit.quiet()
+
+
 def own_overview_has_one_row_of_alerts(place: Place) -> None:
     """The most serious alert comes first, and the others are one click away."""
     alert = {"id": "region_orders_fell", "severity": "medium", "unit": "count", "value": 3, "view": "portraits"}

@@ -117,9 +117,12 @@ extension Cockpit {
 
     func revenue(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
         let daily = try dailyAggregates(request)
+        let month = try Period(month: nil, firstDay: daily.firstDay, lastWholeDay: daily.aggregates.lastWholeDay)
+        let change = try revenueChange(daily.aggregates, month.days, earlier: month.days(comparedBy: .previous))
         return json { json in
             daily.aggregates.metadata.write(to: json)
             daily.aggregates.writeFilter(omitting: daily.omittedOrders, to: json)
+            json.bool("within_noise", change?.isReal == false)
             RevenueReport(daily: daily).write(to: json)
         }
     }

@@ -193,7 +193,7 @@ extension WarningBacktest {
 
     fileprivate var summary: [String] {
         var sentences = [
-            "The baseline is the precision of picking at random among those who could have been warned. Recall is the share of the leavers' yearly spend that was warned in time."
+            "The baseline is the precision of picking at random among those who could have been warned. Recall is the share of the leavers' yearly spend that was warned in time, even if before or after this period."
         ]
         if combined.raised > 0 {
             sentences.append(

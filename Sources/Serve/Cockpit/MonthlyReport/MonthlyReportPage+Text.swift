@@ -11,7 +11,7 @@ extension MonthlyReportPage {
             "\(findings.count.counted("issue")) with the rules \(findings.count == 1 ? "needs" : "need") review.",
             "规则有 \(findings.count) 处需要检查。")
         let rates = words.sentences([rateSentence(.repeatRate), rateSentence(.churnRate)])
-        let noise = words.pick("The change from the previous month is within the usual variation.", "与上月的差别在正常波动范围内。")
+        let noise = words.pageText("revenue.noise")
         let sentences = [
             ChangeSection(change, words)?.headline,
             words.sentences([revenueSentence, change?.isReal == false ? noise : nil]), topRungSentence,

@@ -301,7 +301,7 @@ struct MonthlyReportPage {
             words.pick(
                 "A warning was right if the customer did not order within \(horizon.counted("day")), so recent warnings cannot be judged yet. These figures come from applying the current rules to the period from \(first) to \(last). A random pick is among similar customers who could have been warned then.",
                 "预警后 \(horizon) 天内没有下单即为应验，所以最近的预警还无法评判。这里用现行规则重放了 \(first)至 \(last)的数据。随机挑选的范围是当时可能被预警的同类客户。"
-            ), recallNote, modelNote,
+            ), recallNote, recallNote == nil ? nil : words.pageText("backtest.outside"), modelNote,
             accuracy.isSample ? words.pick("The figures are based on a sample of customers.", "数据来自部分客户的抽样。") : nil,
         ])
         return ["<div class=\"block\">\(Markup.table(headings, rows))\(Markup.note(note))</div>\n"]

@@ -34,11 +34,11 @@ enum RuleFinding: Equatable {
             let reversals = try daily.history?.store.reversals(
                 on: ladder.name, after: after, until: until, within: flappingDays * CivilTime.millisecondsPerDay)
             let counted = sizes.reduce(0) { $0 + $1.customers }
-            for (source, size) in zip(ladder.rungs, sizes) {
-                let rung = source.name
+            for (index, size) in sizes.enumerated() {
+                let rung = ladder.rungs[index].name
                 if counted >= minCustomers && sizes.count > 1 {
                     let share = Double(size.customers) / Double(counted)
-                    if size.customers == 0 && !source.isForProspects {
+                    if size.customers == 0 && !mayBeEmpty(index, of: ladder, daily) {
                         findings.append(.emptyRung(ladder: ladder.name, rung: rung))
                     }
                     if share >= crowdedShare {
@@ -55,6 +55,18 @@ enum RuleFinding: Equatable {
             }
         }
         return findings
+    }
+
+    /// Returns true if the shop's data explains an empty rung, so that its rule is not to blame.
+    private static func mayBeEmpty(_ index: Int, of ladder: LadderSource, _ daily: DailyAggregates) -> Bool {
+        let (rung, aggregates) = (ladder.rungs[index], daily.aggregates)
+        if ladder.isLost(index) {
+            // The adaptive preset waits for three horizons and a grace period.
+            let horizon = aggregates.rules.fit?.model?.horizon ?? 0
+            return daily.isFilling(window: max(365, 4 * horizon), on: aggregates.today)
+        }
+        let lastMonth = (aggregates.lastWholeDay - 29)...aggregates.lastWholeDay
+        return rung.isForProspects || rung.name == "new" && aggregates.days.newCustomers(lastMonth) == 0
     }
 
     static func ofWarnings(_ accuracy: WarningAccuracy?) -> [RuleFinding] {

@@ -95,6 +95,7 @@ function warnings({ warnings: rows, any_warning: all }) {
     all.misses_most ? caution(t('backtest.missed')) : null,
     weak.map(row => caution(t('backtest.weak', { name: warningName(row.name) }))),
     plain(t('warnings'), columns, rows),
+    rows.some(row => !row.raised && row.recall) ? small(t('backtest.outside')) : null,
   ];
 }
 

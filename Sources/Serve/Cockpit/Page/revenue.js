@@ -27,14 +27,14 @@ const parts = ({ revenue, new_revenue: fresh }) =>
         ['new', fresh],
       ];
 
-/** @type {(months: Month[]) => HTMLElement} Describes the latest whole month, or else the latest one. */
-function headline(months) {
+/** @type {(months: Month[], isNoise: boolean) => HTMLElement} Describes the latest whole month, or else the latest. */
+function headline(months, isNoise) {
   const month = months.findLast(m => m.complete) ?? months.at(-1),
     { revenue, year_before: before, new_revenue: fresh } = month,
     period = month.complete ? t('during', { days: longName(month.month) }) : during(`${month.from}..${month.to}`),
     previous = months[months.indexOf(month) - 1],
     growth = month.complete && previous?.complete && previous.revenue > 0 ? revenue / previous.revenue : null,
-    isChanged = growth !== null && growth !== 1,
+    isChanged = growth !== null && growth !== 1 && !isNoise,
     daily = isChanged && (growth * dayCount(previous)) / dayCount(month),
     size = factor => pct(Math.abs(factor - 1), 1),
     words = { x: shortMoney(revenue), period };
@@ -42,6 +42,7 @@ function headline(months) {
     ? t(growth > 1 ? 'revenue.rose' : 'revenue.fell', { ...words, change: size(growth) })
     : t('overview.revenue', words);
   const lead = [
+    isNoise && t('revenue.noise'),
     isChanged &&
       dayCount(previous) !== dayCount(month) &&
       t(daily >= 1 ? 'revenue.daily.more' : 'revenue.daily.less', { x: size(daily) }),
@@ -241,7 +242,7 @@ export default {
     const { months, cohorts } = response;
     if (!hasRevenue(response))
       return h('header', {}, h('h1', {}, t('revenue.none')), h('p', { class: 'lead' }, t('revenue.none.note')));
-    const top = h('div', { class: 'with-action' }, headline(months), reportButton(months));
+    const top = h('div', { class: 'with-action' }, headline(months, response.within_noise), reportButton(months));
     return h('div', { class: 'stack' }, top, monthsCard(months), cohortsCard(cohorts), disclosure(cohorts));
   },
 };

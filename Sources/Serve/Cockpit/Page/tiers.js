@@ -65,12 +65,14 @@ function headline(x, days) {
       : t('overview.now', { tier, n: best.customers, all: people, day: day(x.as_of) }),
     best.left === null
       ? (x.filter ? t('scope.no.moves') : begun(x.since)) + t('full.stop')
-      : rich('tiers.moved', {
-          tier,
-          days,
-          n: count(best.left, { from: best.rung }),
-          m: count(best.entered, { to: best.rung }),
-        }),
+      : x.filling
+        ? t('tiers.filling')
+        : rich('tiers.moved', {
+            tier,
+            days,
+            n: count(best.left, { from: best.rung }),
+            m: count(best.entered, { to: best.rung }),
+          }),
   ];
 }
 

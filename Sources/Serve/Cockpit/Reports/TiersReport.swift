@@ -20,6 +20,7 @@ struct TiersReport {
         period.write(firstDay: daily.firstDay, to: json)
         json.string("ladder", source.name)
         json.string("since", since.map(dayText))
+        json.bool("filling", try daily.isTooEarlyToCompare(period.days.lowerBound - 1, on: ladder))
         json.array("rungs") {
             for rung in source.rungs.indices { write(rung: rung, of: source, moves, to: json) }
         }
