@@ -49,6 +49,7 @@ def photograph(browser: Browser, link: str, folder: pathlib.Path) -> None:
     save(show(browser, link, "campaigns").screenshot(), folder / "campaigns.png")
     customer = show(browser, link, "follow-up").locator("main tbody .person").first.get_attribute("href") or ""
     page = show(browser, link, customer.removeprefix("#/"))
+    page.set_viewport_size({"width": WIDTH, "height": 1240})
     page.get_by_role("heading", name="Churn risk over time").wait_for()
     save(page.screenshot(), folder / "risk.png")
 
