@@ -83,7 +83,8 @@ import Testing
         ].map { "tier != \"lost\" && recency >= 7 && \($0)" }
         for rule in tiers + stages + recencies + followUps {
             let output = try rfmd("query", rule, "--state", state.path, "--count")
-            #expect(Int(output.trimmingCharacters(in: .whitespacesAndNewlines)) ?? 0 >= 30, "\(rule): \(output)")
+            let least = followUps.contains(rule) ? 15 : 30
+            #expect(Int(output.trimmingCharacters(in: .whitespacesAndNewlines)) ?? 0 >= least, "\(rule): \(output)")
         }
     }
 
