@@ -38,7 +38,7 @@ struct CostTests {
         // The same path with the churn model. The limit ensures that the model's series expansion and the search for
         // each customer's next timer stop as early as they can. The allocations come from rolling up the orders of
         // customers who have had a pending downgrade.
-        Part(name: "adaptive", maxInstructions: 19_100, maxAllocations: 0.22) { events, folder in
+        Part(name: "adaptive", maxInstructions: 16_100, maxAllocations: 0.22) { events, folder in
             let (input, configuration, fit) = (
                 folder.url("\(events).ndjson"), folder.url("rfmd.yaml"), folder.url("fit.yaml")
             )
