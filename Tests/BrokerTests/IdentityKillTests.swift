@@ -122,7 +122,8 @@ extension BrokerTests {
                     separator: " ")
             }
             #expect(departures.count > 100)
-            #expect(try departures.sorted() == lines("departures.txt").sorted(), "seed \(random.seed)")
+            let differences = Array(try departures.sorted().difference(from: lines("departures.txt").sorted()))
+            #expect(differences.isEmpty, "seed \(random.seed): \(differences)")
         }
 
         @Test func aSurvivorGetsNoFalseWarningWhileTheOldShardIsDown() throws {
