@@ -55,6 +55,17 @@ import Testing
         #expect(try engine.takeChanges().map(\.cause) == ["p"])
     }
 
+    @Test(arguments: [true, false]) func onlyAnExplicitMergeOfAVisitorIsAnnounced(isExplicit: Bool) throws {
+        let engine = try Merging.engine([update("a", on: 0, isVoided: true)])
+        try #require(engine.visitorCount == 1)
+        _ = Array("a".utf8).withUnsafeBytes { id in
+            Array("b".utf8).withUnsafeBytes {
+                engine.leave(id, into: $0, at: nil, announcedAt: isExplicit ? time(ofDay: 1) : nil, mute: .none)
+            }
+        }
+        #expect(engine.effectCount == (isExplicit ? 1 : 0))
+    }
+
     @Test func noLimitDropsACancellationInSilence() throws {
         let engine = Engine(rules: try rules(), limits: StateLimits(customers: 1), hashKey: 1)
         for id in ["a", "b"] { update(id, on: 0, isVoided: true).apply(to: engine) }

@@ -206,6 +206,8 @@ class IdentityOracle(PlaybookOracle):
         people.explicit_aliases.add(old)
         self.reached[f"merge of {'a customer' if old in self.customers else 'an unknown id'}"] += 1
         if old in self.customers:
+            if old in self.visitors and not request.backfill:
+                self._announce_merge(Customer(old), survivor)
             self._join([old], survivor, request, lambda: self._pass_on_refusals(old, survivor, request))
             return
         self._pass_on_refusals(old, survivor, request)

@@ -35,7 +35,13 @@ extension Engine {
     ) -> [UInt8] {
         let ordinal = catchUp(id, to: time)
         let suspension = suspensions.removeValue(forKey: Array(id))
-        if let visitor = takeVisitor(id) { return visitor.encoded(dropped: &droppedPortraitValues) }
+        if let visitor = takeVisitor(id) {
+            // Subscribers may know this id as the survivor of a merge whose state has not arrived yet.
+            if let announcedAt, mute == .none {
+                emitDeparture(.customerMerged, of: id, into: survivor, at: clock ?? announcedAt)
+            }
+            return visitor.encoded(dropped: &droppedPortraitValues)
+        }
         guard ordinal != nil || announcedAt != nil, let now = clock ?? announcedAt else { return [] }
         var state = MovedCustomer(ids: [Array(id)])
         let rungs = ByteBuffer()
