@@ -42,6 +42,10 @@ struct Columns {
     /// The other time columns whose values are earlier than the export time.
     var pastTimes: [Int] = []
     var amount: Amount
+    /// Other readings of the amount that the numbers allow.
+    var rivalAmounts: [Amount] = []
+    /// Warnings that the numbers speak against a column that an option names.
+    var doubts: [String] = []
     /// The total column, if the amount column holds the amount paid. The total is negative on credit notes.
     var creditNoteTotal: Int?
     /// The amount refunded so far.
